@@ -3,14 +3,14 @@
  * and times, with counts and row hash as they must be. A million runs are there in a minute, and a node opens them without complaint.
  */
 
-import { nextDue } from '../src/jobs/catch-up.ts';
 import { uidKey, uidOf } from '../src/jobs/ids.ts';
-import { createIntlZones } from '../src/jobs/intl-zones.ts';
-import { Schedules } from '../src/scheduler/leader/schedules.ts';
-import { decodeRow, encodeRow } from '../src/scheduler/state/row-bytes.ts';
-import { keys } from '../src/scheduler/state/row-keys.ts';
-import type { JobRow, NameRow } from '../src/scheduler/state/rows.ts';
-import type { StatusRow } from '../src/scheduler/state/status-row.ts';
+import { nextDue } from '../src/jobs/schedule/catch-up.ts';
+import { createIntlZones } from '../src/jobs/schedule/time/intl-zones.ts';
+import { Schedules } from '../src/scheduler/leader/planning/schedules.ts';
+import { decodeRow, encodeRow } from '../src/scheduler/state/model/row-bytes.ts';
+import { keys } from '../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow } from '../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../src/scheduler/state/model/status-row.ts';
 import { openStateStorage } from '../src/scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../src/scheduler/storage/verify.ts';
 import type { Row, Storage } from '../src/store/storage.ts';

@@ -4,8 +4,8 @@
  */
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Actor, ActorContext, ActorRef, AskOutcome } from '../src/actors/actor.ts';
-import type { RaftAnswer, RaftEvent, SnapshotMeta } from '../src/raft/raft-protocol.ts';
-import type { RaftMessage } from '../src/raft/shell.ts';
+import type { RaftMessage } from '../src/raft/actor/driver.ts';
+import type { RaftAnswer, RaftEvent, SnapshotMeta } from '../src/raft/model/raft-protocol.ts';
 import type { Storage } from '../src/store/storage.ts';
 
 /** A proposal and the way back to whoever made it. */

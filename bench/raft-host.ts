@@ -6,7 +6,7 @@ import { askPromise } from '../src/actors/ask.ts';
 import { ActorSystem } from '../src/actors/system.ts';
 import { systemTurns } from '../src/actors/system-turns.ts';
 import { WorkerThread } from '../src/actors/worker-thread.ts';
-import { createPinoLog } from '../src/base/pino-log.ts';
+import { createPinoLog } from '../src/base/log/pino-log.ts';
 import { SystemClock } from '../src/base/system-clock.ts';
 import { noMetrics } from '../src/base/telemetry.ts';
 import type { LookAnswer, LookMessage } from './raft-counter.ts';

@@ -1,7 +1,8 @@
 /** Adds rows to the states of stopped nodes, beside those that are there. */
-import { encodeRow } from '../src/scheduler/state/row-bytes.ts';
-import { keys } from '../src/scheduler/state/row-keys.ts';
-import { HASH_KEY, hashRow, readMeta, readRowHash } from '../src/scheduler/state/state.ts';
+
+import { HASH_KEY, hashRow, readMeta, readRowHash } from '../src/scheduler/state/core/state.ts';
+import { encodeRow } from '../src/scheduler/state/model/row-bytes.ts';
+import { keys } from '../src/scheduler/state/model/row-keys.ts';
 import type { Row, Storage, Write } from '../src/store/storage.ts';
 
 const ROWS_PER_BATCH = 10_000;

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 /** All commands by their words, such as `job put`. */
 async function commandsByWords() {
   const { registerClientCommands } = await import('../dist/src/cli/commands/client-commands.js');
-  const { agentCommand, devCommand, serverCommand } = await import('../dist/src/cli/node/node-commands.js');
+  const { agentCommand, devCommand, serverCommand } = await import('../dist/src/cli/startup/node-commands.js');
   const program = new Command('carillon');
   for (const command of [devCommand, serverCommand, agentCommand]) program.addCommand(command(''));
   await registerClientCommands(program);

@@ -122,7 +122,7 @@ function readOptions() {
   const builtOf = (source) =>
     built.filter((file) => file === source.replace(/\.ts$/, '.js') || file.startsWith(`${source.replace(/\/$/, '')}/`));
   const unknown = positionals.find((source) => builtOf(source).length === 0);
-  if (unknown !== undefined) fail(`'${unknown}' is no source; name files or folders as src/jobs/retry.ts`);
+  if (unknown !== undefined) fail(`'${unknown}' is no source; name files or folders as src/jobs/runs/retry.ts`);
   const sources = values.changed ? changedFiles(root) : positionals;
   const files = values.changed || sources.length > 0 ? [...new Set(sources.flatMap(builtOf))] : built;
   return { files, ...numbers };

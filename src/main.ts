@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** The `carillon` executable. Its commands are in `cli/`. */
 import { readFileSync } from 'node:fs';
-import { packageFile } from './base/system-package.ts';
+import { packageFile } from './base/process/system-package.ts';
 
 const { version } = JSON.parse(readFileSync(packageFile('package.json'), 'utf8')) as { readonly version: string };
 

@@ -4,10 +4,10 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { test } from 'node:test';
 import { Command } from 'commander';
 import { registerClientCommands } from '../src/cli/commands/client-commands.ts';
-import { agentCommand, devCommand, serverCommand } from '../src/cli/node/node-commands.ts';
-import type { ExecutorKind } from '../src/jobs/options/executor-kind.ts';
-import { EXECUTORS } from '../src/jobs/options/executor-kinds.ts';
-import { parseSchedule } from '../src/jobs/schedule.ts';
+import { agentCommand, devCommand, serverCommand } from '../src/cli/startup/node-commands.ts';
+import type { ExecutorKind } from '../src/jobs/executor-kinds/executor-kind.ts';
+import { EXECUTORS } from '../src/jobs/executor-kinds/executor-kinds.ts';
+import { parseSchedule } from '../src/jobs/schedule/schedule.ts';
 import { linksOf } from './helpers/markdown.ts';
 import { projectRoot } from './helpers/project-root.ts';
 

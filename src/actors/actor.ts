@@ -17,10 +17,10 @@
  * and limits.
  */
 
+import type { Clock, Timer } from '../base/clock.ts';
 import type { ErrorCode } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
-import type { Clock, Timer } from '../base/time.ts';
 
 /** Answers an ask. Does nothing after the first call, or if the message came from `send`. */
 export type Reply<Answer> = (answer: Answer) => void;

@@ -1,6 +1,6 @@
+import type { Clock, Timer } from '../base/clock.ts';
 import { CodedError, stackOf } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
-import type { Clock, Timer } from '../base/time.ts';
 import type { ActorRef, AskOutcome } from './actor.ts';
 import { Ring } from './ring.ts';
 

@@ -1,4 +1,4 @@
-import type { Timer } from '../base/time.ts';
+import type { Timer } from '../base/clock.ts';
 import type { Actor, ActorContext, ActorRef, ActorSpec, AskOutcome } from './actor.ts';
 import { type AskGroup, type AskTable, describeError, failAll, type PendingAsk } from './ask.ts';
 import type { DeadLetters } from './dead-letters.ts';

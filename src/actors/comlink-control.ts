@@ -7,8 +7,8 @@
 import type { MessagePort } from 'node:worker_threads';
 import { expose, type Remote, wrap } from 'comlink';
 import nodeEndpoint from 'comlink/dist/esm/node-adapter.mjs';
+import type { Clock } from '../base/clock.ts';
 import { CodedError, type ErrorCode, type ValidationError } from '../base/errors.ts';
-import type { Clock } from '../base/time.ts';
 
 export interface ThreadControls<Config> {
   start(config: Config): void | Promise<void>;

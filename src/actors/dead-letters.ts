@@ -1,6 +1,6 @@
-import { rateLimited } from '../base/rate-limited.ts';
+import type { Clock } from '../base/clock.ts';
+import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
-import type { Clock } from '../base/time.ts';
 
 const LOG_LINES_PER_MINUTE = 6;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
+import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
-import type { Clock } from '../base/time.ts';
 import type { ActorRef, ActorSpec } from './actor.ts';
 import { AskTable } from './ask.ts';
 import { Cell, type CellHost } from './cell.ts';

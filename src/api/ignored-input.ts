@@ -3,15 +3,16 @@
  * proceeds, because Dkron clients send extra fields; but a misspelt filter would silently match everything, and a
  * misspelt input would be dropped. For unknown job fields, see `unknown-fields.ts`.
  */
-import { normalizeName, withNearestName } from '../base/nearest-name.ts';
-import type { Schema } from '../base/shape.ts';
-import { isJsonMap } from '../jobs/field-kinds.ts';
+
+import type { Schema } from '../base/json/shape.ts';
+import { normalizeName, withNearestName } from '../base/text/nearest-name.ts';
 import type { Json } from '../jobs/job.ts';
-import type { ApiRequest, ApiTransport } from './call.ts';
-import { parseBody, shorten } from './json-text.ts';
+import { isJsonMap } from '../jobs/values/field-types.ts';
+import { JOB_DOCUMENT } from './job-schemas.ts';
+import { parseBody, shorten } from './json.ts';
+import type { OperationDefinition } from './operation-definition.ts';
 import { COMMON_QUERY } from './operation-table.ts';
-import { JOB_DOCUMENT } from './rows/job-answers.ts';
-import type { OperationDefinition } from './rows/row.ts';
+import type { ApiRequest, ApiTransport } from './request.ts';
 
 const SHOWN_MAX = 10;
 

@@ -1,19 +1,19 @@
 /** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
 
 import { formatCaller } from '../jobs/caller.ts';
-import type { Field } from '../jobs/field.ts';
-import { writeInstant } from '../jobs/instant.ts';
+import type { Field } from '../jobs/fields/field.ts';
 import { fullJob } from '../jobs/job.ts';
 import { JOB_FIELDS } from '../jobs/job-fields.ts';
 import { hasPauseEnded } from '../jobs/pause.ts';
-import { WRITTEN_INPUT } from '../jobs/written-input.ts';
-import { legacyZoneWarning } from '../jobs/zone-names.ts';
-import type { Acknowledgement, Quarantine } from '../scheduler/state/status-row.ts';
-import type { JobView, MissView, PauseView } from '../scheduler/state/views.ts';
-import { type ApiContext, type ApiResponse, warningHeader } from './call.ts';
-import type { JsonOut } from './json-text.ts';
-import { writeArrival, writeInstantOrNull, writeInstantOrZero } from './views-json.ts';
-import { writeOptions } from './written-options.ts';
+import { writeInstant } from '../jobs/schedule/time/instant.ts';
+import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
+import { WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
+import type { Acknowledgement, Quarantine } from '../scheduler/state/model/status-row.ts';
+import type { JobView, MissView, PauseView } from '../scheduler/state/model/views.ts';
+import type { JsonOut } from './json.ts';
+import { writeOptions } from './raw-options.ts';
+import { type ApiContext, type ApiResponse, warningHeader } from './request.ts';
+import { writeArrival, writeInstantOrNull, writeInstantOrZero } from './view-json.ts';
 
 type JobJson = Readonly<Record<string, JsonOut>>;
 

@@ -1,9 +1,9 @@
 /** Generates the OpenAPI 3.1 document from the operation table. Schemas with a title become shared components. */
-import type { Schema } from '../base/shape.ts';
+import type { Schema } from '../base/json/shape.ts';
 import { AS_OF_HEADER, STALE_HEADER } from '../jobs/staleness.ts';
-import type { JsonOut } from './json-text.ts';
-import { PROBLEM } from './rows/answers.ts';
-import type { OperationDefinition, Params } from './rows/row.ts';
+import { PROBLEM } from './common-schemas.ts';
+import type { JsonOut } from './json.ts';
+import type { OperationDefinition, Params } from './operation-definition.ts';
 
 type Json = Readonly<Record<string, JsonOut | undefined>>;
 type Definitions = readonly (OperationDefinition & { readonly name: string })[];

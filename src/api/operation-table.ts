@@ -1,20 +1,21 @@
 /**
  * The table of all API operations. Routes, NATS subjects, query validation, the OpenAPI document, the reference and our
- * clients' requests are all derived from it. `operations.ts` maps each operation to its handler.
+ * clients' requests are all derived from it. `dispatch.ts` maps each operation to its handler.
  */
-import { yesOrNo } from './query-kinds.ts';
-import { ACCESS_OPERATIONS } from './rows/access.ts';
-import { AUDIT_OPERATIONS } from './rows/audit.ts';
-import { BACKUP_OPERATIONS } from './rows/backup.ts';
-import { CALENDAR_OPERATIONS } from './rows/calendars.ts';
-import { CLUSTER_OPERATIONS } from './rows/cluster.ts';
-import { DKRON_OPERATIONS } from './rows/dkron.ts';
-import { JOB_OPERATIONS } from './rows/jobs.ts';
-import { MESSAGE_OPERATIONS } from './rows/messages.ts';
-import { type OperationDefinition, param } from './rows/row.ts';
-import { RUN_OPERATIONS } from './rows/runs.ts';
-import { SECRET_OPERATIONS } from './rows/secrets.ts';
-import { WORKER_OPERATIONS } from './rows/workers.ts';
+
+import { ACCESS_OPERATIONS } from './access/definitions.ts';
+import { AUDIT_OPERATIONS } from './audit/definitions.ts';
+import { BACKUP_OPERATIONS } from './backup/definitions.ts';
+import { CALENDAR_OPERATIONS } from './calendars/definitions.ts';
+import { CLUSTER_OPERATIONS } from './cluster/definitions.ts';
+import { DKRON_OPERATIONS } from './dkron/definitions.ts';
+import { JOB_OPERATIONS } from './jobs/definitions.ts';
+import { MESSAGE_OPERATIONS } from './notifications/definitions.ts';
+import { type OperationDefinition, param } from './operation-definition.ts';
+import { yesOrNo } from './query-parsers.ts';
+import { RUN_OPERATIONS } from './runs/definitions.ts';
+import { SECRET_OPERATIONS } from './secrets/definitions.ts';
+import { WORKER_OPERATIONS } from './workers/definitions.ts';
 
 export const OPERATIONS = {
   ...JOB_OPERATIONS,

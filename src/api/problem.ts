@@ -1,8 +1,8 @@
 /** Error responses: maps error codes to HTTP statuses and RFC 9457 problem+json bodies. */
 import { CodedError, type ErrorCode, type ErrorReason, type ValidationError } from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
-import type { ApiResponse } from './call.ts';
-import { type JsonOut, shorten, shortenValue } from './json-text.ts';
+import { type JsonOut, shorten, shortenValue } from './json.ts';
+import type { ApiResponse } from './request.ts';
 
 export const PROBLEM_TYPE = 'application/problem+json; charset=utf-8';
 

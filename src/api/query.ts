@@ -1,20 +1,20 @@
 /** Parses request queries: the URL query string over HTTP, or the fields of a JSON object over NATS. */
 import type { CodedError, ValidationError } from '../base/errors.ts';
-import { describeJsonType } from '../jobs/field-kinds.ts';
-import { type WallClock, writeInstantIn } from '../jobs/instant.ts';
 import { readEndTime, UNTIL_SYNTAX } from '../jobs/pause.ts';
-import type { LimitChange } from '../jobs/shared-limit.ts';
-import type { ZoneTable } from '../jobs/zone.ts';
-import type { ExecutionOrder } from './backend/list-executions.ts';
-import type { JobFilter } from './backend/list-jobs.ts';
-import type { FireRange } from './backend/read-fires.ts';
-import type { Query } from './call.ts';
-import { shorten, shortenValue } from './json-text.ts';
+import type { LimitChange } from '../jobs/placement/concurrency-limit.ts';
+import { type WallClock, writeInstantIn } from '../jobs/schedule/time/instant.ts';
+import type { ZoneTable } from '../jobs/schedule/time/zone.ts';
+import { describeJsonType } from '../jobs/values/field-types.ts';
+import { FIRES_MAX } from './jobs/definitions.ts';
+import { shorten, shortenValue } from './json.ts';
+import type { MapParam, PAGE } from './operation-definition.ts';
 import { COMMON_QUERY, OPERATIONS } from './operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from './problem.ts';
-import { LOGS_END, type LogOffsets, type QueryParser } from './query-kinds.ts';
-import { FIRES_MAX } from './rows/jobs.ts';
-import type { MapParam, PAGE } from './rows/row.ts';
+import { LOGS_END, type LogOffsets, type QueryParser } from './query-parsers.ts';
+import type { ExecutionOrder } from './reads/list-executions.ts';
+import type { JobFilter } from './reads/list-jobs.ts';
+import type { FireRange } from './reads/read-fires.ts';
+import type { Query } from './request.ts';
 
 const HOUR_MS = 3_600_000;
 const WAIT_DEFAULT_MS = HOUR_MS;

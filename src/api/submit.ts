@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
-import type { AuditNote } from '../scheduler/state/audit-rows.ts';
-import type { Intent, Result } from '../scheduler/state/intent.ts';
+import type { AuditNote } from '../scheduler/state/model/audit-rows.ts';
+import type { Intent, Result } from '../scheduler/state/model/intent.ts';
 import type { Failed, Submitted } from './backend/backend.ts';
-import type { ApiContext, ApiRequest } from './call.ts';
 import { RefusalError } from './problem.ts';
+import type { ApiContext, ApiRequest } from './request.ts';
 
 const REQUEST_ID_BYTES_MAX = 255;
 

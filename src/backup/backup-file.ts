@@ -2,7 +2,7 @@
 import { CodedError, messageOf } from '../base/errors.ts';
 import type { BackupEnd, BackupHead, BackupItem, BackupOutput, BackupRow } from './backup-format.ts';
 import { readBackup } from './read-backup.ts';
-import { readBytes } from './system-backup-bytes.ts';
+import { readBytes } from './system-backup-location.ts';
 
 export type { BackupHead, BackupOutput, BackupRow } from './backup-format.ts';
 

@@ -1,5 +1,5 @@
 /** The destination of scheduled backups: a directory (`system-folder-store.ts`) or S3 (`system-s3-store.ts`). */
-import { parseInstant, writeInstant } from '../jobs/instant.ts';
+import { parseInstant, writeInstant } from '../jobs/schedule/time/instant.ts';
 
 export interface BackupStore {
   /** The location for messages, without credentials. */

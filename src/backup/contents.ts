@@ -1,8 +1,8 @@
 /** Summarises a backup's contents while it is streamed. */
 import { hasPauseEnded } from '../jobs/pause.ts';
-import { decodeRow } from '../scheduler/state/row-bytes.ts';
-import { keys } from '../scheduler/state/row-keys.ts';
-import type { JobRow, MetaRow } from '../scheduler/state/rows.ts';
+import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { JobRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import type { BackupHead, BackupItem, BackupRow } from './backup-format.ts';
 
 export interface JobInBackup {

@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { CodedError } from '../base/errors.ts';
-import { isPartial, PARTIAL_BACKUP_MESSAGE } from '../scheduler/state/restored.ts';
-import { decodeRow } from '../scheduler/state/row-bytes.ts';
-import { keys } from '../scheduler/state/row-keys.ts';
-import type { MetaRow } from '../scheduler/state/rows.ts';
+import { isPartial, PARTIAL_BACKUP_MESSAGE } from '../scheduler/state/model/restore-types.ts';
+import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { MetaRow } from '../scheduler/state/model/rows.ts';
 import { type BackupEnd, type BackupItem, type BackupRow, readItem } from './backup-format.ts';
 
 /** Far longer than any line of a valid backup. */

@@ -5,9 +5,10 @@
  *   every few seconds: leader? ─► a backup is due, and none is running ─► take it ─► remove old ones
  *                        └─► metrics
  */
+
+import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Log, SeriesSets } from '../base/telemetry.ts';
-import type { Clock, Timer } from '../base/time.ts';
 import { type BackupStore, backupName, readBackupName } from './backup-store.ts';
 
 export interface ScheduleOptions {

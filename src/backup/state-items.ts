@@ -3,13 +3,14 @@
  *
  *   snapshot ──► head ──► rows, page by page ──► execution outputs, if requested
  */
+
+import { type Clock, pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
-import { type Clock, pauseOn } from '../base/time.ts';
-import { isPartial } from '../scheduler/state/restored.ts';
-import { decodeRow } from '../scheduler/state/row-bytes.ts';
-import { keys } from '../scheduler/state/row-keys.ts';
-import type { ExecutionRow, MetaRow } from '../scheduler/state/rows.ts';
-import { HASH_KEY, hashRow } from '../scheduler/state/state.ts';
+import { HASH_KEY, hashRow } from '../scheduler/state/core/state.ts';
+import { isPartial } from '../scheduler/state/model/restore-types.ts';
+import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { ExecutionRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
 import type { BackupHead, BackupItem, BackupOutput } from './backup-format.ts';
 

@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { BackupStore, StoredFile } from './backup-store.ts';
-import { PARTIAL_SUFFIX, writeFileAtomically } from './system-whole-file.ts';
+import { PARTIAL_SUFFIX, writeFileAtomically } from './system-atomic-file.ts';
 
 /** A partial file this old was left by a killed process, and is deleted. */
 const ABANDONED_AFTER_MS = 24 * 3_600_000;

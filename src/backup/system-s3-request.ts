@@ -3,8 +3,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CodedError, messageOf } from '../base/errors.ts';
-import { http } from '../base/system-http.ts';
-import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/system-outgoing.ts';
+import { http } from '../base/net/system-http.ts';
+import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/net/system-outgoing.ts';
 
 export interface S3Account {
   /** The bucket's URL, without a trailing slash. */

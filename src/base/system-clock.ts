@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Clock, Timer } from './clock.ts';
 import type { Metrics } from './telemetry.ts';
-import type { Clock, Timer } from './time.ts';
 
 /** The longest delay that `setTimeout` supports. A longer one would fire immediately. */
 const CHUNK_MS_MAX = 2 ** 31 - 1;

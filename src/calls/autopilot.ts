@@ -1,5 +1,5 @@
 /** Dead server cleanup: the leader removes servers that have been unreachable for too long, if that is safe. */
-import { rateLimited } from '../base/rate-limited.ts';
+import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { MembershipRequests, MembershipRequestsOptions } from './membership-requests.ts';
 import { chooseDeadServer, UnreachableServers } from './membership-rules.ts';

@@ -10,15 +10,15 @@
  * change is sent only once.
  */
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../actors/actor.ts';
+import type { Timer } from '../base/clock.ts';
 import { type Random, randomInteger } from '../base/random.ts';
-import type { Timer } from '../base/time.ts';
-import type { RaftAnswer, RaftRequest } from '../raft/raft-protocol.ts';
+import type { RaftAnswer, RaftRequest } from '../raft/model/raft-protocol.ts';
 import type { CompleteMessage } from '../scheduler/leader/leader.ts';
-import type { StateEvent } from '../scheduler/state/event.ts';
-import type { CompleteAnswer, FinishedRun, Result, Submission, WriteCall } from '../scheduler/state/intent.ts';
-import { callOf, limitToFeatureLevel } from '../scheduler/state/requests.ts';
-import { refusalFor } from '../scheduler/state/spare-room.ts';
-import type { State } from '../scheduler/state/state.ts';
+import { callOf, limitToFeatureLevel } from '../scheduler/state/core/idempotency.ts';
+import type { State } from '../scheduler/state/core/state.ts';
+import { refusalFor } from '../scheduler/state/limits/disk-pressure.ts';
+import type { StateEvent } from '../scheduler/state/model/event.ts';
+import type { CompleteAnswer, FinishedRun, Result, Submission, WriteCall } from '../scheduler/state/model/intent.ts';
 import { Autopilot } from './autopilot.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer } from './calls-message.ts';
 import {

@@ -1,5 +1,5 @@
 /** The messages that the calls actor receives, and its replies. */
-import type { FinishedRun, Result, Submission } from '../scheduler/state/intent.ts';
+import type { FinishedRun, Result, Submission } from '../scheduler/state/model/intent.ts';
 import type { EventsMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { ForwardedMessage } from './forwards.ts';
 import type { MembershipAnswer, MembershipRequest } from './membership-requests.ts';

@@ -4,9 +4,9 @@
  * than a request does to handle.
  */
 import type { ActorRef, AskOutcome } from '../actors/actor.ts';
-import { encodeFrame } from '../cluster/json-frame.ts';
+import { encodeFrame } from '../cluster/transport/json-frame.ts';
 import type { CompleteMessage } from '../scheduler/leader/leader.ts';
-import type { CompleteAnswer, WriteCall } from '../scheduler/state/intent.ts';
+import type { CompleteAnswer, WriteCall } from '../scheduler/state/model/intent.ts';
 import type { MembershipAnswer, MembershipRequest } from './membership-requests.ts';
 
 /** Sent to the leader. */

@@ -3,11 +3,12 @@
  *
  *   request ──► raft: status ──► safety check ──► raft: configure or transfer ──► poll until committed ──► response
  */
+
+import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/telemetry.ts';
-import type { Clock } from '../base/time.ts';
 import { type Attributed, formatCaller } from '../jobs/caller.ts';
-import { changeMembership } from '../raft/membership.ts';
-import type { ConfigurationChange, RaftAnswer, RaftRequest, RaftStatus } from '../raft/raft-protocol.ts';
+import { changeMembership } from '../raft/model/membership.ts';
+import type { ConfigurationChange, RaftAnswer, RaftRequest, RaftStatus } from '../raft/model/raft-protocol.ts';
 import { checkChange, checkTransfer, SAFE } from './membership-rules.ts';
 
 export type MembershipRequest =

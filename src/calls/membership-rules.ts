@@ -2,8 +2,8 @@
  * Pure safety checks for membership changes, based on the leader's Raft status. Raft accepts any valid change; these
  * rules reject those that would lose quorum or put it at risk.
  */
-import { majority } from '../raft/configuration.ts';
-import type { ConfigurationChange, RaftStatus } from '../raft/raft-protocol.ts';
+import { majority } from '../raft/model/configuration.ts';
+import type { ConfigurationChange, RaftStatus } from '../raft/model/raft-protocol.ts';
 
 export type Verdict = { readonly isSafe: true } | { readonly isSafe: false; readonly message: string };
 

@@ -1,12 +1,12 @@
 /** Tracks the clients that are waiting for runs to finish. Their number is bounded, and expired waits are dropped. */
 import { parseRunId, partsOfRun } from '../jobs/ids.ts';
 import { isFinished } from '../jobs/run.ts';
-import type { FinishedRun } from '../scheduler/state/intent.ts';
-import { isLarge, lastExecutions } from '../scheduler/state/large-run.ts';
-import { finishedRun } from '../scheduler/state/reader.ts';
-import { keys } from '../scheduler/state/row-keys.ts';
-import type { RunRow } from '../scheduler/state/rows.ts';
-import type { State } from '../scheduler/state/state.ts';
+import type { State } from '../scheduler/state/core/state.ts';
+import { isLarge, lastExecutions } from '../scheduler/state/history/large-run.ts';
+import type { FinishedRun } from '../scheduler/state/model/intent.ts';
+import { finishedRun } from '../scheduler/state/model/reader.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { RunRow } from '../scheduler/state/model/rows.ts';
 
 interface Watcher {
   readonly untilMs: number;

@@ -1,6 +1,6 @@
 /** Builds the command tree and runs the command given on the command line. */
 import { Command } from 'commander';
-import { compileEarly } from '../base/system-compiler.ts';
+import { compileEarly } from '../base/process/system-v8.ts';
 import {
   addUsageHints,
   isClientCommand,
@@ -8,7 +8,7 @@ import {
   registerClientCommands,
 } from './commands/client-commands.ts';
 import { exitOnUsageError } from './exit-codes.ts';
-import { execUnderInit } from './node/process-one.ts';
+import { execUnderInit } from './startup/pid-one.ts';
 
 const NODE_COMMANDS: readonly string[] = ['dev', 'server', 'agent'];
 
@@ -30,7 +30,7 @@ export async function runCommand(version: string): Promise<void> {
   // To start quickly, load only the requested command. Help needs all of them.
   if (isClientCommand(word)) await registerClientCommand(program, word, next);
   else {
-    const { agentCommand, devCommand, serverCommand } = await import('./node/node-commands.ts');
+    const { agentCommand, devCommand, serverCommand } = await import('./startup/node-commands.ts');
     program.addCommand(devCommand(version)).addCommand(serverCommand(version)).addCommand(agentCommand(version));
     if (isNode) addUsageHints(program);
     else await registerClientCommands(program);

@@ -1,6 +1,6 @@
 /** Parses secret files (tokens, keys, passwords, PEM), and derives the API token from the cluster key. */
 import { createHmac } from 'node:crypto';
-import { decodeText } from '../base/text.ts';
+import { decodeText } from '../base/text/decode.ts';
 
 /** A string describes what is wrong with the file. */
 export type ParseResult<Value> = { readonly value: Value } | string;

@@ -2,7 +2,7 @@
 import type { OperationName } from '../api/operation-table.ts';
 import { CodedError, type ErrorCode, type ErrorReason, messageOf, type ValidationError } from '../base/errors.ts';
 import { readStaleness, type Staleness, stalenessWarning } from '../jobs/staleness.ts';
-import { redactUrl, withConnectionFlags } from './shown-address.ts';
+import { redactUrl, withConnectionFlags } from './address-text.ts';
 
 /** The server address, and the option names that error messages suggest changing. */
 export interface Target {

@@ -8,20 +8,20 @@
  *   const { state } = await carillon.run('report');
  *   await carillon.close();
  *
- * `connection.ts` retries requests and resumes event streams (`patience.ts`) over either transport
+ * `connection.ts` retries requests and resumes event streams (`retry.ts`) over either transport
  * (`http-client.ts`, `nats-client.ts`). The CLI uses the same modules. Types are derived from the operations table
  * (`typed-call.ts`), so a new operation needs no change here.
  */
 import { CodedError } from '../base/errors.ts';
-import { writeInstant } from '../jobs/instant.ts';
+import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { type Staleness, stalenessText } from '../jobs/staleness.ts';
 import type { OptionNames } from './client.ts';
 import { Connection, emitWarning } from './connection.ts';
 import { openClient } from './open-client.ts';
 
-export type { Member } from '../api/rows/cluster-answers.ts';
-export type { Fire, Job, JobDocument } from '../api/rows/job-answers.ts';
-export type { Execution, ListedRun, Run, WholeRun } from '../api/rows/run-answers.ts';
+export type { Member } from '../api/cluster/schemas.ts';
+export type { Fire, Job, JobDocument } from '../api/job-schemas.ts';
+export type { Execution, ListedRun, Run, WholeRun } from '../api/runs/schemas.ts';
 export type { ErrorCode } from '../base/errors.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
 export type { Work, WorkContext, Worker, WorkOptions } from './worker.ts';

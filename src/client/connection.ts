@@ -1,14 +1,13 @@
 import { randomUUID } from 'node:crypto';
+import type { Job } from '../api/job-schemas.ts';
+import type { OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
-import type { Job } from '../api/rows/job-answers.ts';
-import type { OperationDefinition } from '../api/rows/row.ts';
-import type { StartedRun, WholeRun } from '../api/rows/run-answers.ts';
+import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
 import { type Client, parseItems, RUN_TIMEOUT, type SendRequest, throwIfError, warningOf } from './client.ts';
-import { everyItem, fetchList } from './pages.ts';
-import { patient, RetryPolicy, resumableEvents } from './patience.ts';
-import { pollUntilFinished } from './run-end.ts';
+import { everyItem, fetchList } from './pagination.ts';
+import { patient, RetryPolicy, resumableEvents } from './retry.ts';
 import {
   type AnswerOf,
   type BodyOf,
@@ -19,6 +18,7 @@ import {
   type ListName,
   serializeCall,
 } from './typed-call.ts';
+import { pollUntilFinished } from './wait-for-run.ts';
 import { type Work, Worker, type WorkOptions } from './worker.ts';
 
 /** Most runs finish within the first request. */

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
-import { CALLER_HEADER, EVENTS_TYPE } from '../api/http-names.ts';
+import { CALLER_HEADER, EVENTS_TYPE } from '../api/http-constants.ts';
 import { CodedError } from '../base/errors.ts';
-import { http, https } from '../base/system-http.ts';
-import { CONNECT_ATTEMPT_MS, KEEP_ALIVE_PROBE_MS, trustedCas } from '../base/system-outgoing.ts';
+import { http, https } from '../base/net/system-http.ts';
+import { CONNECT_ATTEMPT_MS, KEEP_ALIVE_PROBE_MS, trustedCas } from '../base/net/system-outgoing.ts';
 import {
   CALL_TIMEOUT_MS,
   type Client,

@@ -7,18 +7,19 @@ import {
   type NatsConnection,
   PermissionViolationError,
 } from 'nats';
-import { parseNatsAddress } from '../api/doors/nats-address.ts';
-import { EVENT_HEADER, NO_RESPONDERS } from '../api/doors/nats-events.ts';
-import { CALLER_HEADER } from '../api/http-names.ts';
-import { type JsonOut, RawJson, writeJson } from '../api/json-text.ts';
+import { CALLER_HEADER } from '../api/http-constants.ts';
+import { type JsonOut, RawJson, writeJson } from '../api/json.ts';
+import type { OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
-import type { OperationDefinition } from '../api/rows/row.ts';
-import { UNTIL_HEADER } from '../api/until.ts';
+import { UNTIL_HEADER } from '../api/request-deadline.ts';
+import { parseNatsAddress } from '../api/transports/nats-address.ts';
+import { EVENT_HEADER, NO_RESPONDERS } from '../api/transports/nats-events.ts';
 import { CodedError } from '../base/errors.ts';
-import { membersOf } from '../base/json-parts.ts';
-import { dialNats } from '../cluster/nats-dial.ts';
-import { DIAL_MS, type NatsEndpoint } from '../cluster/nats-door.ts';
-import { parseDuration } from '../jobs/duration.ts';
+import { membersOf } from '../base/json/json-parts.ts';
+import { dialNats } from '../cluster/nats/nats-dial.ts';
+import { DIAL_MS, type NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
+import { parseDuration } from '../jobs/schedule/time/duration.ts';
+import { redactUrl } from './address-text.ts';
 import {
   CALL_TIMEOUT_MS,
   type Client,
@@ -33,9 +34,8 @@ import {
   unreachable,
 } from './client.ts';
 import { DEFAULT_CLUSTER, findCluster } from './nats-cluster.ts';
+import { LazyNatsConnection } from './nats-lazy-connection.ts';
 import { runAndWait, type SendOnce } from './nats-run.ts';
-import { LazyNatsConnection } from './nats-wire.ts';
-import { redactUrl } from './shown-address.ts';
 
 export async function openNatsClient(options: ClientOptions): Promise<Client> {
   const wire = await LazyNatsConnection.open(() =>

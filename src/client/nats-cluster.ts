@@ -1,8 +1,8 @@
 /** Chooses the cluster for a NATS client that does not specify one. */
 import type { NatsConnection } from 'nats';
 import { CodedError } from '../base/errors.ts';
+import { redactUrl } from './address-text.ts';
 import type { ClientOptions } from './client.ts';
-import { redactUrl } from './shown-address.ts';
 
 /** Timeout for the first response. The NATS library then waits 300 ms after each one. */
 const DISCOVERY_MS = 2_000;

@@ -1,9 +1,10 @@
 /** Derives each operation's request and response types from the operations table, and serializes requests. */
+
+import type { MapParam, OperationDefinition } from '../api/operation-definition.ts';
 import { COMMON_QUERY, OPERATIONS, type OperationName } from '../api/operation-table.ts';
-import type { MapParam, OperationDefinition } from '../api/rows/row.ts';
 import { CodedError } from '../base/errors.ts';
-import { nearestName, withNearestName } from '../base/nearest-name.ts';
-import type { ValueOf } from '../base/shape.ts';
+import type { ValueOf } from '../base/json/shape.ts';
+import { nearestName, withNearestName } from '../base/text/nearest-name.ts';
 import type { ClientCall } from './client.ts';
 
 type Rows = typeof OPERATIONS;

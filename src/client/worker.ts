@@ -9,13 +9,13 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { format } from 'node:util';
-import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../api/rows/workers.ts';
+import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../api/workers/definitions.ts';
 import { CodedError, messageOf, stackOf } from '../base/errors.ts';
-import { lruSet } from '../base/set-last.ts';
+import { lruSet } from '../base/lru-map.ts';
 import { AttemptFailure, type FailOptions, failWork } from '../executors/attempt-failure.ts';
 import { keepResult, NO_RESULT } from '../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../jobs/execution.ts';
-import { progressOf, type WorkProgress } from '../jobs/work-progress.ts';
+import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
 import { isRequestError } from './client.ts';
 
 type Task = WrittenWorkerAnswer['start'][number];

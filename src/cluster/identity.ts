@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
 import { CodedError } from '../base/errors.ts';
-import { isId } from './envelope.ts';
+import { isId } from './transport/envelope.ts';
 
 /** A node's identity. It is created with the data directory and stored in `node.json`. */
 export interface Identity {

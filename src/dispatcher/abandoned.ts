@@ -1,8 +1,8 @@
 /** Decides the outcome of an active execution whose node's session has been closed. */
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
-import type { NodeRow } from '../scheduler/state/rows.ts';
-import type { State } from '../scheduler/state/state.ts';
+import type { State } from '../scheduler/state/core/state.ts';
+import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { isTriedAgain } from './orders.ts';
 
 /**

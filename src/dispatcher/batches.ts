@@ -1,7 +1,7 @@
 /** Splits orders and results into batches of bounded size, and buffers results until they are proposed. */
 import type { ExecuteItem } from '../executors/protocol.ts';
 import type { Finish } from '../jobs/execution.ts';
-import { FINISHES_MAX } from '../scheduler/state/command.ts';
+import { FINISHES_MAX } from '../scheduler/state/model/command.ts';
 
 export const EXECUTES_PER_MESSAGE = 200;
 export const ACKNOWLEDGES_PER_MESSAGE = 2_000;

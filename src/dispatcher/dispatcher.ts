@@ -10,25 +10,25 @@
  * resends them.
  */
 import type { AskOutcome } from '../actors/actor.ts';
+import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/telemetry.ts';
-import type { Clock } from '../base/time.ts';
 import type { FromNode, ToNode } from '../executors/protocol.ts';
 import { refusedFinish } from '../executors/results/finishes.ts';
-import type { RaftAnswer } from '../raft/raft-protocol.ts';
-import { isAppended } from '../scheduler/leader/calls.ts';
+import type { RaftAnswer } from '../raft/model/raft-protocol.ts';
+import { isAppended } from '../scheduler/leader/client-requests.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
-import { pendingTriggers } from '../scheduler/state/children-left.ts';
-import type { StateEvent } from '../scheduler/state/event.ts';
-import type { State } from '../scheduler/state/state.ts';
+import type { State } from '../scheduler/state/core/state.ts';
+import { pendingTriggers } from '../scheduler/state/dependencies/deferred-children.ts';
+import type { StateEvent } from '../scheduler/state/model/event.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
 import { abandonedFinish } from './abandoned.ts';
 import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts';
-import { LeaderLease } from './confirmed-lead.ts';
+import { DiskShortages } from './disk-shortages.ts';
+import { LeaderLease } from './leader-lease.ts';
 import { Orders, Outgoing, rowsOf } from './orders.ts';
 import { raiseLevel } from './raise-level.ts';
 import { openNames, Sessions } from './sessions.ts';
-import { DiskShortages } from './shortages.ts';
 
 export interface DispatcherOptions {
   readonly node: string;

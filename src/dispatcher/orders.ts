@@ -1,18 +1,18 @@
 /** Builds and buffers the leader's execute, cancel and acknowledge messages, and tracks undelivered orders. */
 import type { ParentRun } from '../executors/executor.ts';
 import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
+import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, parseRunId, partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
-import { configWithLimits } from '../jobs/options/job-limits.ts';
-import { isRetriedAfterStop, isRetriedWhenLost } from '../jobs/retry.ts';
 import { withRunOverrides } from '../jobs/run.ts';
+import { isRetriedAfterStop, isRetriedWhenLost } from '../jobs/runs/retry.ts';
 import { SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
-import { isAtLevel } from '../scheduler/state/feature-level.ts';
-import type { RecordRow } from '../scheduler/state/record-rows.ts';
-import { keys } from '../scheduler/state/row-keys.ts';
-import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/rows.ts';
-import type { State } from '../scheduler/state/state.ts';
-import type { ParentRunEnd } from '../scheduler/state/status-row.ts';
+import type { State } from '../scheduler/state/core/state.ts';
+import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
+import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/model/rows.ts';
+import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
 
 export interface OutgoingOptions {

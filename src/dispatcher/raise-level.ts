@@ -1,9 +1,9 @@
 import type { Log } from '../base/telemetry.ts';
-import { isAppended } from '../scheduler/leader/calls.ts';
+import { isAppended } from '../scheduler/leader/client-requests.ts';
 import type { Leader } from '../scheduler/leader/leader.ts';
-import { isAtLevel } from '../scheduler/state/feature-level.ts';
-import type { NodeRow } from '../scheduler/state/rows.ts';
-import type { State } from '../scheduler/state/state.ts';
+import type { State } from '../scheduler/state/core/state.ts';
+import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
+import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import type { Sessions } from './sessions.ts';
 
 export interface RaiseOptions {

@@ -6,18 +6,19 @@
  *   hello ──► open-session ──► welcome     leave ──► close-session ──► left     long gone ──► forget-nodes
  *   heartbeat ──► welcome, if the lease needs renewing     silent ──► close-session
  */
-import { rateLimited } from '../base/rate-limited.ts';
+
+import type { Clock } from '../base/clock.ts';
+import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
-import type { Clock } from '../base/time.ts';
 import type { FromNode, NodeState, ToNode } from '../executors/protocol.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
-import type { Command, Target } from '../scheduler/state/command.ts';
-import type { StateEvent } from '../scheduler/state/event.ts';
-import { isAtLevel } from '../scheduler/state/feature-level.ts';
-import { keys } from '../scheduler/state/row-keys.ts';
-import type { NodeRow } from '../scheduler/state/rows.ts';
-import type { State } from '../scheduler/state/state.ts';
-import { FailureDetector } from './pulse.ts';
+import type { State } from '../scheduler/state/core/state.ts';
+import type { Command, Target } from '../scheduler/state/model/command.ts';
+import type { StateEvent } from '../scheduler/state/model/event.ts';
+import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { NodeRow } from '../scheduler/state/model/rows.ts';
+import { FailureDetector } from './failure-detector.ts';
 
 export interface SessionsOptions {
   /** The leader's node id. */

@@ -1,5 +1,5 @@
 import { REASON_CHARACTERS_MAX, type RetryHint } from '../jobs/execution.ts';
-import { RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/retry.ts';
+import { RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
 
 /** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
 export class AttemptFailure extends Error {

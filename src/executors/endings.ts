@@ -1,4 +1,4 @@
-import { Mask } from '../base/mask.ts';
+import { Mask } from '../base/text/mask.ts';
 import type { Ending } from './executor.ts';
 import { Tail } from './tail.ts';
 

@@ -1,6 +1,6 @@
 /** Options, messages and replies of the executor actor. */
 
-import type { Shortage } from '../store/shortage.ts';
+import type { Shortage } from '../store/disk-space.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Ending, Executor, ResumedRun } from './executor.ts';
 import type {

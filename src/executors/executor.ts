@@ -11,7 +11,7 @@
 import type { ExecutionOutcome, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
 import type { RunState } from '../jobs/run.ts';
-import type { WorkProgress } from '../jobs/work-progress.ts';
+import type { WorkProgress } from '../jobs/runs/progress.ts';
 import type { StreamChange } from './streams.ts';
 
 /** A run that triggered this one, or that this one waited for. */

@@ -6,8 +6,8 @@
  *                                                     leave ──► left: the session closes before the process exits
  */
 import type { ActorContext, Reply } from '../actors/actor.ts';
-import { SuspendDetector } from '../base/sleep-watch.ts';
-import type { Shortage } from '../store/shortage.ts';
+import { SuspendDetector } from '../base/suspend-detector.ts';
+import type { Shortage } from '../store/disk-space.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
 import type { NodeState, ToNode } from './protocol.ts';
 import { SessionLease } from './session-lease.ts';

@@ -4,8 +4,8 @@
  */
 import { crc32Of } from '../base/hash.ts';
 import type { Finish } from '../jobs/execution.ts';
-import type { MachineStart } from '../jobs/machine-start.ts';
-import type { Shortage } from '../store/shortage.ts';
+import type { MachineStart } from '../jobs/machine-boot.ts';
+import type { Shortage } from '../store/disk-space.ts';
 import type { OutputPart, OutputRange, Task } from './executor.ts';
 
 export type { Finish };

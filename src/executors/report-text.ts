@@ -7,11 +7,12 @@
  *   error=no such customer
  *   retry=no
  */
-import { nearestName } from '../base/nearest-name.ts';
-import { isJson } from '../base/text.ts';
+
+import { isJson } from '../base/text/decode.ts';
+import { nearestName } from '../base/text/nearest-name.ts';
 import { REASON_CHARACTERS_MAX } from '../jobs/execution.ts';
-import { readRetryHint } from '../jobs/retry.ts';
-import { progressOf, type WorkProgress } from '../jobs/work-progress.ts';
+import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
+import { readRetryHint } from '../jobs/runs/retry.ts';
 import type { Ending } from './executor.ts';
 import { keepRawResult, keepResult } from './result-limits.ts';
 

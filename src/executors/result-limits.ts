@@ -1,7 +1,7 @@
 /** Results are stored in the replicated state, so they must be small. */
 import { messageOf } from '../base/errors.ts';
-import { compactJson } from '../base/json-parts.ts';
-import { depthOfJson, JSON_DEPTH_MAX } from '../base/text.ts';
+import { compactJson } from '../base/json/json-parts.ts';
+import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/decode.ts';
 
 const RESULT_BYTES_MAX = 64 * 1024;
 

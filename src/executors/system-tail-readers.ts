@@ -1,4 +1,4 @@
-import type { WorkProgress } from '../jobs/work-progress.ts';
+import type { WorkProgress } from '../jobs/runs/progress.ts';
 import type { OutputPart, OutputRange } from './executor.ts';
 
 /** Output written within this interval is sent to a reader in one response. */

@@ -1,5 +1,5 @@
-import type { Mask, MaskStream } from '../base/mask.ts';
-import type { WorkProgress } from '../jobs/work-progress.ts';
+import type { Mask, MaskStream } from '../base/text/mask.ts';
+import type { WorkProgress } from '../jobs/runs/progress.ts';
 import type { OutputPart } from './executor.ts';
 
 /** Chunks are merged beyond this count, so that many small writes do not cost one object each. */

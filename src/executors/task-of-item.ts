@@ -1,8 +1,8 @@
 import { traceparentOf } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import type { Task } from './executor.ts';
+import { openSecrets, type SecretOpener } from './open-secrets.ts';
 import type { ExecuteItem } from './protocol.ts';
-import { openSecrets, type SecretOpener } from './secrets/open-secrets.ts';
 
 /** The same limit as in Dkron. It fits in one frame. */
 export const OUTPUT_BYTES_MAX = 256_000;

@@ -9,7 +9,7 @@
  */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import { isNameText } from './letters.ts';
+import { isNameText } from './names.ts';
 import { CAUSE, type Cause } from './run.ts';
 
 const POSITION_MAX = 0xffff;

@@ -3,29 +3,29 @@
  * under the field's JSON name.
  */
 import type { ValidationError } from '../base/errors.ts';
-import { MASK } from '../base/mask.ts';
-import { withNearestName } from '../base/nearest-name.ts';
-import { catchUpWarnings } from './catch-up.ts';
-import { shortDuration } from './field-kinds.ts';
+import { MASK } from '../base/text/mask.ts';
+import { withNearestName } from '../base/text/nearest-name.ts';
+import type { ExecutorKind } from './executor-kinds/executor-kind.ts';
+import { describeRequirements, kindOf } from './executor-kinds/executor-kinds.ts';
+import { readByTable, readOptions } from './executor-kinds/read-options.ts';
+import { checkInputs, checkShellFields, configWithFields } from './executor-kinds/shell-fields.ts';
+import { START_WITHIN_MS_MIN } from './fields/run-fields.ts';
 import { isJobName } from './ids.ts';
 import type { Job } from './job.ts';
-import { type HasExecutors, hasExecutor } from './node-executors.ts';
-import type { ExecutorKind } from './options/executor-kind.ts';
-import { describeRequirements, kindOf } from './options/executor-kinds.ts';
 import type { ExecutorConfig, IgnoredOptions } from './options/option-reader.ts';
 import { processorWarnings } from './options/processor-kinds.ts';
-import { readByTable, readOptions } from './options/read-options.ts';
-import { shellWarnings } from './options/shell-doubts.ts';
-import { checkInputs, checkShellFields, configWithFields } from './options/shell-fields.ts';
-import { matchesTags, type ParsedTags, parseTags, type Tags, validateSelector } from './placement.ts';
-import { DEFAULT_RETRY, RETRIES_MADE_MAX } from './retry.ts';
-import { START_WITHIN_MS_MIN } from './run-fields.ts';
-import type { Schedule } from './schedule.ts';
+import { shellWarnings } from './options/shell-warnings.ts';
+import { type HasExecutors, hasExecutor } from './placement/node-executors.ts';
+import { matchesTags, type ParsedTags, parseTags, type Tags, validateSelector } from './placement/placement.ts';
+import { DEFAULT_RETRY, RETRIES_MADE_MAX } from './runs/retry.ts';
+import { catchUpWarnings } from './schedule/catch-up.ts';
+import type { Schedule } from './schedule/schedule.ts';
+import { checkTiming, type TimingContext, timingWarnings } from './schedule/schedule-check.ts';
 import { maskedSecrets } from './secrets/plain-secrets.ts';
 import { secretNames } from './secrets/references.ts';
-import { formatSize } from './size.ts';
-import { isManualOnly, parentField, triggersOf } from './starts-by.ts';
-import { checkTiming, type TimingContext, timingWarnings } from './timing.ts';
+import { isManualOnly, parentField, triggersOf } from './triggers.ts';
+import { shortDuration } from './values/field-types.ts';
+import { formatSize } from './values/size.ts';
 
 export interface JobCheckContext extends TimingContext {
   /** The executors available in this cluster. */

@@ -6,11 +6,11 @@
  * Field order and defaults are part of the format of rows, commands and frames, because default values are omitted.
  * Always append new fields to their table, and never change an existing default.
  */
-import { DKRON_FIELDS } from './dkron-fields.ts';
-import { type Field, field } from './field.ts';
-import { text } from './field-kinds.ts';
-import { RUN_FIELDS } from './run-fields.ts';
-import { START_FIELDS } from './start-fields.ts';
+import { DKRON_FIELDS } from './fields/dkron-fields.ts';
+import { type Field, field } from './fields/field.ts';
+import { RUN_FIELDS } from './fields/run-fields.ts';
+import { START_FIELDS } from './fields/start-fields.ts';
+import { text } from './values/field-types.ts';
 
 export const JOB_FIELDS = { ...DKRON_FIELDS, ...RUN_FIELDS, ...START_FIELDS } as const;
 

@@ -11,12 +11,12 @@
  *   runs/                       enqueue options, retries, progress, and descriptions of outcomes
  *   secrets/                    secret references, and detection of plaintext secrets
  */
-import { withDefaults, withoutDefaults } from '../base/defaults.ts';
-import type { Field } from './field.ts';
+import { withDefaults, withoutDefaults } from '../base/json/defaults.ts';
+import type { Field } from './fields/field.ts';
 import { JOB_DEFAULTS, JOB_FIELDS, type Job } from './job-fields.ts';
-import { hasEventTriggers, type TriggerFields } from './starts-by.ts';
+import { hasEventTriggers, type TriggerFields } from './triggers.ts';
 
-export type { Json } from './field-kinds.ts';
+export type { Json } from './values/field-types.ts';
 export type { Job };
 
 /** The result of the last finished run, or '' if there is none. */
@@ -30,7 +30,7 @@ export function forbidsOverlap(job: ConcurrencyFields): boolean {
 }
 
 /**
- * Whether all of the job's runs are queued and run serially (`run-lines.ts`). Events are not resent, so none may be
+ * Whether all of the job's runs are queued and run serially (`serial-queues.ts`). Events are not resent, so none may be
  * skipped.
  */
 export function queuesAllRuns(job: ConcurrencyFields): boolean {

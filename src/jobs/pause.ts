@@ -1,12 +1,12 @@
 /** Job pauses. Scheduled times during a pause are skipped, but manual runs still start. */
 
 import type { Attributed } from './caller.ts';
-import { parseDuration } from './duration.ts';
-import { readInstantIn, readRelativeDate, type WallClock } from './instant.ts';
 import type { Job } from './job.ts';
-import { nextInstant } from './next.ts';
-import { parseSchedule } from './schedule.ts';
-import type { ZoneTable } from './zone.ts';
+import { nextInstant } from './schedule/next.ts';
+import { parseSchedule } from './schedule/schedule.ts';
+import { parseDuration } from './schedule/time/duration.ts';
+import { readInstantIn, readRelativeDate, type WallClock } from './schedule/time/instant.ts';
+import type { ZoneTable } from './schedule/time/zone.ts';
 
 export interface Pause extends Attributed {
   readonly sinceMs: number;

@@ -1,6 +1,6 @@
-import type { InputValues } from './inputs.ts';
 import type { Job } from './job-fields.ts';
-import { joinVariables, writeVariables } from './variables.ts';
+import type { InputValues } from './values/inputs.ts';
+import { joinVariables, writeVariables } from './values/variables.ts';
 
 /** A manual run's overrides of its job. `executorConfig` contains only the options that differ. */
 export interface RunOverrides extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {

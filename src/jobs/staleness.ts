@@ -1,5 +1,5 @@
 /** How a response tells its client that the data may be out of date. Shared by the server, the client and the web UI. */
-import { parseInstant, writeInstant } from './instant.ts';
+import { parseInstant, writeInstant } from './schedule/time/instant.ts';
 
 export const STALE_HEADER = 'Carillon-Stale';
 export const AS_OF_HEADER = 'Carillon-As-Of';

@@ -7,15 +7,15 @@
  * Validation errors omit option values, which may be secrets.
  */
 import type { ValidationError } from '../base/errors.ts';
-import { nearestName } from '../base/nearest-name.ts';
-import { parseRecipients } from '../jobs/addresses.ts';
-import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/field-kinds.ts';
+import { nearestName } from '../base/text/nearest-name.ts';
+import { parseRecipients } from '../jobs/fields/recipients.ts';
 import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
-import { validateSelector } from '../jobs/placement.ts';
-import type { Receiver } from './messenger.ts';
+import { validateSelector } from '../jobs/placement/placement.ts';
+import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';
 import { RECEIVERS } from './receivers/receivers.ts';
-import type { Rule } from './rules.ts';
-import { OWNER } from './wishes.ts';
+import type { Rule } from './routing.ts';
+import type { Receiver } from './sender.ts';
+import { OWNER } from './subscriptions.ts';
 
 export interface RulesDocument {
   readonly receivers: ReadonlyMap<string, Receiver>;

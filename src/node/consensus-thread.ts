@@ -6,15 +6,15 @@
 import type { ActorRef } from '../actors/actor.ts';
 import { askPromise } from '../actors/ask.ts';
 import { WorkerThread } from '../actors/worker-thread.ts';
-import type { LogLevel } from '../base/pino-log.ts';
-import { mergePromTexts } from '../base/prom-metrics.ts';
-import { warnIfSlow } from '../base/slow-work.ts';
-import { untilNoNativeWork } from '../base/system-native-work.ts';
+import type { LogLevel } from '../base/log/pino-log.ts';
+import { warnIfSlow } from '../base/log/slow-start.ts';
+import { mergePromTexts } from '../base/metrics/prom-metrics.ts';
+import { untilNoNativeWork } from '../base/process/system-native-work.ts';
 import { openCurrentState } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Storage } from '../store/storage.ts';
-import { ENTRY, THREAD, takeEarlyWorker } from './consensus-worker.ts';
-import type { NatsAccess } from './nats-wires.ts';
+import { ENTRY, THREAD, takeEarlyWorker } from './consensus-prestart.ts';
+import type { NatsAccess } from './nats-connections.ts';
 import { type ConsensusHandle, type Platform, transferLeadership } from './platform.ts';
 import type { Self, Timing } from './self.ts';
 

@@ -9,32 +9,33 @@ import type { Log } from '../base/telemetry.ts';
 import { createCallsActor } from '../calls/calls-actor.ts';
 import type { CallsAnswer, CallsMessage } from '../calls/calls-message.ts';
 import { Forwarder } from '../calls/forwards.ts';
-import { encodeFrame } from '../cluster/json-frame.ts';
-import type { Transport } from '../cluster/transport.ts';
+import { encodeFrame } from '../cluster/transport/json-frame.ts';
+import type { Transport } from '../cluster/transport/transport.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
 import type { ExecutorMessage, ExecutorReply } from '../executors/executor-message.ts';
 import { addressed, type FromNode } from '../executors/protocol.ts';
-import type { Zones } from '../jobs/zone.ts';
-import type { NotifierRef } from '../messages/messenger-actor.ts';
-import { ballotFileOn } from '../raft/ballot.ts';
-import { findStateSource, hasLog, openLogStore } from '../raft/log-open.ts';
-import type { LogStore } from '../raft/log-store.ts';
-import { serversOf, votesAlone } from '../raft/membership.ts';
+import type { Zones } from '../jobs/schedule/time/zone.ts';
+import type { NotifierRef } from '../messages/notifier-actor.ts';
+import type { RaftActorOptions, RaftMessage } from '../raft/actor/driver.ts';
+import { ballotFileOn } from '../raft/log/ballot.ts';
+import { findStateSource, hasLog, openLogStore } from '../raft/log/log-open.ts';
+import type { LogStore } from '../raft/log/log-store.ts';
+import { serversOf, votesAlone } from '../raft/model/membership.ts';
+import type { Entry, RaftAnswer, SnapshotMeta } from '../raft/model/raft-protocol.ts';
 import { createRaftActor } from '../raft/raft-actor.ts';
-import type { Entry, RaftAnswer, SnapshotMeta } from '../raft/raft-protocol.ts';
-import type { RaftActorOptions, RaftMessage } from '../raft/shell.ts';
 import { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import { OutcomeCounter } from '../scheduler/leader/count-outcomes.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
+import { Schedules } from '../scheduler/leader/planning/schedules.ts';
 import { createSchedulerActor } from '../scheduler/leader/scheduler-actor.ts';
-import { Schedules } from '../scheduler/leader/schedules.ts';
-import type { StateEvent } from '../scheduler/state/event.ts';
-import type { CompleteAnswer } from '../scheduler/state/intent.ts';
-import { keys } from '../scheduler/state/row-keys.ts';
-import type { NodeRow } from '../scheduler/state/rows.ts';
-import { State } from '../scheduler/state/state.ts';
+import { State } from '../scheduler/state/core/state.ts';
+import type { StateEvent } from '../scheduler/state/model/event.ts';
+import type { CompleteAnswer } from '../scheduler/state/model/intent.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { type ComparisonMessage, createComparisonActor } from '../scheduler/storage/comparison-actor.ts';
-import { distrustState, openVerifiedState } from '../scheduler/storage/opening.ts';
+import type { StoredAnswer } from '../scheduler/storage/flusher.ts';
+import { distrustState, openVerifiedState } from '../scheduler/storage/open-state.ts';
 import { createSnapshotPort, stateMeta } from '../scheduler/storage/snapshot.ts';
 import {
   type ConfigurationMessage,
@@ -43,7 +44,6 @@ import {
   type Progress,
   type StateMessage,
 } from '../scheduler/storage/state-actor.ts';
-import type { StoredAnswer } from '../scheduler/storage/storing.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Journal } from '../store/journal.ts';

@@ -1,17 +1,17 @@
 /** Entry point of the consensus thread; see `consensus-thread.ts`. */
 import { serveThread } from '../actors/thread-entry.ts';
-import type { BackendMessage } from '../api/backend/change-feed.ts';
-import { createPinoLog, type LogLevel, setLogLevel } from '../base/pino-log.ts';
-import { createPromMetrics } from '../base/prom-metrics.ts';
+import type { BackendMessage } from '../api/reads/change-feed.ts';
+import { createPinoLog, type LogLevel, setLogLevel } from '../base/log/pino-log.ts';
+import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
 import { reportLoopDelay } from '../base/system-clock.ts';
-import { openZones } from '../jobs/system-zones.ts';
+import { openZones } from '../jobs/schedule/time/system-zones.ts';
 import type { Disk } from '../store/disk.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
-import { routeFrames } from './arrivals.ts';
 import { startConsensus } from './consensus.ts';
+import { THREAD } from './consensus-prestart.ts';
 import type { ConsensusThreadConfig, MetricsMessage, ThreadMessage } from './consensus-thread.ts';
-import { THREAD } from './consensus-worker.ts';
-import { openConsensusTransport } from './nats-wires.ts';
+import { routeFrames } from './frame-router.ts';
+import { openConsensusTransport } from './nats-connections.ts';
 
 const metrics = createPromMetrics();
 let disk: Disk | undefined;

@@ -13,19 +13,19 @@
  */
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import { ActorSystem, type Turns } from '../actors/system.ts';
+import type { Clock, Timer } from '../base/clock.ts';
+import { lruSet } from '../base/lru-map.ts';
 import type { Random } from '../base/random.ts';
-import { lruSet } from '../base/set-last.ts';
 import { type Log, noMetrics } from '../base/telemetry.ts';
-import type { Clock, Timer } from '../base/time.ts';
 import { createExecutorActor } from '../executors/executor-actor.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply, Resumed } from '../executors/executor-message.ts';
 import type { ForWorker } from '../executors/protocol.ts';
 import { RemoteRuns, type Resuming } from '../executors/workers/remote-runs.ts';
 import { firstTasks, type WorkerAnswer, type WorkerCall } from '../executors/workers/worker-call.ts';
-import { workerExecutorName } from '../jobs/node-executors.ts';
-import type { NodeRow } from '../scheduler/state/rows.ts';
+import { workerExecutorName } from '../jobs/placement/node-executors.ts';
+import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { VolatileStorage } from '../store/volatile-storage.ts';
-import { drain } from './node-drain.ts';
+import { drain } from './drain.ts';
 
 export interface WorkerServices
   extends Pick<ExecutorActorOptions, 'version' | 'knownLevel' | 'toLeader' | 'toServer' | 'servers' | 'leaseMs'>,

@@ -1,11 +1,11 @@
 /** Loads a node's identity from its data directory, or creates it on the first start. */
 
 import { type Identity, joinCluster, markHasLog, openIdentity } from '../cluster/identity.ts';
-import type { MachineStart } from '../jobs/machine-start.ts';
-import { ballotFileOn } from '../raft/ballot.ts';
-import { bootstrapLog } from '../raft/log-open.ts';
-import { KNOWN_LEVEL } from '../scheduler/state/feature-level.ts';
-import { DEFAULT_CLUSTER_SETTINGS } from '../scheduler/state/settings.ts';
+import type { MachineStart } from '../jobs/machine-boot.ts';
+import { ballotFileOn } from '../raft/log/ballot.ts';
+import { bootstrapLog } from '../raft/log/log-open.ts';
+import { KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../scheduler/state/model/settings.ts';
 import type { Disk } from '../store/disk.ts';
 import type { NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';

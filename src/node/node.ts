@@ -6,26 +6,26 @@
  *   `work.ts`           job execution, on every node
  *   `consensus.ts`      Raft, scheduling and dispatch, on servers: on this thread or on its own (`consensus-thread.ts`)
  *   `server-side.ts`    the API backend, on servers
- *   `node-drain.ts`     graceful shutdown
+ *   `drain.ts`     graceful shutdown
  */
 
 import assert from 'node:assert/strict';
 import { ActorSystem } from '../actors/system.ts';
 import type { ServerBackend } from '../api/backend/server-backend.ts';
-import type { NotifierTools } from '../messages/message.ts';
+import type { NotifierTools } from '../messages/notification.ts';
 import {
   createNotifierActor,
   NOOP_NOTIFIER,
   type NotifierAnswer,
   type NotifierMessage,
   type NotifierRef,
-} from '../messages/messenger-actor.ts';
+} from '../messages/notifier-actor.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
-import { DiskSpaceMonitor } from '../store/disk-room.ts';
-import type { Shortage } from '../store/shortage.ts';
-import { routeFrames } from './arrivals.ts';
-import type { startInlineConsensus } from './consensus-here.ts';
-import { drain } from './node-drain.ts';
+import type { Shortage } from '../store/disk-space.ts';
+import { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
+import type { startInlineConsensus } from './consensus-inline.ts';
+import { drain } from './drain.ts';
+import { routeFrames } from './frame-router.ts';
 import { loadIdentity } from './node-identity.ts';
 import type { ConsensusHandle, NodeConfig, Platform } from './platform.ts';
 import { DEFAULT_TIMING, type Self } from './self.ts';

@@ -9,16 +9,16 @@
  */
 import { CodedError } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
+import { successorUuid } from '../cluster/discovery/successor.ts';
 import { type Identity, readIdentity, saveIdentity } from '../cluster/identity.ts';
-import { successorUuid } from '../cluster/successor.ts';
-import { ballotFileOn } from '../raft/ballot.ts';
-import { findStateSource, openLogStore, resetLogToState } from '../raft/log-open.ts';
-import type { LogStore } from '../raft/log-store.ts';
+import { ballotFileOn } from '../raft/log/ballot.ts';
+import { findStateSource, openLogStore, resetLogToState } from '../raft/log/log-open.ts';
+import type { LogStore } from '../raft/log/log-store.ts';
 import { apply } from '../scheduler/state/apply.ts';
-import { decodeCommand } from '../scheduler/state/command.ts';
-import { beginRecovery, isRestoring } from '../scheduler/state/restore-rows.ts';
-import { State } from '../scheduler/state/state.ts';
-import { openVerifiedState } from '../scheduler/storage/opening.ts';
+import { beginRecovery, isRestoring } from '../scheduler/state/cluster/restore.ts';
+import { State } from '../scheduler/state/core/state.ts';
+import { decodeCommand } from '../scheduler/state/model/command.ts';
+import { openVerifiedState } from '../scheduler/storage/open-state.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';

@@ -1,5 +1,5 @@
-import type { MachineStart } from '../jobs/machine-start.ts';
-import type { ClusterSettings } from '../scheduler/state/settings.ts';
+import type { MachineStart } from '../jobs/machine-boot.ts';
+import type { ClusterSettings } from '../scheduler/state/model/settings.ts';
 
 /** The identity of this incarnation of the node. */
 export interface Self {

@@ -6,13 +6,7 @@
  */
 import type { ActorRef } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
-import {
-  type BackendMessage,
-  ChangeFeed,
-  createBackendActor,
-  JobNames,
-  NO_PROGRESS,
-} from '../api/backend/change-feed.ts';
+import { ServerBackend } from '../api/backend/server-backend.ts';
 import {
   diskSpaceCheck,
   isJobGone,
@@ -22,23 +16,29 @@ import {
   serversCheck,
   sessionCheck,
   stateCheck,
-} from '../api/backend/disk-facts.ts';
-import { DiskReader } from '../api/backend/disk-reader.ts';
-import { readExecution } from '../api/backend/list-executions.ts';
-import { secretsOfRun } from '../api/backend/secrets-of-run.ts';
-import { ServerBackend } from '../api/backend/server-backend.ts';
+} from '../api/backend/state-checks.ts';
+import {
+  type BackendMessage,
+  ChangeFeed,
+  createBackendActor,
+  JobNames,
+  NO_PROGRESS,
+} from '../api/reads/change-feed.ts';
+import { DiskReader } from '../api/reads/disk-reader.ts';
+import { readExecution } from '../api/reads/list-executions.ts';
+import { secretsOfRun } from '../api/reads/run-secrets.ts';
 import { readOutput } from '../executors/results/output-store.ts';
 import { OUTPUT_BYTES_MAX } from '../executors/task-of-item.ts';
 import { partsOfRun } from '../jobs/ids.ts';
 import { fullJob } from '../jobs/job.ts';
 import { readWorkerOptions } from '../jobs/options/function-options.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
-import { serversOf } from '../raft/membership.ts';
-import { Schedules } from '../scheduler/leader/schedules.ts';
-import { keys } from '../scheduler/state/row-keys.ts';
-import type { JobRow, NodeRow } from '../scheduler/state/rows.ts';
+import { serversOf } from '../raft/model/membership.ts';
+import { Schedules } from '../scheduler/leader/planning/schedules.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
-import type { DiskSpaceMonitor } from '../store/disk-room.ts';
+import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { StartedAttempt } from './hosted-worker.ts';
 import type { ConsensusHandle, NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';

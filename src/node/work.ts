@@ -4,9 +4,9 @@
  */
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
-import { encodeFrame } from '../cluster/json-frame.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
-import type { Transport } from '../cluster/transport.ts';
+import { encodeFrame } from '../cluster/transport/json-frame.ts';
+import type { Transport } from '../cluster/transport/transport.ts';
 import type { Ending, Executor } from '../executors/executor.ts';
 import { createExecutorActor } from '../executors/executor-actor.ts';
 import type { ExecutorMessage, ExecutorReply, Resumed } from '../executors/executor-message.ts';
@@ -15,12 +15,12 @@ import { type NodeStoreState, openNodeStore, type StartRecord } from '../executo
 import { createOutputActor, type OutputMessage, type OutputReply } from '../executors/results/output-actor.ts';
 import { taskOfItem } from '../executors/task-of-item.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
-import type { NodeRow } from '../scheduler/state/rows.ts';
+import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import type { Disk } from '../store/disk.ts';
-import type { DiskSpaceMonitor } from '../store/disk-room.ts';
+import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Self, Timing } from './self.ts';
-import { WorkerRegistry, type WorkerRegistryOptions } from './worker-desk.ts';
+import { WorkerRegistry, type WorkerRegistryOptions } from './worker-registry.ts';
 
 export interface WorkOptions {
   readonly self: Self;

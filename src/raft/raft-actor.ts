@@ -7,16 +7,14 @@
  */
 import type { Actor, ActorContext, Reply } from '../actors/actor.ts';
 import { CodedError, unreachable } from '../base/errors.ts';
-import { StatusReporter, statusOf } from './announcements.ts';
-import { PendingProposals, PendingReads, PendingTransfers } from './asks.ts';
-import { Compaction } from './compaction.ts';
-import { LeaderHint } from './leader-hint.ts';
-import { PeerChannel } from './peer-wire.ts';
-import { Inflights } from './progress.ts';
-import type { ConfigurationChange, RaftAnswer } from './raft-protocol.ts';
-import { type RaftActorOptions, RaftDriver, type RaftMessage } from './shell.ts';
-import { Snapshots } from './snapshots.ts';
-import { TickTimer } from './tick-timer.ts';
+import { type RaftActorOptions, RaftDriver, type RaftMessage } from './actor/driver.ts';
+import { LeaderHint } from './actor/leader-hint.ts';
+import { PeerChannel } from './actor/peer-channel.ts';
+import { PendingProposals, PendingReads, PendingTransfers } from './actor/pending-requests.ts';
+import { StatusReporter, statusOf } from './actor/status-reporter.ts';
+import { TickTimer } from './actor/tick-timer.ts';
+import { Inflights } from './core/progress.ts';
+import type { ConfigurationChange, RaftAnswer } from './model/raft-protocol.ts';
 import {
   type AppendWork,
   entryBytes,
@@ -25,7 +23,9 @@ import {
   type Message,
   type ReadWork,
   type Rollback,
-} from './types.ts';
+} from './model/types.ts';
+import { Compaction } from './snapshot/compaction.ts';
+import { Snapshots } from './snapshot/snapshots.ts';
 
 export function createRaftActor(
   options: RaftActorOptions,

@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
+import type { DiskSpace } from './disk-space.ts';
 import type { Journal } from './journal.ts';
-import type { DiskSpace } from './shortage.ts';
 import type { Storage } from './storage.ts';
 
 /**

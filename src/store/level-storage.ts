@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ClassicLevel, type Snapshot } from 'classic-level';
 import { CodedError, messageOf } from '../base/errors.ts';
-import { mayStartNativeWork, trackNativeWork } from '../base/system-native-work.ts';
+import { mayStartNativeWork, trackNativeWork } from '../base/process/system-native-work.ts';
 import { codeOf, openError } from './open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
 import { GroupCommit } from './system-group-commit.ts';

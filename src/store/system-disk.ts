@@ -4,14 +4,14 @@ import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/p
 import { dirname, join, resolve } from 'node:path';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { assertDiskName, type Disk } from './disk.ts';
+import type { DiskSpace } from './disk-space.ts';
 import type { Journal } from './journal.ts';
 import { openLevelStorage } from './level-storage.ts';
 import { codeOf, openError } from './open-error.ts';
-import type { DiskSpace } from './shortage.ts';
 import type { Storage } from './storage.ts';
+import { SystemDiskSpace } from './system-disk-space.ts';
 import { openSystemJournal } from './system-journal.ts';
 import { type SystemLock, takeLock } from './system-lock.ts';
-import { SystemDiskSpace } from './system-room.ts';
 import { syncDirectory } from './system-sync.ts';
 
 export interface SystemDiskOptions {

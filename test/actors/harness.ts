@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { DeadLetter } from '../../src/actors/dead-letters.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
-import { METRICS, type MetricDefinition } from '../../src/base/metrics.ts';
+import { METRICS, type MetricDefinition } from '../../src/base/metrics/metrics.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { type Labels, type Log, type LogFields, type Metrics, silentLog } from '../../src/base/telemetry.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';

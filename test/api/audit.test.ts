@@ -1,12 +1,12 @@
 /** Who did what, and versions of jobs, at the door and from the rows. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type AuditFilter, listAudit } from '../../src/api/backend/list-audit.ts';
-import { readVersions } from '../../src/api/backend/read-versions.ts';
-import { jobChanges, writeDocument } from '../../src/api/job-changes.ts';
-import { writeInstant } from '../../src/jobs/instant.ts';
+import { jobChanges, writeDocument } from '../../src/api/jobs/job-diff.ts';
+import { type AuditFilter, listAudit } from '../../src/api/reads/list-audit.ts';
+import { readVersions } from '../../src/api/reads/read-versions.ts';
+import { writeInstant } from '../../src/jobs/schedule/time/instant.ts';
 import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL, NOON_MS } from '../scheduler/machine.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 import { diskOf } from './machine-disk.ts';
 
 const ALL: AuditFilter = {

@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
 import { readBackup } from '../../src/backup/read-backup.ts';
 import { openHttpClient } from '../../src/client/http-client.ts';
-import { setup } from './http-door.ts';
+import { setup } from './http-transport.ts';
 
 const HEAD: BackupItem = {
   type: 'head',

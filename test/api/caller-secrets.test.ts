@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../helpers/seed.ts';
-import { at } from './http-door.ts';
+import { at } from './http-transport.ts';
 import { overrides, variablesOf } from './run-overrides.ts';
 
 const ESCAPED = '["\\u0073ecret:other"]';

@@ -1,9 +1,9 @@
 /** Codes that clients act on, so that none has to parse a sentence. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { blockerOf, type WaitContext } from '../../src/jobs/lack-words.ts';
+import { blockerOf, type WaitContext } from '../../src/jobs/runs/describe-wait.ts';
 import { jobView, runView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 test('each cause of a wait has its code', () => {
   const none: WaitContext = { lack: undefined, tags: null, nodes: null };

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
 import { statusOf } from '../calls/membership-status.ts';
 import { jobView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 const A = 'a'.repeat(32);
 const B = 'b'.repeat(32);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countStarts } from '../../src/api/backend/count-starts.ts';
-import { JobEntries } from '../../src/api/backend/job-entry.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { countStarts } from '../../src/api/reads/count-starts.ts';
+import { JobEntries } from '../../src/api/reads/job-entry.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS, NOON_MS, schedules } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 

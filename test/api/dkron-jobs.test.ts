@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readJobDocument } from '../../src/api/job-document.ts';
 import { writeJob } from '../../src/api/job-json.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
+import { readJobDocument } from '../../src/api/jobs/job-document.ts';
+import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import type { Json } from '../../src/jobs/job.ts';
-import { EXECUTORS } from '../../src/jobs/options/executor-kinds.ts';
 import { readHttpOptions } from '../../src/jobs/options/http-options.ts';
 import { readShellOptions } from '../../src/jobs/options/shell-options.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { DKRON_EXAMPLES } from './dkron-examples.ts';
 import { jobView, NOW_MS } from './fake-backend.ts';
 

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JobNames, NAMED_JOBS_MAX } from '../../src/api/backend/change-feed.ts';
-import { DiskReader } from '../../src/api/backend/disk-reader.ts';
-import type { ApiContext, ApiResponse, StreamEvent } from '../../src/api/call.ts';
-import { dispatchRequest } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/dispatch.ts';
+import { JobNames, NAMED_JOBS_MAX } from '../../src/api/reads/change-feed.ts';
+import { DiskReader } from '../../src/api/reads/disk-reader.ts';
+import type { ApiContext, ApiResponse, StreamEvent } from '../../src/api/request.ts';
 import type { Changes } from '../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryDatabase } from '../store/memory-storage.ts';
 import { jobView, operationOf } from './fake-backend.ts';
-import { at, type Setup, setup } from './http-door.ts';
+import { at, type Setup, setup } from './http-transport.ts';
 
 const ALL = { type: 'change', jobs: 'all', nodes: true, cluster: true };
 const NOBODY = { nodes: false, cluster: false };

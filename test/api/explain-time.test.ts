@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readScheduledTime } from '../../src/api/backend/nominal-time.ts';
-import { runsOfJob } from '../../src/api/backend/runs-of-job.ts';
-import { stepsOf } from '../../src/api/run-steps.ts';
+import { runsOfJob } from '../../src/api/reads/job-runs.ts';
+import { readScheduledTime } from '../../src/api/reads/scheduled-time.ts';
+import { stepsOf } from '../../src/api/runs/run-steps.ts';
 import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { FinishedRun } from '../../src/scheduler/state/intent.ts';
-import { finishedRun, jobView, runView } from '../../src/scheduler/state/reader.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { NodeRow, RunRow } from '../../src/scheduler/state/rows.ts';
-import type { RunView } from '../../src/scheduler/state/views.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { FinishedRun } from '../../src/scheduler/state/model/intent.ts';
+import { finishedRun, jobView, runView } from '../../src/scheduler/state/model/reader.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NodeRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { NOW_MS, runView as storedRun, jobView as storedView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 import { diskOf } from './machine-disk.ts';
 
 /** A job that is due each full hour from noon on, asked about at `nowMs` of its machine. */

@@ -1,5 +1,5 @@
 /** A server in memory: jobs and runs as plain maps, and levers for the tests that need it slow or failing. */
-import { TokenCache } from '../../src/api/access/tokens.ts';
+import { TokenCache } from '../../src/api/access/token-cache.ts';
 import type {
   Backend,
   Failed,
@@ -8,31 +8,31 @@ import type {
   OutputSearch,
   Submitted,
 } from '../../src/api/backend/backend.ts';
-import type { ChangeListener } from '../../src/api/backend/change-feed.ts';
-import type { StartsRange } from '../../src/api/backend/count-starts.ts';
-import type { AuditFilter, AuditView } from '../../src/api/backend/list-audit.ts';
-import { type ExecutionOrder, pageOf, sortKeyOf } from '../../src/api/backend/list-executions.ts';
-import type { FailureFilter, FailuresPage } from '../../src/api/backend/list-failures.ts';
-import type { JobFilter } from '../../src/api/backend/list-jobs.ts';
-import type { NotificationFilter, NotificationView } from '../../src/api/backend/list-messages.ts';
-import type { RunFilter, RunsPage } from '../../src/api/backend/list-runs.ts';
-import type { MissedRange, MissedTimes } from '../../src/api/backend/missed-times.ts';
-import { type ApiContext, CHANGE_STREAMS_MAX, type Operation, WAITING_REQUESTS_MAX } from '../../src/api/call.ts';
-import { API } from '../../src/api/operations.ts';
+import { API } from '../../src/api/dispatch.ts';
+import type { ChangeListener } from '../../src/api/reads/change-feed.ts';
+import type { StartsRange } from '../../src/api/reads/count-starts.ts';
+import type { AuditFilter, AuditView } from '../../src/api/reads/list-audit.ts';
+import { type ExecutionOrder, pageOf, sortKeyOf } from '../../src/api/reads/list-executions.ts';
+import type { FailureFilter, FailuresPage } from '../../src/api/reads/list-failures.ts';
+import type { JobFilter } from '../../src/api/reads/list-jobs.ts';
+import type { NotificationFilter, NotificationView } from '../../src/api/reads/list-notifications.ts';
+import type { RunFilter, RunsPage } from '../../src/api/reads/list-runs.ts';
+import type { MissedRange, MissedTimes } from '../../src/api/reads/missed-times.ts';
+import { type ApiContext, CHANGE_STREAMS_MAX, type Operation, WAITING_REQUESTS_MAX } from '../../src/api/request.ts';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
 import { noSuch } from '../../src/base/errors.ts';
 import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import type { MembershipAnswer, MembershipRequest } from '../../src/calls/membership-requests.ts';
 import type { OutputPart, OutputRange } from '../../src/executors/executor.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { fullJob, jobAtLevel, type ShortJob } from '../../src/jobs/job.ts';
 import type { LiveNode } from '../../src/jobs/job-check.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import type { Staleness } from '../../src/jobs/staleness.ts';
-import { Schedules } from '../../src/scheduler/leader/schedules.ts';
-import type { FinishedRun, JobResult, Result, Submission } from '../../src/scheduler/state/intent.ts';
-import type { RecordRow } from '../../src/scheduler/state/record-rows.ts';
-import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/settings.ts';
-import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../src/scheduler/state/views.ts';
+import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
+import type { FinishedRun, JobResult, Result, Submission } from '../../src/scheduler/state/model/intent.ts';
+import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
+import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../src/scheduler/state/model/views.ts';
 import { ALL_CHANGED, NOTHING_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { node } from './node-view.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CompletionQueue } from '../../src/api/follow-run.ts';
+import { CompletionQueue } from '../../src/api/runs/follow-run.ts';
 
 test('what promises bring comes in the order in which they bring it, a failure too', async () => {
   const coming = new CompletionQueue<string>();

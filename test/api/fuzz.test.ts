@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { writeJson } from '../../src/api/json-text.ts';
-import { dispatchRequest } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/dispatch.ts';
+import { writeJson } from '../../src/api/json.ts';
+import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
-import { EXECUTORS } from '../../src/jobs/options/executor-kinds.ts';
 import { fc } from '../helpers/seed.ts';
 import { bySize } from '../helpers/size.ts';
 import { jobView, operationOf } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 const RUNS = bySize({ quick: 75, all: 300, long: 300 });
 const FIELDS = DOCUMENT_FIELDS.map(({ json }) => json);

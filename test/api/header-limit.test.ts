@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { warningHeader } from '../../src/api/call.ts';
-import { HEADER_BYTES_MAX, limitHeader } from '../../src/api/doors/header-limit.ts';
-import { at, setup } from './http-door.ts';
+import { warningHeader } from '../../src/api/request.ts';
+import { HEADER_BYTES_MAX, limitHeader } from '../../src/api/transports/header-limit.ts';
+import { at, setup } from './http-transport.ts';
 
 const JOB = { name: 'x', command: 'true', targets: 1 };
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
-import { createNotReadyServer, createProbeServer } from '../../src/api/doors/fastify-probes.ts';
+import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
+import { createNotReadyServer, createProbeServer } from '../../src/api/transports/fastify-probes.ts';
 import type { Log } from '../../src/base/telemetry.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { FakeBackend, fakeContext, jobView } from './fake-backend.ts';
-import { at } from './http-door.ts';
+import { at } from './http-transport.ts';
 
 const TOKEN = 'a-token-that-nobody-guesses';
 

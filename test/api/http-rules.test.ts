@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { after, test } from 'node:test';
-import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
+import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
 import type { ErrorCode } from '../../src/base/errors.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import type { Log } from '../../src/base/telemetry.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
-import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
+import { DEFAULT_LIMITS } from '../../src/raft/core/state.ts';
 import { FakeBackend, fakeContext, jobView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 test('the node’s own page, probes and metrics', async () => {
   const { call } = setup();

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
-import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
-import { createNotReadyServer } from '../../src/api/doors/fastify-probes.ts';
+import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
+import { createNotReadyServer } from '../../src/api/transports/fastify-probes.ts';
 import { FakeBackend, fakeContext } from './fake-backend.ts';
 
 test('what clients ask while another door takes over the address is answered', async () => {

@@ -1,10 +1,10 @@
 /** No operation ignores in silence what a call says: at each door the answer names all that the operation does not read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ApiRequest, ApiTransport } from '../../src/api/call.ts';
+import { API, dispatchRequest } from '../../src/api/dispatch.ts';
 import { ignoredWarnings } from '../../src/api/ignored-input.ts';
-import { API, dispatchRequest } from '../../src/api/operations.ts';
-import type { OperationDefinition } from '../../src/api/rows/row.ts';
+import type { OperationDefinition } from '../../src/api/operation-definition.ts';
+import type { ApiRequest, ApiTransport } from '../../src/api/request.ts';
 import { FakeBackend, fakeContext, jobView, operationOf } from './fake-backend.ts';
 
 const STRAY = 'no_such_member';

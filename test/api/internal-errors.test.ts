@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { failedRequest } from '../../src/scheduler/state/quarantine.ts';
+import { failedRequest } from '../../src/scheduler/state/core/quarantine.ts';
 import { jobView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 test('the caller of a request that was rolled back learns that its job is quarantined', async () => {
   const { call, backend } = setup();

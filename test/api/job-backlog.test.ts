@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { at } from './http-door.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { at } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 test('a change to a job that is catching up is refused as overloaded, not for lack of a leader, and succeeds later', async () => {

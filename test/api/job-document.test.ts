@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readJobDocument } from '../../src/api/job-document.ts';
 import { writeJob } from '../../src/api/job-json.ts';
-import { unknownFieldsError } from '../../src/api/unknown-fields.ts';
+import { readJobDocument } from '../../src/api/jobs/job-document.ts';
+import { unknownFieldsError } from '../../src/api/jobs/unknown-fields.ts';
 import type { CodedError } from '../../src/base/errors.ts';
-import { writeInstant } from '../../src/jobs/instant.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import type { Json } from '../../src/jobs/job.ts';
+import { writeInstant } from '../../src/jobs/schedule/time/instant.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { jobView, NOW_MS } from './fake-backend.ts';
 
 const CONTEXT = {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobView, NOW_MS } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 const DOCUMENT = { name: 'job_name', command: '/bin/true', schedule: '@every 2m', tags: { my_role: 'web:1' } };
 

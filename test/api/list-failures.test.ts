@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JobEntries } from '../../src/api/backend/job-entry.ts';
-import { listFailures } from '../../src/api/backend/list-failures.ts';
-import { lastLine } from '../../src/api/output-text.ts';
+import { JobEntries } from '../../src/api/reads/job-entry.ts';
+import { listFailures } from '../../src/api/reads/list-failures.ts';
+import { lastLine } from '../../src/api/runs/output-text.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 import { diskOf } from './machine-disk.ts';
 
 const HOUR_MS = 60 * MINUTE_MS;

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JobEntries } from '../../src/api/backend/job-entry.ts';
-import { listNewestRuns } from '../../src/api/backend/list-newest-runs.ts';
-import { listRuns, type RunFilter, type RunsPage } from '../../src/api/backend/list-runs.ts';
-import { readRunsQuery, writeRunCursor } from '../../src/api/read-operations.ts';
+import { JobEntries } from '../../src/api/reads/job-entry.ts';
+import { listNewestRuns } from '../../src/api/reads/list-newest-runs.ts';
+import { listRuns, type RunFilter, type RunsPage } from '../../src/api/reads/list-runs.ts';
+import { readRunsQuery, writeRunCursor } from '../../src/api/runs/read-handlers.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import type { EnqueueOptions } from '../../src/jobs/run-terms.ts';
-import { UTC } from '../../src/jobs/zone.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
+import { UTC } from '../../src/jobs/schedule/time/zone.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { jobView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 import { diskOf } from './machine-disk.ts';
 
 /** Runs `<job> <n>` that end one each second, on nodes n1 and n2 in turn; every third fails. The last two stay open. */

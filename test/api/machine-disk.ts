@@ -1,6 +1,6 @@
-import { DiskReader } from '../../src/api/backend/disk-reader.ts';
-import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import { DiskReader } from '../../src/api/reads/disk-reader.ts';
+import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { ScanRange, Storage } from '../../src/store/storage.ts';
 import type { Machine } from '../scheduler/machine.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type MissedRange, readMissed } from '../../src/api/backend/missed-times.ts';
+import { type MissedRange, readMissed } from '../../src/api/reads/missed-times.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS, NOON_MS, schedules } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 

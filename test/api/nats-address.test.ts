@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseNatsAddress } from '../../src/api/doors/nats-address.ts';
+import { parseNatsAddress } from '../../src/api/transports/nats-address.ts';
 
 for (const [text, expected] of [
   ['nats://host', { servers: ['host:4222'] }],

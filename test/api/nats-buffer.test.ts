@@ -9,16 +9,16 @@ import {
   RETRY_MS,
   SHUTDOWN_MS,
   UNAVAILABLE_MS,
-} from '../../src/api/doors/nats-buffer.ts';
-import { REPORT_MS } from '../../src/api/doors/nats-drops.ts';
+} from '../../src/api/transports/nats-buffer.ts';
+import { REPORT_MS } from '../../src/api/transports/nats-drops.ts';
 import { type Labels, type LogFields, noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
-import { patchStatus } from '../../src/scheduler/state/applying.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { Intent } from '../../src/scheduler/state/intent.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow } from '../../src/scheduler/state/rows.ts';
+import { DEFAULT_LIMITS } from '../../src/raft/core/state.ts';
+import { patchStatus } from '../../src/scheduler/state/core/apply-context.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine } from '../scheduler/machine.ts';
 import { FakeBackend, fakeContext } from './fake-backend.ts';

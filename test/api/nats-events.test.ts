@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createInbox, type Msg } from 'nats';
-import { UNMONITORED_STREAM_MS } from '../../src/api/doors/nats-events.ts';
+import { UNMONITORED_STREAM_MS } from '../../src/api/transports/nats-events.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { until } from '../helpers/dev-node.ts';
 import { executionView, runView } from './fake-backend.ts';
-import { at } from './http-door.ts';
-import { codeOf, natsDoors } from './nats-door.ts';
+import { at } from './http-transport.ts';
+import { codeOf, natsDoors } from './nats-transport.ts';
 
 const { world, setup } = natsDoors();
 

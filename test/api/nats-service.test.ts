@@ -4,9 +4,9 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { type ServiceInfo, Svcm } from '@nats-io/services';
 import { connect, type Msg } from 'nats';
-import { parseNatsAddress } from '../../src/api/doors/nats-address.ts';
-import { startNatsService } from '../../src/api/doors/nats-service.ts';
 import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
+import { parseNatsAddress } from '../../src/api/transports/nats-address.ts';
+import { startNatsService } from '../../src/api/transports/nats-service.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import type { Json } from '../../src/jobs/job.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -15,8 +15,8 @@ import { KeptLog } from '../cluster/nats-world.ts';
 import { until } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { executionView, FakeBackend, fakeContext, GROUP, jobView, runView } from './fake-backend.ts';
-import { at } from './http-door.ts';
-import { codeOf, natsDoors } from './nats-door.ts';
+import { at } from './http-transport.ts';
+import { codeOf, natsDoors } from './nats-transport.ts';
 
 const DOCUMENT = '{"name": "job_name", "command": "/bin/true", "schedule": "@every 2m", "tags": {"my_role": "web:1"}}';
 

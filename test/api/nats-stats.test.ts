@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ServiceStats, Svcm } from '@nats-io/services';
 import { until } from '../helpers/dev-node.ts';
-import { natsDoors } from './nats-door.ts';
+import { natsDoors } from './nats-transport.ts';
 
 const { world, setup } = natsDoors();
 

@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect, headers as createHeaders } from 'nats';
-import { parseNatsAddress } from '../../src/api/doors/nats-address.ts';
-import { startNatsService } from '../../src/api/doors/nats-service.ts';
+import { parseNatsAddress } from '../../src/api/transports/nats-address.ts';
+import { startNatsService } from '../../src/api/transports/nats-service.ts';
 import type { ValidationError } from '../../src/base/errors.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { noMetrics } from '../../src/base/telemetry.ts';
-import { natsSubjects } from '../../src/jobs/nats-subjects.ts';
+import { natsSubjects } from '../../src/jobs/fields/nats-subjects.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { until } from '../helpers/dev-node.ts';
 import { isHeard, startNatsServer } from '../helpers/nats-server.ts';
 import { FakeBackend, fakeContext } from './fake-backend.ts';
-import { codeOf, natsDoors } from './nats-door.ts';
+import { codeOf, natsDoors } from './nats-transport.ts';
 import { jobView } from './views.ts';
 
 const { world, setup } = natsDoors();

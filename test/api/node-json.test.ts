@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { writeMember } from '../../src/api/views-json.ts';
+import { writeMember } from '../../src/api/view-json.ts';
 import { node } from './fake-backend.ts';
 
 test('a member is alive, has left, or has failed, in Serf’s words and numbers', () => {

@@ -1,5 +1,5 @@
 /** A node as a server shows it. */
-import type { NodeView } from '../../src/scheduler/state/views.ts';
+import type { NodeView } from '../../src/scheduler/state/model/views.ts';
 
 export function node(id: string, name: string, changes: Partial<NodeView> = {}): NodeView {
   return {

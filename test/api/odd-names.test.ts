@@ -1,7 +1,7 @@
 /** Users' names that are also names of what each JavaScript object has. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 for (const name of ['constructor', '__proto__', 'prototype']) {
   test(`a job named ${name} is put, read and deleted as any other`, async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { API } from '../../src/api/operations.ts';
-import { setup } from './http-door.ts';
+import { API } from '../../src/api/dispatch.ts';
+import { setup } from './http-transport.ts';
 
 test('each path of the API stands in the OpenAPI document, and each reference leads to a component', async () => {
   const { text: document, json } = await setup().call('GET', '/v1/openapi.json');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withEndingLine, withoutEndingLine } from '../../src/api/output-text.ts';
+import { withEndingLine, withoutEndingLine } from '../../src/api/runs/output-text.ts';
 
 test('the last line of an output says why the attempt failed, and can be taken off again', () => {
   for (const [outcome, reason, output, shown] of [

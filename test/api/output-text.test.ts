@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lastLine, OutputLines, type OutputPiece, OutputText } from '../../src/api/output-text.ts';
+import { lastLine, OutputLines, type OutputPiece, OutputText } from '../../src/api/runs/output-text.ts';
 import { fc } from '../helpers/seed.ts';
 
 test('text is whole and at its place however its bytes are cut, also when parts come twice', () => {

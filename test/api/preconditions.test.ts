@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 const JOB = { name: 'a', schedule: '@daily', command: 'date', targets: 1 };
 

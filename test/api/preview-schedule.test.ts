@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fullJob } from '../../src/jobs/job.ts';
 import { jobView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 function pathOf(query: Readonly<Record<string, string>>): string {
   return `/v1/schedule/preview?${new URLSearchParams(query).toString()}`;

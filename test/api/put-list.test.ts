@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { at, type Reply, setup } from './http-door.ts';
+import { at, type Reply, setup } from './http-transport.ts';
 
 function job(name: string, changes: object = {}) {
   return { name, schedule: '@hourly', command: 'date', targets: 1, ...changes };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readHttpCaller, readNatsCaller } from '../../src/api/doors/read-caller.ts';
+import { readHttpCaller, readNatsCaller } from '../../src/api/transports/read-caller.ts';
 import { formatCaller } from '../../src/jobs/caller.ts';
 
 const overHttp = (headers: Readonly<Record<string, string>>, address = '10.0.0.7') => readHttpCaller(headers, address);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobView, runView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 test('the failures of a job say how many nodes had its tags at the time that was missed', async () => {
   const { call, backend } = setup();

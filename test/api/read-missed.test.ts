@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NOW_MS } from './fake-backend.ts';
-import { setup } from './http-door.ts';
+import { setup } from './http-transport.ts';
 
 test('missed times of paused jobs are those of jobs whose pause is not over now', async () => {
   const { call, backend } = setup();

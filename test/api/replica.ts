@@ -1,11 +1,11 @@
 /** A second state machine that applies the server's log, so that rows can be inspected without touching the server's cache. */
 import assert from 'node:assert/strict';
-import type { Entry } from '../../src/raft/raft-protocol.ts';
+import type { Entry } from '../../src/raft/model/raft-protocol.ts';
 import { apply } from '../../src/scheduler/state/apply.ts';
-import { decodeCommand } from '../../src/scheduler/state/command.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import type { FireRow, StateRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { decodeCommand } from '../../src/scheduler/state/model/command.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import type { FireRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from '../scheduler/invariants.ts';
 import { Machine } from '../scheduler/machine.ts';
 

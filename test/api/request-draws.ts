@@ -4,7 +4,7 @@ import { type Random, randomInteger } from '../../src/base/random.ts';
 import { hashKey, partsOfRun } from '../../src/jobs/ids.ts';
 import { pick } from '../helpers/seed.ts';
 import { chance } from '../sim/draw.ts';
-import { at } from './http-door.ts';
+import { at } from './http-transport.ts';
 import { AGENT_ID, type ApiRequest, type VirtualCluster } from './virtual-cluster.ts';
 
 type Choices = Readonly<Record<string, (job: string) => unknown>>;

@@ -1,11 +1,11 @@
 /** Plays one seeded sequence of API requests, waits, clock jumps and crashes, and checks the cluster as it goes. */
 import assert from 'node:assert/strict';
 import { randomInteger } from '../../src/base/random.ts';
-import { ENQUEUE_DELAY_MS_MAX } from '../../src/jobs/run-terms.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { ENQUEUE_DELAY_MS_MAX } from '../../src/jobs/runs/enqueue-options.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { pick } from '../helpers/seed.ts';
 import { chance, sourceFor } from '../sim/draw.ts';
-import { at, type Reply } from './http-door.ts';
+import { at, type Reply } from './http-transport.ts';
 import { putPlainJob, RequestDraws } from './request-draws.ts';
 import { type ApiRequest, VirtualCluster } from './virtual-cluster.ts';
 

@@ -6,7 +6,7 @@ import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../src/executors/w
 import { NOTHING_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { jobView, NOW_MS } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 const WORK = { worker: '0'.repeat(32), jobs: ['resize'] };
 const TASK: WorkerTask = {

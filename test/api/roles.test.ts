@@ -1,13 +1,13 @@
 /** What each role may do, at both doors: each row of the table of operations says it, and here is asked for. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
-import { API } from '../../src/api/operations.ts';
+import { API } from '../../src/api/dispatch.ts';
+import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
 import { sha256Hex } from '../../src/base/hash.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { isAtLeast, ROLES, type Role } from '../../src/jobs/role.ts';
 import { FakeBackend, fakeContext, jobView, NOW_MS } from './fake-backend.ts';
-import { codeOf, natsDoors } from './nats-door.ts';
+import { codeOf, natsDoors } from './nats-transport.ts';
 
 const NAMES = Object.keys(ROLES) as readonly Role[];
 const { setup } = natsDoors();

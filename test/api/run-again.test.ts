@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { listRuns } from '../../src/api/backend/list-runs.ts';
-import { dispatchRequest } from '../../src/api/operations.ts';
-import type { Submission } from '../../src/scheduler/state/intent.ts';
+import { dispatchRequest } from '../../src/api/dispatch.ts';
+import { listRuns } from '../../src/api/reads/list-runs.ts';
+import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 import { diskOf } from './machine-disk.ts';
 import { overrides } from './run-overrides.ts';
 

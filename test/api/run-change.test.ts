@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { WRITTEN_INPUT } from '../../src/jobs/written-input.ts';
+import { WRITTEN_INPUT } from '../../src/jobs/values/raw-input.ts';
 import { jobView, runView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 function door(executor = 'shell', executorConfig: Record<string, string> = { command: 'date', env: 'A=1' }) {
   const { call, backend } = setup();

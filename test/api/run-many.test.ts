@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Submission } from '../../src/scheduler/state/intent.ts';
+import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import { jobView, runView } from './fake-backend.ts';
-import { setup } from './http-door.ts';
+import { setup } from './http-transport.ts';
 
 test('the payloads of many runs keep numbers that JavaScript would round', async () => {
   const { call, backend } = setup();

@@ -1,18 +1,18 @@
 /** The HTTP API in front of a real state machine, for tests that follow a caller's overrides to the executor. */
 import assert from 'node:assert/strict';
-import { hashOfToken } from '../../src/api/access/token-text.ts';
+import { hashOfToken } from '../../src/api/access/token-format.ts';
 import { executeItem } from '../../src/dispatcher/orders.ts';
-import { openSecrets } from '../../src/executors/secrets/open-secrets.ts';
+import { openSecrets } from '../../src/executors/open-secrets.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { ExecutorConfig } from '../../src/jobs/options/option-reader.ts';
 import type { Role } from '../../src/jobs/role.ts';
-import { readVariables, type Variables } from '../../src/jobs/variables.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { jobView } from '../../src/scheduler/state/reader.ts';
-import type { TokenLimits } from '../../src/scheduler/state/record-rows.ts';
+import { readVariables, type Variables } from '../../src/jobs/values/variables.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import type { TokenLimits } from '../../src/scheduler/state/model/record-rows.ts';
 import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
 import { type FakeBackend, NOW_MS } from './fake-backend.ts';
-import { at, type Reply, setup } from './http-door.ts';
+import { at, type Reply, setup } from './http-transport.ts';
 
 const TOKENS = {
   admin: { role: 'admin' },

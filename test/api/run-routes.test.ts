@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runIdOf } from '../../src/jobs/ids.ts';
 import { executionView, GROUP, jobView, NOW_MS, node, runView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 for (const url of ['/v1/jobs/a', '/v1/jobs/a/run']) {
   test(`POST ${url} waits for the end and answers with job, run and executions`, async () => {

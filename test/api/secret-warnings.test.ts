@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ApiContext } from '../../src/api/call.ts';
-import { secretWarnings } from '../../src/api/secret-operations.ts';
+import type { ApiContext } from '../../src/api/request.ts';
+import { secretWarnings } from '../../src/api/secrets/handlers.ts';
 import { SecretBox } from '../../src/cluster/secret-box.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
 import { FakeBackend } from './fake-backend.ts';

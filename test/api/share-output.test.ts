@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { allocateOutputBytes } from '../../src/api/read-output.ts';
+import { allocateOutputBytes } from '../../src/api/runs/read-output.ts';
 import { fc } from '../helpers/seed.ts';
 
 test('what fits is shown whole, what does not shows its tail, and later items keep theirs', () => {

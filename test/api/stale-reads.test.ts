@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { jobView } from './fake-backend.ts';
-import { at, type Reply, setup } from './http-door.ts';
-import { natsDoors } from './nats-door.ts';
+import { at, type Reply, setup } from './http-transport.ts';
+import { natsDoors } from './nats-transport.ts';
 
 const nats = natsDoors();
 

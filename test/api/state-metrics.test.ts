@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { StateMetrics } from '../../src/api/backend/state-metrics.ts';
-import { createPromMetrics } from '../../src/base/prom-metrics.ts';
+import { StateMetrics } from '../../src/api/telemetry/state-metrics.ts';
+import { createPromMetrics } from '../../src/base/metrics/prom-metrics.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 

@@ -1,7 +1,7 @@
 /** Times without a zone, as calls give them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dispatchRequest } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/dispatch.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { FakeBackend, fakeContext, jobView, NOW_MS, operationOf } from './fake-backend.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { sendTraces } from '../../src/api/backend/otel-traces.ts';
-import { createPromMetrics } from '../../src/base/prom-metrics.ts';
+import { sendTraces } from '../../src/api/telemetry/otel-traces.ts';
+import { createPromMetrics } from '../../src/base/metrics/prom-metrics.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import type { AskPost, PostRequest } from '../../src/messages/system-post.ts';
+import type { AskPost, PostRequest } from '../../src/messages/system-webhook.ts';
 import { Machine, SECOND_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 

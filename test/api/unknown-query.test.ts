@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobView } from './fake-backend.ts';
-import { at, setup } from './http-door.ts';
+import { at, setup } from './http-transport.ts';
 
 test('query fields that an operation does not read are ignored with a warning that names the one that was meant', async () => {
   const { call, backend } = setup();

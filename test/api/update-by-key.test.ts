@@ -1,10 +1,10 @@
 /** `on_same_key: update` and `postpone` change only what the call supplies. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { WRITTEN_INPUT } from '../../src/jobs/written-input.ts';
-import { runView } from '../../src/scheduler/state/reader.ts';
-import type { RunRow } from '../../src/scheduler/state/rows.ts';
-import { at, type Reply } from './http-door.ts';
+import { WRITTEN_INPUT } from '../../src/jobs/values/raw-input.ts';
+import { runView } from '../../src/scheduler/state/model/reader.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import { at, type Reply } from './http-transport.ts';
 import { type Overrides, overrides, variablesOf } from './run-overrides.ts';
 
 const SHELL = { command: 'cat', inputs: { city: 'Rome|Paris', size: 'small' } };

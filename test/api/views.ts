@@ -1,6 +1,6 @@
 /** Views as a backend gives them, for tests that care about a few of their fields. */
 import { fullJob } from '../../src/jobs/job.ts';
-import type { ExecutionView, JobView, RunView } from '../../src/scheduler/state/views.ts';
+import type { ExecutionView, JobView, RunView } from '../../src/scheduler/state/model/views.ts';
 
 export const NOW_MS = Date.UTC(2026, 10, 25, 12, 0, 0);
 export const GROUP = '1795608000000000007';

@@ -1,10 +1,10 @@
 /** A real server and an agent on a virtual clock, behind the real HTTP routes. Any internal error fails the test. */
 import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
-import { TokenCache } from '../../src/api/access/tokens.ts';
+import { TokenCache } from '../../src/api/access/token-cache.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import { NOOP_NOTIFIER } from '../../src/messages/messenger-actor.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryNetwork } from '../cluster/memory-transport.ts';
@@ -15,7 +15,7 @@ import { SimExecutor } from '../sim/sim-executor.ts';
 import { SimNode, type Surroundings } from '../sim/sim-node.ts';
 import { SimLog } from '../sim/sim-platform.ts';
 import { stateOf } from '../sim/standing.ts';
-import { type Reply, type Setup, setup } from './http-door.ts';
+import { type Reply, type Setup, setup } from './http-transport.ts';
 import { Replica } from './replica.ts';
 
 export interface ApiRequest {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DiskReader } from '../../src/api/backend/disk-reader.ts';
-import { WaitingRuns } from '../../src/api/backend/waiting-runs.ts';
 import { writeJob } from '../../src/api/job-json.ts';
-import { writeRun } from '../../src/api/views-json.ts';
+import type { DiskReader } from '../../src/api/reads/disk-reader.ts';
+import { WaitingRuns } from '../../src/api/reads/waiting-runs.ts';
+import { writeRun } from '../../src/api/view-json.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { jobView, runView } from '../../src/scheduler/state/reader.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { jobView, runView } from '../../src/scheduler/state/model/reader.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
 import { BackupContents } from '../../src/backup/contents.ts';
 import { type StateSource, stateItems } from '../../src/backup/state-items.ts';
-import { hashRow, State } from '../../src/scheduler/state/state.ts';
+import { hashRow, State } from '../../src/scheduler/state/core/state.ts';
 import type { Storage } from '../../src/store/storage.ts';
 import { runningClock } from '../helpers/running-clock.ts';
 import { makeFinish, makeJob } from '../scheduler/machine.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type JsonOut, writeJson } from '../../src/api/json-text.ts';
-import { compactJson, membersOf, parseExactly, partsOf } from '../../src/base/json-parts.ts';
+import { type JsonOut, writeJson } from '../../src/api/json.ts';
+import { compactJson, membersOf, parseExactly, partsOf } from '../../src/base/json/json-parts.ts';
 import { fc } from '../helpers/seed.ts';
 
 test('the parts of any list and of any object are its items and its values', () => {

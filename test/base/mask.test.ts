@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Mask } from '../../src/base/mask.ts';
+import { Mask } from '../../src/base/text/mask.ts';
 import { fc } from '../helpers/seed.ts';
 
 const SECRET = 'pa$$ "w/örd" + 1%';

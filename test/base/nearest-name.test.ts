@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nearestName } from '../../src/base/nearest-name.ts';
+import { nearestName } from '../../src/base/text/nearest-name.ts';
 
 const KNOWN = [
   'name',

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { test } from 'node:test';
-import { createPinoLog } from '../../src/base/pino-log.ts';
-import { rateLimited } from '../../src/base/rate-limited.ts';
+import { createPinoLog } from '../../src/base/log/pino-log.ts';
+import { rateLimited } from '../../src/base/log/rate-limited.ts';
 import { type Log, silentLog } from '../../src/base/telemetry.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
@@ -55,7 +55,7 @@ test('warnings beyond the rate are left out and counted, other levels pass', () 
   assert.deepEqual(seen, ['w1 {}', 'w2 {}', 'passes', 'w5 {"job":"a","omitted":2}', 'w6 {}']);
 });
 
-const LOG_URL = new URL('../../src/base/pino-log.js', import.meta.url).href;
+const LOG_URL = new URL('../../src/base/log/pino-log.js', import.meta.url).href;
 /** One line of the main thread, then one of a worker thread. */
 const TWO_THREADS = `
   const { Worker, isMainThread } = require('node:worker_threads');

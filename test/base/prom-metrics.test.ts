@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { METRICS } from '../../src/base/metrics.ts';
-import { createPromMetrics, mergePromTexts } from '../../src/base/prom-metrics.ts';
+import { METRICS } from '../../src/base/metrics/metrics.ts';
+import { createPromMetrics, mergePromTexts } from '../../src/base/metrics/prom-metrics.ts';
 
 test('each name of the table can be used by its kind with its labels', async () => {
   const metrics = createPromMetrics();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createPromMetrics, mergePromTexts } from '../../src/base/prom-metrics.ts';
-import { type LineFormat, PushLines } from '../../src/base/push-lines.ts';
+import { createPromMetrics, mergePromTexts } from '../../src/base/metrics/prom-metrics.ts';
+import { type LineFormat, PushLines } from '../../src/base/metrics/push-lines.ts';
 
 const STATSD: LineFormat = { node: 's1', tags: null, hasDkronNames: false };
 const DOGSTATSD: LineFormat = { ...STATSD, tags: ['env:prod'] };

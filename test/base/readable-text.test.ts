@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readableText } from '../../src/base/readable-text.ts';
+import { readableText } from '../../src/base/text/readable-text.ts';
 
 test('output that is not UTF-8 is read as Windows-1252, also beside UTF-8', () => {
   const latin = Buffer.from('Journée terminée', 'latin1');

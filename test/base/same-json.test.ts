@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isSameJson } from '../../src/base/same-json.ts';
+import { isSameJson } from '../../src/base/json/same-json.ts';
 
 test('values are the same JSON whatever the order of their keys is', () => {
   const same: readonly (readonly [unknown, unknown])[] = [

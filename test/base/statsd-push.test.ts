@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { after, test } from 'node:test';
-import { createPromMetrics } from '../../src/base/prom-metrics.ts';
-import { PACKET_BYTES_MAX, packetsOf, pushMetrics, type Resolve } from '../../src/base/statsd-push.ts';
+import { createPromMetrics } from '../../src/base/metrics/prom-metrics.ts';
+import { PACKET_BYTES_MAX, packetsOf, pushMetrics, type Resolve } from '../../src/base/metrics/statsd-push.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 
 const FORMAT = { node: 's1', tags: null, hasDkronNames: false };

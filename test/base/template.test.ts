@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { insideJson, parseTemplate } from '../../src/base/template.ts';
+import { insideJson, parseTemplate } from '../../src/base/text/template.ts';
 
 const NAMES = ['JobName', 'Success', 'Output', 'NodeName'];
 const VALUES = { JobName: 'backup', Success: 'false', Output: 'say "no"\n</b>', NodeName: 'a1' };

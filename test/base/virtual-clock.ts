@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../src/base/time.ts';
-import { type TimerOwner, VirtualTime } from '../../src/base/time-line.ts';
+import type { Clock, Timer } from '../../src/base/clock.ts';
+import { type TimerOwner, VirtualTime } from '../../src/base/virtual-time.ts';
 
 /**
  * Time that only moves when it is told to. Timers run in the order of their due time, those of one instant in the

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { until } from '../helpers/dev-node.ts';
-import { messengerOf } from '../messages/messenger-of.ts';
-import { sampleMessage } from '../messages/sample-message.ts';
+import { messengerOf } from '../messages/create-sender.ts';
+import { sampleMessage } from '../messages/sample-notification.ts';
 import { type EximServer, startEximServer } from './exim-server.ts';
 
 let server: EximServer;

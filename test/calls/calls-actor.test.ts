@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeCommand } from '../../src/scheduler/state/command.ts';
-import type { WriteCall } from '../../src/scheduler/state/intent.ts';
+import { encodeCommand } from '../../src/scheduler/state/model/command.ts';
+import type { WriteCall } from '../../src/scheduler/state/model/intent.ts';
 import { makeCall, makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
 import { leadingServer, Server } from '../scheduler/server.ts';
 

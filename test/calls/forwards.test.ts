@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Forwarder, type ForwardFrame, type ForwardMessage } from '../../src/calls/forwards.ts';
-import { decodeFrame } from '../../src/cluster/json-frame.ts';
+import { decodeFrame } from '../../src/cluster/transport/json-frame.ts';
 
 function setup() {
   const turnEnds: (() => void)[] = [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkChange, chooseDeadServer, UnreachableServers } from '../../src/calls/membership-rules.ts';
-import type { PeerStatus } from '../../src/raft/raft-protocol.ts';
+import type { PeerStatus } from '../../src/raft/model/raft-protocol.ts';
 import { statusOf } from './membership-status.ts';
 
 const nameOf = (node: string): string => node.toUpperCase();

@@ -1,4 +1,4 @@
-import type { PeerStatus, RaftStatus } from '../../src/raft/raft-protocol.ts';
+import type { PeerStatus, RaftStatus } from '../../src/raft/model/raft-protocol.ts';
 
 /** What a leader `a` says of servers that are all well, but for `change` of the nodes it is for. */
 export function statusOf(

@@ -5,7 +5,7 @@ import { createCallsActor } from '../../src/calls/calls-actor.ts';
 import type { CallsAnswer, CallsMessage } from '../../src/calls/calls-message.ts';
 import type { ForwardMessage } from '../../src/calls/forwards.ts';
 import type { MembershipAnswer, MembershipRequest } from '../../src/calls/membership-requests.ts';
-import type { RaftAnswer, RaftRequest, RaftStatus } from '../../src/raft/raft-protocol.ts';
+import type { RaftAnswer, RaftRequest, RaftStatus } from '../../src/raft/model/raft-protocol.ts';
 import type { Progress } from '../../src/scheduler/storage/state-actor.ts';
 import { RecordingLog, setup } from '../actors/harness.ts';
 import { Machine } from '../scheduler/machine.ts';

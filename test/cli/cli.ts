@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { after } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { createHttpTransport } from '../../src/api/doors/fastify-http.ts';
+import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { FakeBackend, fakeContext } from '../api/fake-backend.ts';
 

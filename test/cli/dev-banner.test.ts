@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeStart, type LocalRequest, putSampleJob } from '../../src/cli/node/dev-banner.ts';
+import { describeStart, type LocalRequest, putSampleJob } from '../../src/cli/startup/dev-banner.ts';
 import { serve } from './cli.ts';
 
 const NODE = { natsUrl: null, directory: '/data', isTemporary: false, version: '0.1.0', startMs: 100 };

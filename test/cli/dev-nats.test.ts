@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { programDirectories, startNatsServer, stopNatsServer } from '../../src/cli/node/system-nats-server.ts';
+import { programDirectories, startNatsServer, stopNatsServer } from '../../src/cli/startup/nats/system-nats-server.ts';
 
 test('a nats-server is found where the package of Debian puts it, after those on the PATH', () => {
   assert.deepEqual(programDirectories('/opt/bin::/usr/bin'), ['/opt/bin', '/usr/bin', '/usr/local/sbin', '/usr/sbin']);

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { type Log, noMetrics, silentLog } from '../../src/base/telemetry.ts';
-import { HttpCertificate } from '../../src/cli/node/http-certificate.ts';
-import { readCertificate, SecretFileReader } from '../../src/cli/node/secrets.ts';
+import { HttpCertificate } from '../../src/cli/startup/http-certificate.ts';
+import { readCertificate, SecretFileReader } from '../../src/cli/startup/secrets.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { makeCertificates } from '../helpers/certificates.ts';
 

@@ -5,9 +5,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { readClosures } from '../../src/cli/commands/closures-file.ts';
-import { closuresOf } from '../../src/cli/commands/icalendar.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
+import { readClosures } from '../../src/cli/formats/calendar-file.ts';
+import { closuresOf } from '../../src/cli/formats/icalendar.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 
 const NOW_MS = Date.UTC(2026, 11, 22);
 const options = { zones: createIntlZones(), nowMs: NOW_MS };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Command } from 'commander';
-import { addJobOptions, fieldsOf } from '../../src/cli/commands/job-options.ts';
+import { addJobOptions, fieldsOf } from '../../src/cli/commands/job/put-options.ts';
 
 test('the word in place of a number is for the server to read, and digits are a number', () => {
   const fields = ['All', '3'].map((targets) => {

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { runIdOf } from '../../src/jobs/ids.ts';
 import { GROUP, jobView, runView } from '../api/fake-backend.ts';
-import { at } from '../api/http-door.ts';
+import { at } from '../api/http-transport.ts';
 import { carillon, serve } from './cli.ts';
 
 test('an output that is cut begins with a whole line, and how much is missing goes to stderr', async () => {

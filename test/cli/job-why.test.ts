@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
 import { executionView, jobView, NOW_MS, runView } from '../api/fake-backend.ts';
 import { serve } from './cli.ts';
 

@@ -7,7 +7,7 @@ const COMMANDS = new URL('cli/commands/', BUILT);
 /** Packages have its routes as data. */
 const ROUTES = new URL('client/routes.js', BUILT).href;
 /** It checks jobs as servers do, and takes longer to load than most calls take. */
-const OF_SERVERS = new URL('api/job-document.js', BUILT).href;
+const OF_SERVERS = new URL('api/jobs/job-document.js', BUILT).href;
 
 test('commands that ask a server load none of its checks of jobs', () => {
   const files = readdirSync(COMMANDS, { recursive: true, encoding: 'utf8' }).filter((name) =>

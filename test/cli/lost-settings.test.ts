@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lostSettings } from '../../src/cli/commands/lost-settings.ts';
+import { lostSettings } from '../../src/cli/commands/job/lost-settings.ts';
 
 const BLANK = { retries: 0, tags: null, env: null, concurrency: 'allow', schedule: '@daily' };
 

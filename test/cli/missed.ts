@@ -1,4 +1,4 @@
-import type { MissedTimes } from '../../src/api/backend/missed-times.ts';
+import type { MissedTimes } from '../../src/api/reads/missed-times.ts';
 
 /** Times of one day that a job has missed, the newest first, each apart. */
 export function missed(clocks: readonly string[], others: Partial<MissedTimes['others']> = {}): MissedTimes {

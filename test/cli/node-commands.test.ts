@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import test from 'node:test';
 
-const START_URL = new URL('../../src/cli/node/node-commands.js', import.meta.url).href;
+const START_URL = new URL('../../src/cli/startup/node-commands.js', import.meta.url).href;
 
 test('a node whose first words nobody can read goes on', {
   skip: !existsSync('/dev/full') && 'needs /dev/full',

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
-import { advertisedAddress, reserveAddress, stopProcessWith } from '../../src/cli/node/node-parts.ts';
+import { advertisedAddress, reserveAddress, stopProcessWith } from '../../src/cli/startup/node-parts.ts';
 import { KeptLog } from '../cluster/nats-world.ts';
 
 const HOST = '127.0.0.1';

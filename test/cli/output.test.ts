@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { duration, outputText, relativeTime, table } from '../../src/cli/commands/output.ts';
+import { duration, outputText, relativeTime, table } from '../../src/cli/commands/common/output.ts';
 
 const NOW_MS = Date.UTC(2026, 10, 25, 12);
 

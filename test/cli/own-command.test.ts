@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { ownCommand } from '../../src/cli/node/dev-banner.ts';
+import { ownCommand } from '../../src/cli/startup/dev-banner.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'carillon-own-command-'));
 after(() => rmSync(root, { recursive: true }));

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { planJson } from '../../src/cli/commands/plan-text.ts';
+import { planJson } from '../../src/cli/commands/apply/plan-text.ts';
 import { serve } from './cli.ts';
 
 test('a plan for programs has each job as the server planned it, with its file', () => {

@@ -7,8 +7,8 @@ import type { BackupHead } from '../../src/backup/backup-file.ts';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
 import { packBackup } from '../../src/backup/pack-backup.ts';
 import { SecretBox } from '../../src/cluster/secret-box.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { RecordRow } from '../../src/scheduler/state/record-rows.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
 import { NOW_MS } from '../api/views.ts';
 import { serve } from './cli.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Backup } from '../../src/backup/backup-file.ts';
-import type { Session } from '../../src/cli/commands/client-command.ts';
-import { restoreJobs } from '../../src/cli/commands/restore-jobs.ts';
+import { restoreJobs } from '../../src/cli/commands/backup/restore-jobs.ts';
+import type { Session } from '../../src/cli/commands/common/session.ts';
 import type { ClientCall } from '../../src/client/client.ts';
-import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
-import { EMPTY_META } from '../../src/scheduler/state/state.ts';
+import { EMPTY_META } from '../../src/scheduler/state/core/state.ts';
+import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 
 test('a limit without a rate in the backup has none after it has replaced one with a rate', async () => {
   const asked: ClientCall[] = [];

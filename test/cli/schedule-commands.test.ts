@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fullJob } from '../../src/jobs/job.ts';
-import { Schedules } from '../../src/scheduler/leader/schedules.ts';
+import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
 import { jobView } from '../api/fake-backend.ts';
 import { serve } from './cli.ts';
 

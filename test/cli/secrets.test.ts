@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { CodedError } from '../../src/base/errors.ts';
-import { checkSecrets, type Secrets } from '../../src/cli/node/secrets.ts';
-import { loadSettings } from '../../src/cli/node/setting-options.ts';
 import { readSettings, settingsError } from '../../src/cli/settings/read-settings.ts';
 import type { NodeSettings } from '../../src/cli/settings/table.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
+import { checkSecrets, type Secrets } from '../../src/cli/startup/secrets.ts';
+import { loadSettings } from '../../src/cli/startup/setting-options.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 
 const ZONES = createIntlZones();
 const DIRECTORY = await mkdtemp(join(tmpdir(), 'carillon-secrets-'));

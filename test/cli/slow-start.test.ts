@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
-import { SLOW_MS, warnIfSlow } from '../../src/base/slow-work.ts';
-import { type LocalRequest, putSampleJob } from '../../src/cli/node/dev-banner.ts';
-import { waitUntilRunnable } from '../../src/cli/node/dev-node.ts';
+import { SLOW_MS, warnIfSlow } from '../../src/base/log/slow-start.ts';
+import { type LocalRequest, putSampleJob } from '../../src/cli/startup/dev-banner.ts';
+import { waitUntilRunnable } from '../../src/cli/startup/dev-node.ts';
 import { FakeBackend } from '../api/fake-backend.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { parseNatsAddress } from '../../src/api/doors/nats-address.ts';
-import { startNatsService } from '../../src/api/doors/nats-service.ts';
+import { parseNatsAddress } from '../../src/api/transports/nats-address.ts';
+import { startNatsService } from '../../src/api/transports/nats-service.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { openNatsClient } from '../../src/client/nats-client.ts';
 import { FakeBackend, fakeContext, jobView } from '../api/fake-backend.ts';

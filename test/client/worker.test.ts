@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { BODY_BYTES_MAX } from '../../src/api/json-text.ts';
-import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../src/api/rows/workers.ts';
+import { BODY_BYTES_MAX } from '../../src/api/json.ts';
+import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../src/api/workers/definitions.ts';
 import { type Work, Worker } from '../../src/client/worker.ts';
 
 type Told = NonNullable<WrittenWorkerCall['runs']>[number];

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { after, test } from 'node:test';
 import type { Server } from 'nats';
-import { dialNats } from '../../src/cluster/nats-dial.ts';
-import { clientOptions } from '../../src/cluster/nats-door.ts';
-import { BusyServers } from '../../src/cluster/redial.ts';
+import { dialNats } from '../../src/cluster/nats/nats-dial.ts';
+import { clientOptions } from '../../src/cluster/nats/nats-endpoint.ts';
+import { BusyServers } from '../../src/cluster/nats/reconnect-backoff.ts';
 
 test('a server that lets nobody in in time is left alone for longer each time, until one has let the node in', () => {
   const busy = new BusyServers();

@@ -9,7 +9,7 @@ import {
   type EnvelopeRejection,
   encodeEnvelope,
   NULL_ID,
-} from '../../src/cluster/envelope.ts';
+} from '../../src/cluster/transport/envelope.ts';
 import { type Arbitrary, fc } from '../helpers/seed.ts';
 
 const CLUSTER = 'c'.repeat(32);

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Announcement } from '../../src/cluster/discovery/announcement.ts';
+import type { Peer } from '../../src/cluster/discovery/peers.ts';
 import {
   type Decision,
   decideAgent,
   decideServer,
   type FormationView,
   type JoinProbe,
-} from '../../src/cluster/formation-rules.ts';
+} from '../../src/cluster/formation/formation-rules.ts';
 import type { GenesisPromise } from '../../src/cluster/identity.ts';
-import type { Peer } from '../../src/cluster/presence-peers.ts';
-import type { Announcement } from '../../src/cluster/presence-word.ts';
 
 /** Nodes are called by their number; the id of a lower number is lower. */
 const idOf = (number: number): string => `${number}`.repeat(32);

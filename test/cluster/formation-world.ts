@@ -5,8 +5,13 @@
 import assert from 'node:assert/strict';
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { Log } from '../../src/base/telemetry.ts';
-import { type Formed, formOrJoin } from '../../src/cluster/formation.ts';
-import { canHear, type Discovery, type DiscoveryMessage, type Participant } from '../../src/cluster/hall.ts';
+import {
+  canHear,
+  type Discovery,
+  type DiscoveryMessage,
+  type Participant,
+} from '../../src/cluster/discovery/discovery.ts';
+import { type Formed, formOrJoin } from '../../src/cluster/formation/formation.ts';
 import { type Identity, type IdentityFiles, openIdentity } from '../../src/cluster/identity.ts';
 import { VirtualClock, type VirtualClockView } from '../base/virtual-clock.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
-import { watchJobs } from '../../src/cluster/had-jobs.ts';
+import { watchJobs } from '../../src/cluster/discovery/had-jobs.ts';
 import { joinCluster, saveHadJobs } from '../../src/cluster/identity.ts';
 import { type NodeWanted, TestNode, World } from './formation-world.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Log } from '../../src/base/telemetry.ts';
-import { watchJobs } from '../../src/cluster/had-jobs.ts';
+import { watchJobs } from '../../src/cluster/discovery/had-jobs.ts';
 import {
   type IdentityFiles,
   markHasLog,

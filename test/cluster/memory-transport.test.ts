@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { encodeEnvelope, NULL_ID } from '../../src/cluster/envelope.ts';
-import type { Transport } from '../../src/cluster/transport.ts';
+import { encodeEnvelope, NULL_ID } from '../../src/cluster/transport/envelope.ts';
+import type { Transport } from '../../src/cluster/transport/transport.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { transportSuite } from '../suites/transport.ts';
 import { type AttachOptions, MemoryNetwork, type MemoryNetworkOptions } from './memory-transport.ts';

@@ -1,10 +1,10 @@
 import { strict as assert } from 'node:assert';
-import type { Clock } from '../../src/base/time.ts';
-import { type EnvelopeRejection, NULL_ID } from '../../src/cluster/envelope.ts';
-import type { Discovery } from '../../src/cluster/hall.ts';
-import type { Channel, Transport } from '../../src/cluster/transport.ts';
+import type { Clock } from '../../src/base/clock.ts';
+import type { Discovery } from '../../src/cluster/discovery/discovery.ts';
+import { type EnvelopeRejection, NULL_ID } from '../../src/cluster/transport/envelope.ts';
+import type { Channel, Transport } from '../../src/cluster/transport/transport.ts';
+import { MemoryHall } from './memory-discovery.ts';
 import { Endpoint } from './memory-endpoint.ts';
-import { MemoryHall } from './memory-hall.ts';
 
 /** A frame on its way, for whoever judges it. */
 export interface Passage {

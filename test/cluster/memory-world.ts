@@ -1,5 +1,5 @@
 import { VirtualClock } from '../base/virtual-clock.ts';
-import type { HallSubject } from '../suites/hall.ts';
+import type { HallSubject } from '../suites/discovery.ts';
 import { CLUSTER, KEY } from '../suites/strange-frames.ts';
 import type { TransportSubject } from '../suites/transport.ts';
 import { MemoryNetwork } from './memory-transport.ts';

@@ -12,9 +12,9 @@ import {
   type NatsConnectionOptions,
   openNatsConnection,
   PAYLOAD_BYTES_MIN,
-} from '../../src/cluster/nats-connection.ts';
-import { clientOptions, type NatsEndpoint } from '../../src/cluster/nats-door.ts';
-import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
+} from '../../src/cluster/nats/nats-connection.ts';
+import { clientOptions, type NatsEndpoint } from '../../src/cluster/nats/nats-endpoint.ts';
+import { DEFAULT_LIMITS } from '../../src/raft/core/state.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { makeCertificates } from '../helpers/certificates.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';

@@ -5,13 +5,13 @@ import { promisify } from 'node:util';
 import { type NatsConnection as Client, connect } from 'nats';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { type Log, type LogFields, type Metrics, silentLog } from '../../src/base/telemetry.ts';
-import { type NatsConnection, openNatsConnection } from '../../src/cluster/nats-connection.ts';
-import { openNatsDiscovery } from '../../src/cluster/nats-hall.ts';
-import { openNatsTransport, Subjects } from '../../src/cluster/nats-transport.ts';
-import type { Channel } from '../../src/cluster/transport.ts';
+import { type NatsConnection, openNatsConnection } from '../../src/cluster/nats/nats-connection.ts';
+import { openNatsDiscovery } from '../../src/cluster/nats/nats-discovery.ts';
+import { openNatsTransport, Subjects } from '../../src/cluster/nats/nats-transport.ts';
+import type { Channel } from '../../src/cluster/transport/transport.ts';
 import { findNatsServer, isHeard, type NatsServer, startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
-import type { HallSubject } from '../suites/hall.ts';
+import type { HallSubject } from '../suites/discovery.ts';
 import { CLUSTER, KEY } from '../suites/strange-frames.ts';
 import type { Life, TransportSubject } from '../suites/transport.ts';
 

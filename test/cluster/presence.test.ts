@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
-import type { Discovery, DiscoveryMessage } from '../../src/cluster/hall.ts';
-import { encodeFrame } from '../../src/cluster/json-frame.ts';
-import { Presence } from '../../src/cluster/presence.ts';
-import { PEERS_MAX, type Peer, Peers, STARTING_MAX } from '../../src/cluster/presence-peers.ts';
 import {
   ANSWERS_MAX,
   type Announcement,
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../src/cluster/presence-word.ts';
+} from '../../src/cluster/discovery/announcement.ts';
+import type { Discovery, DiscoveryMessage } from '../../src/cluster/discovery/discovery.ts';
+import { PEERS_MAX, type Peer, Peers, STARTING_MAX } from '../../src/cluster/discovery/peers.ts';
+import { Presence } from '../../src/cluster/discovery/presence.ts';
+import { encodeFrame } from '../../src/cluster/transport/json-frame.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { fc } from '../helpers/seed.ts';
 

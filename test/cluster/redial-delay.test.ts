@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { REDIAL_MS, RedialDelay } from '../../src/cluster/redial.ts';
+import { REDIAL_MS, RedialDelay } from '../../src/cluster/nats/reconnect-backoff.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
-import type { Discovery, DiscoveryMessage } from '../../src/cluster/hall.ts';
-import { Presence } from '../../src/cluster/presence.ts';
-import { encodeAnnouncement } from '../../src/cluster/presence-word.ts';
-import { watchRemoval } from '../../src/cluster/removal-watch.ts';
+import { encodeAnnouncement } from '../../src/cluster/discovery/announcement.ts';
+import type { Discovery, DiscoveryMessage } from '../../src/cluster/discovery/discovery.ts';
+import { Presence } from '../../src/cluster/discovery/presence.ts';
+import { watchRemoval } from '../../src/cluster/discovery/removal-watch.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 const OWN = '5'.repeat(32);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { REPLAY_WINDOW, ReplayWindow } from '../../src/cluster/seen-frames.ts';
+import { REPLAY_WINDOW, ReplayWindow } from '../../src/cluster/transport/replay-guard.ts';
 import { fc } from '../helpers/seed.ts';
 
 const HIGHEST = 2 ** 48 - 1;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SendWindow } from '../../src/cluster/send-window.ts';
+import { SendWindow } from '../../src/cluster/nats/send-window.ts';
 
 test('what is not confirmed fills the window; what is makes room', () => {
   const window = new SendWindow({ bytesMax: 100, markEveryBytes: 40 });

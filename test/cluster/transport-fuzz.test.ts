@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger } from '../../src/base/random.ts';
-import { NULL_ID } from '../../src/cluster/envelope.ts';
-import type { Channel } from '../../src/cluster/transport.ts';
+import { NULL_ID } from '../../src/cluster/transport/envelope.ts';
+import type { Channel } from '../../src/cluster/transport/transport.ts';
 import { pick, testRandom } from '../helpers/seed.ts';
 import { A, B, CLUSTER, seal } from '../suites/strange-frames.ts';
 import { NatsWorld } from './nats-world.ts';

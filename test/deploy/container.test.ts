@@ -4,7 +4,7 @@ import { chmod, mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { REPORT_DIRECTORY } from '../../src/executors/clients/system-container-report.ts';
+import { REPORT_DIRECTORY } from '../../src/executors/clients/container/system-container-report.ts';
 import { newClients, run, taskOf, textOf } from '../executors/running.ts';
 import { fileOfDebianPackage } from '../helpers/debian-package.ts';
 import { containerSuite } from '../suites/containers.ts';

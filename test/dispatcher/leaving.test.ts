@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL, SECOND_MS } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ExecuteItem } from '../../src/executors/protocol.ts';
-import type { Shortage } from '../../src/store/shortage.ts';
+import type { Shortage } from '../../src/store/disk-space.ts';
 import { ExecutorWorld } from './executor-world.ts';
 
 test('a beacon of a leader that has not welcomed this boot is answered with hello, a known one is not', async () => {

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { NODE_STALLED_STOP } from '../../src/executors/endings.ts';
 import type { FromHost } from '../../src/executors/hosts/host-protocol.ts';
 import { NodeLease } from '../../src/executors/hosts/node-lease.ts';
-import { OutputBudget } from '../../src/executors/hosts/system-growing-room.ts';
 import { machineMs } from '../../src/executors/hosts/system-machine-clock.ts';
+import { OutputBudget } from '../../src/executors/hosts/system-output-budget.ts';
 import { childWorkOf } from '../../src/executors/shell/shell-executor.ts';
 import { kernelKills } from '../../src/executors/shell/system-exit-causes.ts';
 import { ShellHost, type ShellHostOptions } from '../../src/executors/shell/system-shell-host.ts';
 import { SpawnLauncher } from '../../src/executors/shell/system-spawn-launcher.ts';
-import { describeEnding } from '../../src/jobs/outcome-words.ts';
+import { describeEnding } from '../../src/jobs/runs/describe-outcome.ts';
 import { taskOf, textOf } from './running.ts';
 import { line, ShellWorld } from './shell-world.ts';
 

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import test, { after } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import type { Ending, Task } from '../../src/executors/executor.ts';
-import { withInput } from '../../src/jobs/written-input.ts';
+import { withInput } from '../../src/jobs/values/raw-input.ts';
 import { until } from '../helpers/dev-node.ts';
 import { callOf, fixtures, LONG, newFunctions, run, taskOf, textOf } from './running.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { KubernetesApi } from '../../src/executors/clients/system-kubernetes-api.ts';
-import { follow } from '../../src/executors/clients/system-kubernetes-follow.ts';
+import { KubernetesApi } from '../../src/executors/clients/kubernetes/system-kubernetes-api.ts';
+import { follow } from '../../src/executors/clients/kubernetes/system-kubernetes-follow.ts';
 import { executorSuite, LARGE_OUTPUT_BYTES } from '../suites/executor.ts';
 import { KubernetesWorld, outputOf } from './kubernetes/world.ts';
 import { run, taskOf, textOf } from './running.ts';

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type JobContext, jobManifest, type KubernetesOptions } from '../../src/executors/clients/kubernetes-job.ts';
+import {
+  type JobContext,
+  jobManifest,
+  type KubernetesOptions,
+} from '../../src/executors/clients/kubernetes/kubernetes-job.ts';
 
 // https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-v1/#environment-variables
 test('dollar signs in secrets and results reach the pod as they are, and the user may name other variables', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TimedLines } from '../../src/executors/clients/kubernetes-log.ts';
+import { TimedLines } from '../../src/executors/clients/kubernetes/kubernetes-log.ts';
 
 const LOG =
   '2026-12-21T03:00:00.1Z one\n2026-12-21T03:00:00.2Z \n2026-12-21T03:00:00.3Z two 2026-12-21T03:00:00.4Z three';

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { AttemptFailure } from '../../src/executors/attempt-failure.ts';
+import type { KubernetesOptions } from '../../src/executors/clients/kubernetes/kubernetes-job.ts';
+import type { Job, Pod } from '../../src/executors/clients/kubernetes/kubernetes-status.ts';
+import type { KubernetesApi } from '../../src/executors/clients/kubernetes/system-kubernetes-api.ts';
+import { Obstacles } from '../../src/executors/clients/kubernetes/system-kubernetes-obstacles.ts';
 import { run as runClient } from '../../src/executors/clients/kubernetes-client.ts';
-import type { KubernetesOptions } from '../../src/executors/clients/kubernetes-job.ts';
-import type { Job, Pod } from '../../src/executors/clients/kubernetes-status.ts';
-import type { KubernetesApi } from '../../src/executors/clients/system-kubernetes-api.ts';
-import { Obstacles } from '../../src/executors/clients/system-kubernetes-obstacles.ts';
 import { blockedStop, timeLimitStop } from '../../src/executors/endings.ts';
-import { readOptions } from '../../src/jobs/options/read-options.ts';
-import { describeEnding } from '../../src/jobs/outcome-words.ts';
+import { readOptions } from '../../src/jobs/executor-kinds/read-options.ts';
+import { describeEnding } from '../../src/jobs/runs/describe-outcome.ts';
 import { KubernetesWorld, outputOf } from './kubernetes/world.ts';
 import { run, textOf } from './running.ts';
 

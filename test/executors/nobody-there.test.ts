@@ -5,8 +5,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { after, test } from 'node:test';
 import { messageOf } from '../../src/base/errors.ts';
 import { HttpExecutor } from '../../src/executors/http/http-executor.ts';
-import { sendMail } from '../../src/messages/system-mail.ts';
-import { sendPost } from '../../src/messages/system-post.ts';
+import { sendMail } from '../../src/messages/system-smtp.ts';
+import { sendPost } from '../../src/messages/system-webhook.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { callOf, newFunctions, run, taskOf, textOf } from './running.ts';
 

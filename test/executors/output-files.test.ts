@@ -4,7 +4,7 @@ import { closeSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readlinkSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { OutputBudget, type OutputBudgetOptions } from '../../src/executors/hosts/system-growing-room.ts';
+import { OutputBudget, type OutputBudgetOptions } from '../../src/executors/hosts/system-output-budget.ts';
 import { OutputFiles } from '../../src/executors/shell/system-output-files.ts';
 import { RunOutput } from '../../src/executors/shell/system-run-output.ts';
 import { until } from '../helpers/dev-node.ts';

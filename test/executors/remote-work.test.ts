@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RemoteWorkExecutor } from '../../src/executors/clients/remote-work-executor.ts';
+import { RemoteWorkExecutor } from '../../src/executors/clients/common/remote-work-executor.ts';
 import { failedEnding, MEMORY_STOP } from '../../src/executors/endings.ts';
 import type { Ending, Executor } from '../../src/executors/executor.ts';
 import { run, taskOf } from './running.ts';

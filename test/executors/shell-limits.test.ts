@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import test, { describe } from 'node:test';
 import type { Ending } from '../../src/executors/executor.ts';
 import type { Json } from '../../src/jobs/job.ts';
-import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
 import { LONG, newShell, run, taskOf, textOf } from './running.ts';
 import { line, ShellWorld } from './shell-world.ts';
 

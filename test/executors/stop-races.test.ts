@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { Ending } from '../../src/executors/executor.ts';
 import { NodeLease } from '../../src/executors/hosts/node-lease.ts';
-import { OutputBudget } from '../../src/executors/hosts/system-growing-room.ts';
+import { OutputBudget } from '../../src/executors/hosts/system-output-budget.ts';
 import { childWorkOf } from '../../src/executors/shell/shell-executor.ts';
 import { ShellHost } from '../../src/executors/shell/system-shell-host.ts';
 import { SpawnLauncher } from '../../src/executors/shell/system-spawn-launcher.ts';

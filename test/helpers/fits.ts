@@ -1,6 +1,6 @@
 /** Whether an answer is as its operation says it is: each field known, none missing, each of its type. */
-import { API } from '../../src/api/operations.ts';
-import type { Schema } from '../../src/base/shape.ts';
+import { API } from '../../src/api/dispatch.ts';
+import type { Schema } from '../../src/base/json/shape.ts';
 
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z$/;
 const FAULTS_MAX = 5;

@@ -1,5 +1,5 @@
 /** What tests read out of expressions for Prometheus. */
-import { METRICS } from '../../src/base/metrics.ts';
+import { METRICS } from '../../src/base/metrics/metrics.ts';
 
 /** Prometheus itself adds these. */
 const EVERYWHERE = ['job', 'instance', 'thread', 'le'];

@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/base/time.ts';
+import type { Clock } from '../../src/base/clock.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 /** A virtual clock that moves itself to its next timer whenever the event loop is idle: no waiting, no driving. */

@@ -1,7 +1,7 @@
 /** Tokens in a cluster of real servers: what one of them says holds on all, over HTTP and NATS. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { API } from '../../src/api/operations.ts';
+import { API } from '../../src/api/dispatch.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { carillon, type DevNode, until } from '../helpers/dev-node.ts';
 

@@ -5,10 +5,10 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { openBackup } from '../../src/backup/backup-file.ts';
-import { decodeRow } from '../../src/scheduler/state/row-bytes.ts';
-import type { MetaRow, RunRow, StateRow } from '../../src/scheduler/state/rows.ts';
-import { hashRow } from '../../src/scheduler/state/state.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import { hashRow } from '../../src/scheduler/state/core/state.ts';
+import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import type { MetaRow, RunRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { metricOf, temporaryDirectory, until } from '../helpers/dev-node.ts';
 

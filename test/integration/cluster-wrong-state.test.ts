@@ -1,8 +1,8 @@
 /** The state of one server is changed behind its back, so well that the server itself sees nothing. The others do. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import { State } from '../../src/scheduler/state/state.ts';
+import { State } from '../../src/scheduler/state/core/state.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { openCurrentState } from '../../src/scheduler/storage/state-names.ts';
 import { openSystemDisk } from '../../src/store/system-disk.ts';
 import { Cluster } from '../helpers/cluster.ts';

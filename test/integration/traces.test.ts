@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { Span } from '../../src/api/backend/run-spans.ts';
+import type { Span } from '../../src/api/telemetry/run-spans.ts';
 import { startDevNode, until } from '../helpers/dev-node.ts';
 
 test('shell, http and function jobs learn their trace, and a collector gets the span that it names', async () => {

@@ -8,7 +8,7 @@ import {
   nextBit60,
   previousBit,
   previousBit60,
-} from '../../src/jobs/bits.ts';
+} from '../../src/jobs/schedule/cron/bits.ts';
 import { fc } from '../helpers/seed.ts';
 
 const members = (max: number) => fc.uniqueArray(fc.nat(max), { maxLength: max + 1 });

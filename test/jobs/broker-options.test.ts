@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readOptions } from '../../src/jobs/options/read-options.ts';
+import { readOptions } from '../../src/jobs/executor-kinds/read-options.ts';
 
 test('a put warns of messages that their broker refuses, or that nobody can receive', () => {
   const pubsub = { project: 'shop', topic: 'orders' };

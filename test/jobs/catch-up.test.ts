@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { randomInteger } from '../../src/base/random.ts';
-import { readCalendar } from '../../src/jobs/calendar.ts';
-import { type FireSource, nextDue, type PlannedFire, planFires } from '../../src/jobs/catch-up.ts';
-import { closedAt, movedDays } from '../../src/jobs/closures.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { matchingDays } from '../../src/jobs/month-days.ts';
-import { countInstants, nextInstant } from '../../src/jobs/next.ts';
-import { parseSchedule } from '../../src/jobs/schedule.ts';
-import { UTC } from '../../src/jobs/zone.ts';
+import { closedAt, movedDays } from '../../src/jobs/schedule/business-days.ts';
+import { readCalendar } from '../../src/jobs/schedule/calendar.ts';
+import { type FireSource, nextDue, type PlannedFire, planFires } from '../../src/jobs/schedule/catch-up.ts';
+import { matchingDays } from '../../src/jobs/schedule/cron/cron.ts';
+import { countInstants, nextInstant } from '../../src/jobs/schedule/next.ts';
+import { parseSchedule } from '../../src/jobs/schedule/schedule.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { UTC } from '../../src/jobs/schedule/time/zone.ts';
 import { pick, testRandom } from '../helpers/seed.ts';
 import { sparseLine } from './cron-lines.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatDuration, parseDuration } from '../../src/jobs/duration.ts';
-import { parseInstant } from '../../src/jobs/instant.ts';
-import { parseSize } from '../../src/jobs/size.ts';
+import { formatDuration, parseDuration } from '../../src/jobs/schedule/time/duration.ts';
+import { parseInstant } from '../../src/jobs/schedule/time/instant.ts';
+import { parseSize } from '../../src/jobs/values/size.ts';
 import { fc } from '../helpers/seed.ts';
 
 test('durations are read as Go reads them, in whole ms', () => {

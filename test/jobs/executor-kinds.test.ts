@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EXECUTORS } from '../../src/jobs/options/executor-kinds.ts';
-import { readOptions } from '../../src/jobs/options/read-options.ts';
-import { WRITTEN_INPUT } from '../../src/jobs/written-input.ts';
+import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
+import { readOptions } from '../../src/jobs/executor-kinds/read-options.ts';
+import { WRITTEN_INPUT } from '../../src/jobs/values/raw-input.ts';
 
 for (const [executor, { options, task, payload }] of Object.entries(EXECUTORS)) {
   test(`the ${executor} executor reads the options that its table describes, and no others`, () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readOptions } from '../../src/jobs/options/read-options.ts';
+import { readOptions } from '../../src/jobs/executor-kinds/read-options.ts';
 
 const read = (headers: string) => readOptions('grpc', { url: '10.0.0.5:9000/shop.Orders/Close', headers }).type;
 

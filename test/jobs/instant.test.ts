@@ -7,9 +7,9 @@ import {
   readInstantIn,
   writeInstant,
   writeInstantIn,
-} from '../../src/jobs/instant.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { UTC, type ZoneTable } from '../../src/jobs/zone.ts';
+} from '../../src/jobs/schedule/time/instant.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { UTC, type ZoneTable } from '../../src/jobs/schedule/time/zone.ts';
 
 const zones = createIntlZones();
 const BERLIN = zones.table('Europe/Berlin') as ZoneTable;

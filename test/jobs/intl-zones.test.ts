@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { offsetAt, offsetPeriodAt, periodEndMs, periodStartMs, type ZoneTable } from '../../src/jobs/zone.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import {
+  offsetAt,
+  offsetPeriodAt,
+  periodEndMs,
+  periodStartMs,
+  type ZoneTable,
+} from '../../src/jobs/schedule/time/zone.ts';
 import { pick, testRandom } from '../helpers/seed.ts';
 
 const random = testRandom();

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../../src/jobs/job-check.ts';
 import { INPUT_BYTES_MAX } from '../../src/jobs/options/function-options.ts';
-import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
-import { zoneOf } from '../../src/jobs/timing.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
+import { zoneOf } from '../../src/jobs/schedule/schedule-check.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 
 const context: JobCheckContext = {
   zones: createIntlZones(),

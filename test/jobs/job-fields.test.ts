@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ValidationError } from '../../src/base/errors.ts';
 import type { Json } from '../../src/jobs/job.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
-import { DEFAULT_RETRY, type RetryPolicy } from '../../src/jobs/retry.ts';
+import { DEFAULT_RETRY, type RetryPolicy } from '../../src/jobs/runs/retry.ts';
 
 function retry(changes: Partial<RetryPolicy>): RetryPolicy {
   return { ...DEFAULT_RETRY, ...changes };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { configWithLimits } from '../../src/jobs/executor-kinds/job-limits.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
-import { configWithLimits } from '../../src/jobs/options/job-limits.ts';
 
 const MINUTE = { timeoutMs: 60_000 };
 const GIGABYTE = { memoryBytes: 2 ** 30 };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { randomInteger } from '../../src/base/random.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { countInstants, nextInstant, previousInstant, type ScheduleContext } from '../../src/jobs/next.ts';
-import { parseSchedule, type Schedule } from '../../src/jobs/schedule.ts';
+import { countInstants, nextInstant, previousInstant, type ScheduleContext } from '../../src/jobs/schedule/next.ts';
+import { parseSchedule, type Schedule } from '../../src/jobs/schedule/schedule.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { pick, testRandom } from '../helpers/seed.ts';
 import { fittingInstants, wallMinutes } from './brute-force.ts';
 import { CHANGING_ZONES } from './changing-zones.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { readUntil } from '../../src/jobs/pause.ts';
-import type { ZoneTable } from '../../src/jobs/zone.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import type { ZoneTable } from '../../src/jobs/schedule/time/zone.ts';
 
 /** A Thursday, 13:30 in Berlin. */
 const NOW_MS = Date.UTC(2026, 0, 1, 12, 30);

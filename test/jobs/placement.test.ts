@@ -10,7 +10,7 @@ import {
   placeRun,
   tagsOfNode,
   wantedTargets,
-} from '../../src/jobs/placement.ts';
+} from '../../src/jobs/placement/placement.ts';
 import { fc, testRandom } from '../helpers/seed.ts';
 
 const random = testRandom();

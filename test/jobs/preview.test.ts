@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { type Preview, previewTimes } from '../../src/jobs/preview.ts';
-import { parseSchedule } from '../../src/jobs/schedule.ts';
+import { type Preview, previewTimes } from '../../src/jobs/schedule/preview.ts';
+import { parseSchedule } from '../../src/jobs/schedule/schedule.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 
 const zones = createIntlZones();
 

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_RETRY, decideRetry, type RetryPolicy, readRetryHint, retryDelayMs } from '../../src/jobs/retry.ts';
+import {
+  DEFAULT_RETRY,
+  decideRetry,
+  type RetryPolicy,
+  readRetryHint,
+  retryDelayMs,
+} from '../../src/jobs/runs/retry.ts';
 
 const SECOND_MS = 1_000;
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { needsLevel9, parseSchedule, type Schedule } from '../../src/jobs/schedule.ts';
+import { needsLevel9, parseSchedule, type Schedule } from '../../src/jobs/schedule/schedule.ts';
 import { fc } from '../helpers/seed.ts';
 
 function scheduleOf(text: string): Schedule {

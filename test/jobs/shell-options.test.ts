@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { configWithLimits } from '../../src/jobs/executor-kinds/job-limits.ts';
+import { checkShellFields } from '../../src/jobs/executor-kinds/shell-fields.ts';
 import { fullJob, type Json } from '../../src/jobs/job.ts';
-import { configWithLimits } from '../../src/jobs/options/job-limits.ts';
-import { shellWarnings } from '../../src/jobs/options/shell-doubts.ts';
-import { checkShellFields } from '../../src/jobs/options/shell-fields.ts';
 import { readShellOptions } from '../../src/jobs/options/shell-options.ts';
-import { findBackgroundCommand, findMaskedPipeFailure } from '../../src/jobs/shell-tokens.ts';
+import { findBackgroundCommand, findMaskedPipeFailure } from '../../src/jobs/options/shell-syntax.ts';
+import { shellWarnings } from '../../src/jobs/options/shell-warnings.ts';
 
 function warningsOf(config: Readonly<Record<string, Json>>): string {
   const read = readShellOptions({ shell: 'true', ...config });

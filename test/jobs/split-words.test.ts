@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { splitWords } from '../../src/jobs/split-words.ts';
+import { splitWords } from '../../src/jobs/options/split-words.ts';
 import { fc } from '../helpers/seed.ts';
 
 const lines: readonly (readonly [line: string, words: readonly string[] | undefined])[] = [

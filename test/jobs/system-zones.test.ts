@@ -3,10 +3,10 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { openZones } from '../../src/jobs/system-zones.ts';
-import { isNewerData, offsetAt, type ZoneTable } from '../../src/jobs/zone.ts';
-import { legacyZoneWarning, zoneError } from '../../src/jobs/zone-names.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { openZones } from '../../src/jobs/schedule/time/system-zones.ts';
+import { isNewerData, offsetAt, type ZoneTable } from '../../src/jobs/schedule/time/zone.ts';
+import { legacyZoneWarning, zoneError } from '../../src/jobs/schedule/time/zone-names.ts';
 import { tzifFile } from './tzif-file.ts';
 
 const HOUR = 3_600;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { matchesSelector, validateSelector } from '../../src/jobs/placement.ts';
+import { matchesSelector, validateSelector } from '../../src/jobs/placement/placement.ts';
 
 test('a job asks for a value of a tag, for one of several, or for none of them', () => {
   const table: readonly (readonly [wanted: string, matching: readonly string[], others: readonly string[]])[] = [

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { parseTzif } from '../../src/jobs/tzif.ts';
-import { offsetAt, type ZoneTable } from '../../src/jobs/zone.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { parseTzif } from '../../src/jobs/schedule/time/tzif.ts';
+import { offsetAt, type ZoneTable } from '../../src/jobs/schedule/time/zone.ts';
 import { tzifFile } from './tzif-file.ts';
 
 const HOUR = 3_600;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JOB_FIELDS } from '../../src/jobs/job-fields.ts';
-import { joinVariables, readVariables, variablesText, writeVariables } from '../../src/jobs/variables.ts';
+import { joinVariables, readVariables, variablesText, writeVariables } from '../../src/jobs/values/variables.ts';
 
 test('variables are written with commas between, and as an object if a value holds one', () => {
   assert.equal(writeVariables({ A: '1', B: ' two ' }), 'A=1,B= two ');

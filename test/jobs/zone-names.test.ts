@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { WINDOWS_ZONES } from '../../src/jobs/windows-zones.ts';
-import { legacyZoneWarning, misleadingZoneWarning, unknownZone, zoneError } from '../../src/jobs/zone-names.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { WINDOWS_ZONES } from '../../src/jobs/schedule/time/windows-zones.ts';
+import {
+  legacyZoneWarning,
+  misleadingZoneWarning,
+  unknownZone,
+  zoneError,
+} from '../../src/jobs/schedule/time/zone-names.ts';
 
 const zones = createIntlZones();
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SystemClock } from '../../src/base/system-clock.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import { NotificationSender } from '../../src/messages/messenger.ts';
-import { buildNotificationConfig } from '../../src/messages/open-post.ts';
-import { NO_MESSAGES, sampleMessage } from './sample-message.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { buildNotificationConfig } from '../../src/messages/config.ts';
+import { NotificationSender } from '../../src/messages/sender.ts';
+import { NO_MESSAGES, sampleMessage } from './sample-notification.ts';
 
 test('a burst of mails arrives whole, over 4 connections', async () => {
   let [under, most, count] = [0, 0, 0];

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { startWebReceiver } from '../helpers/web-receiver.ts';
-import { messengerOf } from './messenger-of.ts';
-import { sampleMessage } from './sample-message.ts';
+import { messengerOf } from './create-sender.ts';
+import { sampleMessage } from './sample-notification.ts';
 
 test('a watchdog that was down gets no sign of a start when the run has ended, or may have', async () => {
   const receiver = await startWebReceiver();

@@ -1,14 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ValidationError } from '../../src/base/errors.ts';
-import type { Json } from '../../src/jobs/field-kinds.ts';
+import type { Notify } from '../../src/jobs/fields/notify.ts';
 import type { Happening } from '../../src/jobs/happening.ts';
-import type { Notify } from '../../src/jobs/notify.ts';
-import type { JobNotification } from '../../src/messages/message.ts';
-import { buildNotificationConfig, type NotificationSettings } from '../../src/messages/open-post.ts';
-import { recipientsOf, storedSubscriptions } from '../../src/messages/rules.ts';
-import { type Audience, matchingSubscriptions, type NotificationSubscription } from '../../src/messages/wishes.ts';
-import { NO_MESSAGES, sampleMessage } from './sample-message.ts';
+import type { Json } from '../../src/jobs/values/field-types.ts';
+import { buildNotificationConfig, type NotificationSettings } from '../../src/messages/config.ts';
+import type { JobNotification } from '../../src/messages/notification.ts';
+import { recipientsOf, storedSubscriptions } from '../../src/messages/routing.ts';
+import {
+  type Audience,
+  matchingSubscriptions,
+  type NotificationSubscription,
+} from '../../src/messages/subscriptions.ts';
+import { NO_MESSAGES, sampleMessage } from './sample-notification.ts';
 
 const HOOK = 'http://127.0.0.1:9/';
 const SETTINGS: NotificationSettings = { ...NO_MESSAGES, mailHost: '127.0.0.1' };

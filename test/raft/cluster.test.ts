@@ -9,7 +9,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
-import type { Configuration, ConfigurationChange, RaftAnswer } from '../../src/raft/raft-protocol.ts';
+import type { Configuration, ConfigurationChange, RaftAnswer } from '../../src/raft/model/raft-protocol.ts';
 import { type Node, World } from './world.ts';
 
 const SEEDS = Number(process.env['SEEDS'] ?? 40);

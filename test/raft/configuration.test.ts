@@ -1,9 +1,9 @@
 /** Two majorities at once, against counting one by one. That of one side alone is in `log-parts.test.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Electorate, jointCommittedIndex, jointVoteResult } from '../../src/raft/configuration.ts';
-import { changeMembership, leaveJoint, promoteLearners, VOTERS_MAX } from '../../src/raft/membership.ts';
-import type { Configuration, ConfigurationChange } from '../../src/raft/raft-protocol.ts';
+import { type Electorate, jointCommittedIndex, jointVoteResult } from '../../src/raft/model/configuration.ts';
+import { changeMembership, leaveJoint, promoteLearners, VOTERS_MAX } from '../../src/raft/model/membership.ts';
+import type { Configuration, ConfigurationChange } from '../../src/raft/model/raft-protocol.ts';
 import { type Arbitrary, fc } from '../helpers/seed.ts';
 
 const RUNS = { numRuns: 3_000 };

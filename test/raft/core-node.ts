@@ -1,11 +1,23 @@
 import assert from 'node:assert/strict';
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import { decodeConfiguration, type IndexedConfiguration, NO_CONFIGURATION } from '../../src/raft/configuration.ts';
-import { limitBytes } from '../../src/raft/log.ts';
-import { chainEntry } from '../../src/raft/log-record.ts';
-import { Raft } from '../../src/raft/raft.ts';
-import type { RaftLimits } from '../../src/raft/state.ts';
-import type { AppendWork, HardState, LogEntry, LogPoint, Message, Ready, StableLog } from '../../src/raft/types.ts';
+import { limitBytes } from '../../src/raft/core/log.ts';
+import { Raft } from '../../src/raft/core/raft.ts';
+import type { RaftLimits } from '../../src/raft/core/state.ts';
+import {
+  decodeConfiguration,
+  type IndexedConfiguration,
+  NO_CONFIGURATION,
+} from '../../src/raft/model/configuration.ts';
+import { chainEntry } from '../../src/raft/model/log-record.ts';
+import type {
+  AppendWork,
+  HardState,
+  LogEntry,
+  LogPoint,
+  Message,
+  Ready,
+  StableLog,
+} from '../../src/raft/model/types.ts';
 
 /** Entries 1, 2, … with these terms; the data says index and term, so equal places hold equal entries. */
 export function entriesOf(terms: readonly number[], firstIndex = 1, chainBefore = 0): LogEntry[] {

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { randomInteger } from '../../src/base/random.ts';
-import type { ConfigurationChange } from '../../src/raft/raft-protocol.ts';
+import type { ConfigurationChange } from '../../src/raft/model/raft-protocol.ts';
 import type { CoreNode } from './core-node.ts';
 import { CoreWorld } from './core-world.ts';
 

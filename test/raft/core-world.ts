@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
-import type { IndexedConfiguration } from '../../src/raft/configuration.ts';
-import type { ConfigurationChange } from '../../src/raft/raft-protocol.ts';
-import type { RaftLimits } from '../../src/raft/state.ts';
-import type { AppendWork, LogPoint, Message, ReadWork, Ready } from '../../src/raft/types.ts';
+import type { RaftLimits } from '../../src/raft/core/state.ts';
+import type { IndexedConfiguration } from '../../src/raft/model/configuration.ts';
+import type { ConfigurationChange } from '../../src/raft/model/raft-protocol.ts';
+import type { AppendWork, LogPoint, Message, ReadWork, Ready } from '../../src/raft/model/types.ts';
 import { CoreNode } from './core-node.ts';
 
 interface Snapshot {

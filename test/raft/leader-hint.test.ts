@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LeaderHint } from '../../src/raft/leader-hint.ts';
+import { LeaderHint } from '../../src/raft/actor/leader-hint.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 function watched() {

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { BlockEncoder, clusterHash } from '../../src/raft/log-record.ts';
-import { decodeMessage } from '../../src/raft/wire.ts';
+import { decodeMessage } from '../../src/raft/actor/wire.ts';
+import { BlockEncoder, clusterHash } from '../../src/raft/model/log-record.ts';
 import { CoreNode, network } from './core-node.ts';
 import { CLUSTER, type Node, World } from './world.ts';
 

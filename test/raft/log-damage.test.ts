@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { encodeBallot } from '../../src/raft/ballot.ts';
-import { NO_CONFIGURATION } from '../../src/raft/configuration.ts';
-import { decodeInstallMarker } from '../../src/raft/log-head.ts';
-import { bootstrapLog, hasLog } from '../../src/raft/log-open.ts';
-import { clusterHash } from '../../src/raft/log-record.ts';
-import { recordKey } from '../../src/raft/stable-entries.ts';
-import { UNKNOWN_CHAIN } from '../../src/raft/types.ts';
+import { encodeBallot } from '../../src/raft/log/ballot.ts';
+import { decodeInstallMarker } from '../../src/raft/log/log-head.ts';
+import { bootstrapLog, hasLog } from '../../src/raft/log/log-open.ts';
+import { recordKey } from '../../src/raft/log/stable-entries.ts';
+import { NO_CONFIGURATION } from '../../src/raft/model/configuration.ts';
+import { clusterHash } from '../../src/raft/model/log-record.ts';
+import { UNKNOWN_CHAIN } from '../../src/raft/model/types.ts';
 import { entriesOf } from './core-node.ts';
 import {
   allOf,

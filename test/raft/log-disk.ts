@@ -1,13 +1,13 @@
 /** Logs on a disk in memory, with virtual time, that can be crashed and damaged. */
 import assert from 'node:assert/strict';
 import { seededRandom } from '../../src/base/random.ts';
-import type { BallotFile } from '../../src/raft/ballot.ts';
-import { encodeConfiguration, NO_CONFIGURATION } from '../../src/raft/configuration.ts';
-import { openLogStore } from '../../src/raft/log-open.ts';
-import { chainEntry } from '../../src/raft/log-record.ts';
-import type { LogStore } from '../../src/raft/log-store.ts';
-import type { SnapshotMeta } from '../../src/raft/raft-protocol.ts';
-import type { AppendWork, HardState, LogEntry, LogPoint } from '../../src/raft/types.ts';
+import type { BallotFile } from '../../src/raft/log/ballot.ts';
+import { openLogStore } from '../../src/raft/log/log-open.ts';
+import type { LogStore } from '../../src/raft/log/log-store.ts';
+import { encodeConfiguration, NO_CONFIGURATION } from '../../src/raft/model/configuration.ts';
+import { chainEntry } from '../../src/raft/model/log-record.ts';
+import type { SnapshotMeta } from '../../src/raft/model/raft-protocol.ts';
+import type { AppendWork, HardState, LogEntry, LogPoint } from '../../src/raft/model/types.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryDatabase, type MemoryStorage } from '../store/memory-storage.ts';
 import { entriesOf } from './core-node.ts';

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { committedIndex, voteResult } from '../../src/raft/configuration.ts';
-import { RaftLog, Unstable } from '../../src/raft/log.ts';
-import { Inflights, Progress } from '../../src/raft/progress.ts';
-import { Raft } from '../../src/raft/raft.ts';
-import { UNKNOWN_CHAIN } from '../../src/raft/types.ts';
+import { RaftLog, Unstable } from '../../src/raft/core/log.ts';
+import { Inflights, Progress } from '../../src/raft/core/progress.ts';
+import { Raft } from '../../src/raft/core/raft.ts';
+import { committedIndex, voteResult } from '../../src/raft/model/configuration.ts';
+import { UNKNOWN_CHAIN } from '../../src/raft/model/types.ts';
 import { fc } from '../helpers/seed.ts';
 import { entriesOf, MemoryLog, ORIGIN } from './core-node.ts';
 

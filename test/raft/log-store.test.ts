@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { NO_CONFIGURATION } from '../../src/raft/configuration.ts';
-import { bootstrapLog, hasLog, openLogStore } from '../../src/raft/log-open.ts';
-import type { LogStore } from '../../src/raft/log-store.ts';
-import type { SnapshotMeta } from '../../src/raft/raft-protocol.ts';
-import { recordKey } from '../../src/raft/stable-entries.ts';
+import { bootstrapLog, hasLog, openLogStore } from '../../src/raft/log/log-open.ts';
+import type { LogStore } from '../../src/raft/log/log-store.ts';
+import { recordKey } from '../../src/raft/log/stable-entries.ts';
+import { NO_CONFIGURATION } from '../../src/raft/model/configuration.ts';
+import type { SnapshotMeta } from '../../src/raft/model/raft-protocol.ts';
 import { entriesOf } from './core-node.ts';
 import { allOf, appendTo, Disk, filled, LONG, NO_STATE, same, UUID, withConfigurations } from './log-disk.ts';
 

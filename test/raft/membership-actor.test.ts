@@ -1,8 +1,8 @@
 /** Membership, reads and wounds through the raft actor: what a server's other actors see of them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LogStore } from '../../src/raft/log-store.ts';
-import type { RaftAnswer, RaftStatus } from '../../src/raft/raft-protocol.ts';
+import type { LogStore } from '../../src/raft/log/log-store.ts';
+import type { RaftAnswer, RaftStatus } from '../../src/raft/model/raft-protocol.ts';
 import { type Node, World, type WorldOptions } from './world.ts';
 
 async function started(options: WorldOptions): Promise<World> {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Configurations, decodeConfiguration, encodeConfiguration } from '../../src/raft/configuration.ts';
-import { changeMembership, leaveJoint, promoteLearners } from '../../src/raft/membership.ts';
-import type { Configuration, ConfigurationChange, Learner } from '../../src/raft/raft-protocol.ts';
-import type { LogEntry } from '../../src/raft/types.ts';
+import { Configurations, decodeConfiguration, encodeConfiguration } from '../../src/raft/model/configuration.ts';
+import { changeMembership, leaveJoint, promoteLearners } from '../../src/raft/model/membership.ts';
+import type { Configuration, ConfigurationChange, Learner } from '../../src/raft/model/raft-protocol.ts';
+import type { LogEntry } from '../../src/raft/model/types.ts';
 
 function learner(node: string, becomesVoter = true, replaces: string | null = null): Learner {
   return { node, becomesVoter, replaces };

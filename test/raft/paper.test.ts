@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { NO_HINT } from '../../src/raft/replication.ts';
-import type { CoreRole, EntryId, LogEntry, LogPoint, Message } from '../../src/raft/types.ts';
+import { NO_HINT } from '../../src/raft/core/replication.ts';
+import type { CoreRole, EntryId, LogEntry, LogPoint, Message } from '../../src/raft/model/types.ts';
 import { type CoreNetwork, CoreNode, entriesOf, leaderOf, network, ORIGIN } from './core-node.ts';
 
 const T = 6;

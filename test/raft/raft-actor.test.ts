@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ProposeAnswer } from '../../src/raft/raft-protocol.ts';
+import type { ProposeAnswer } from '../../src/raft/model/raft-protocol.ts';
 import { type Node, World } from './world.ts';
 
 test('a lone voter leads at once and commits as soon as its own write is durable, with no tick between', async () => {

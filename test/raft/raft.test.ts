@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NO_CONFIGURATION } from '../../src/raft/configuration.ts';
-import { NO_HINT } from '../../src/raft/replication.ts';
-import type { AppendWork, LogEntry, LogPoint, Message } from '../../src/raft/types.ts';
+import { NO_HINT } from '../../src/raft/core/replication.ts';
+import { NO_CONFIGURATION } from '../../src/raft/model/configuration.ts';
+import type { AppendWork, LogEntry, LogPoint, Message } from '../../src/raft/model/types.ts';
 import { CoreNode, entriesOf, leaderOf, network, ORIGIN } from './core-node.ts';
 
 function append(term: number, previous: LogPoint, entries: readonly LogEntry[], commit = 0, from = '2'): Message {

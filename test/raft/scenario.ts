@@ -20,10 +20,10 @@
  *   status ID | raft-log ID | durable ID
  */
 import assert from 'node:assert/strict';
-import { decodeConfiguration } from '../../src/raft/configuration.ts';
-import type { Configuration, ConfigurationChange } from '../../src/raft/raft-protocol.ts';
-import type { RaftLimits } from '../../src/raft/state.ts';
-import type { AppendWork, LogEntry, Message, Ready, VoteRequest } from '../../src/raft/types.ts';
+import type { RaftLimits } from '../../src/raft/core/state.ts';
+import { decodeConfiguration } from '../../src/raft/model/configuration.ts';
+import type { Configuration, ConfigurationChange } from '../../src/raft/model/raft-protocol.ts';
+import type { AppendWork, LogEntry, Message, Ready, VoteRequest } from '../../src/raft/model/types.ts';
 import { CoreNode, entriesOf } from './core-node.ts';
 
 /** The text with the output of each command as it is now. */

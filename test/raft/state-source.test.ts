@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findStateSource, type StateSource } from '../../src/raft/log-open.ts';
-import type { LogStore } from '../../src/raft/log-store.ts';
+import { findStateSource, type StateSource } from '../../src/raft/log/log-open.ts';
+import type { LogStore } from '../../src/raft/log/log-store.ts';
 import type { Journal } from '../../src/store/journal.ts';
 import { Disk, LONG, STATE, UUID, withConfigurations } from './log-disk.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TickTimer } from '../../src/raft/tick-timer.ts';
+import { TickTimer } from '../../src/raft/actor/tick-timer.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 test('a tick wakes its actor once', () => {

@@ -1,7 +1,7 @@
 /** The core's side of a transfer; the names follow etcd's tests of the same. The shell's side is at the end. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Message } from '../../src/raft/types.ts';
+import type { Message } from '../../src/raft/model/types.ts';
 import { CoreNetwork, CoreNode, network } from './core-node.ts';
 import { World } from './world.ts';
 

@@ -1,10 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeConfiguration, encodeConfiguration } from '../../src/raft/configuration.ts';
-import { decodeInstallMarker, EMPTY_HEAD, encodeHead, encodeInstallMarker, readHead } from '../../src/raft/log-head.ts';
-import { BlockEncoder, clusterHash, decodeBlock, encodeBlock } from '../../src/raft/log-record.ts';
-import type { Message } from '../../src/raft/types.ts';
-import { decodeMessage, decodeTransfer, encodeMessage, encodeTransfer, type Transfer } from '../../src/raft/wire.ts';
+import {
+  decodeMessage,
+  decodeTransfer,
+  encodeMessage,
+  encodeTransfer,
+  type Transfer,
+} from '../../src/raft/actor/wire.ts';
+import {
+  decodeInstallMarker,
+  EMPTY_HEAD,
+  encodeHead,
+  encodeInstallMarker,
+  readHead,
+} from '../../src/raft/log/log-head.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../src/raft/model/configuration.ts';
+import { BlockEncoder, clusterHash, decodeBlock, encodeBlock } from '../../src/raft/model/log-record.ts';
+import type { Message } from '../../src/raft/model/types.ts';
 import { type Arbitrary, fc } from '../helpers/seed.ts';
 import { entriesOf } from './core-node.ts';
 

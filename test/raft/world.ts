@@ -4,13 +4,14 @@ import type { ActorRef } from '../../src/actors/actor.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
-import type { BallotFile } from '../../src/raft/ballot.ts';
-import { jointVoteResult } from '../../src/raft/configuration.ts';
-import { HEAD_KEY, type LogHead, readHead } from '../../src/raft/log-head.ts';
-import { bootstrapLog, openLogStore } from '../../src/raft/log-open.ts';
-import { BlockEncoder, clusterHash } from '../../src/raft/log-record.ts';
-import type { LogStore } from '../../src/raft/log-store.ts';
-import { createRaftActor } from '../../src/raft/raft-actor.ts';
+import type { RaftActorOptions, RaftMessage } from '../../src/raft/actor/driver.ts';
+import { decodeMessage } from '../../src/raft/actor/wire.ts';
+import type { BallotFile } from '../../src/raft/log/ballot.ts';
+import { HEAD_KEY, type LogHead, readHead } from '../../src/raft/log/log-head.ts';
+import { bootstrapLog, openLogStore } from '../../src/raft/log/log-open.ts';
+import type { LogStore } from '../../src/raft/log/log-store.ts';
+import { jointVoteResult } from '../../src/raft/model/configuration.ts';
+import { BlockEncoder, clusterHash } from '../../src/raft/model/log-record.ts';
 import type {
   ConfigurationChange,
   Entry,
@@ -19,9 +20,8 @@ import type {
   RaftStatus,
   SnapshotMeta,
   SnapshotPort,
-} from '../../src/raft/raft-protocol.ts';
-import type { RaftActorOptions, RaftMessage } from '../../src/raft/shell.ts';
-import { decodeMessage } from '../../src/raft/wire.ts';
+} from '../../src/raft/model/raft-protocol.ts';
+import { createRaftActor } from '../../src/raft/raft-actor.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock, type VirtualClockView } from '../base/virtual-clock.ts';
 import { MemoryDatabase, type MemoryStorage } from '../store/memory-storage.ts';

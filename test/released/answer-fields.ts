@@ -1,6 +1,6 @@
 /** Lists the fields of API responses, so that a removed or renamed field can be detected. */
-import type { OperationDefinition } from '../../src/api/rows/row.ts';
-import type { Schema } from '../../src/base/shape.ts';
+import type { OperationDefinition } from '../../src/api/operation-definition.ts';
+import type { Schema } from '../../src/base/json/shape.ts';
 
 /** Field names by owner: the title of a shared schema, or else the operation and the path within its response. */
 export function answerFields(

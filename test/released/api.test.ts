@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect, headers as natsHeaders } from 'nats';
-import { METRICS as KNOWN_METRICS } from '../../src/base/metrics.ts';
+import { METRICS as KNOWN_METRICS } from '../../src/base/metrics/metrics.ts';
 import { carillon, type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { type NatsServer, startNatsServer } from '../helpers/nats-server.ts';
 import { COMMAND_LINES, type CommandLine } from './a339be8/commands.ts';

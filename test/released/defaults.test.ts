@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { JOB_DEFAULTS } from '../../src/jobs/job-fields.ts';
-import { DEFAULT_DST_RULE } from '../../src/jobs/next.ts';
-import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
-import { DEFAULT_CLUSTER_SETTINGS, DEFAULT_KEEP_AUDIT_MS } from '../../src/scheduler/state/settings.ts';
-import { NEW_STATUS } from '../../src/scheduler/state/status-row.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
+import { DEFAULT_DST_RULE } from '../../src/jobs/schedule/next.ts';
+import { DEFAULT_CLUSTER_SETTINGS, DEFAULT_KEEP_AUDIT_MS } from '../../src/scheduler/state/model/settings.ts';
+import { NEW_STATUS } from '../../src/scheduler/state/model/status-row.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
 type Defaults = Readonly<Record<string, Readonly<Record<string, unknown>>>>;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { get } from 'node:http';
 import { test } from 'node:test';
-import { dispatchRequest } from '../../src/api/operations.ts';
+import { dispatchRequest } from '../../src/api/dispatch.ts';
 import { FakeBackend, fakeContext, jobView, operationOf } from '../api/fake-backend.ts';
 import { serve } from '../cli/cli.ts';
 import { unknownFields } from './a339be8/known-fields.ts';

@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { jobRow } from '../../src/scheduler/state/applying.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { jobView } from '../../src/scheduler/state/reader.ts';
-import type { JobRow } from '../../src/scheduler/state/rows.ts';
+import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeJob } from './machine.ts';
 

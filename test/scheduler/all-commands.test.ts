@@ -1,8 +1,8 @@
 /** No entry of the log may hold up the servers, whatever its command is and whatever users have chosen. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RUN_TARGETS_MAX } from '../../src/jobs/placement.ts';
-import type { Command } from '../../src/scheduler/state/command.ts';
+import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
+import type { Command } from '../../src/scheduler/state/model/command.ts';
 import { assertBounded } from './count-rows.ts';
 import { LARGEST, largeMachine } from './largest-entries.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { ATTEMPTS_PER_ENTRY_MAX } from '../../src/scheduler/state/large-run.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { WaitRow } from '../../src/scheduler/state/rows.ts';
-import { summarizeRun } from '../../src/scheduler/state/told-run.ts';
+import { ATTEMPTS_PER_ENTRY_MAX } from '../../src/scheduler/state/history/large-run.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import { summarizeRun } from '../../src/scheduler/state/notifications/run-summary.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NODE_STOPPED } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine } from './machine.ts';
 

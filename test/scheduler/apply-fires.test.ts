@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dueItems } from '../../src/scheduler/leader/chain.ts';
-import type { FireItem } from '../../src/scheduler/state/command.ts';
+import { dueItems } from '../../src/scheduler/leader/planning/chain.ts';
+import type { FireItem } from '../../src/scheduler/state/model/command.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS, schedules } from './machine.ts';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { apply } from '../../src/scheduler/state/apply.ts';
-import { jobRow } from '../../src/scheduler/state/applying.ts';
-import { type Command, decodeCommand } from '../../src/scheduler/state/command.ts';
-import { jobView } from '../../src/scheduler/state/reader.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, NameRow } from '../../src/scheduler/state/rows.ts';
-import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/settings.ts';
+import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
+import { type Command, decodeCommand } from '../../src/scheduler/state/model/command.ts';
+import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeJob, NOON_MS, SECOND_MS } from './machine.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Label } from '../../src/jobs/pause.ts';
-import type { PauseChange } from '../../src/scheduler/state/intent.ts';
+import type { PauseChange } from '../../src/scheduler/state/model/intent.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 

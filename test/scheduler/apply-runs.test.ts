@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import type { Target } from '../../src/scheduler/state/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { WaitRow } from '../../src/scheduler/state/rows.ts';
+import type { Target } from '../../src/scheduler/state/model/command.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { WaitRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 

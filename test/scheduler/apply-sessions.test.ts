@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { NodeRow } from '../../src/scheduler/state/rows.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { Machine, NOON_MS, SECOND_MS } from './machine.ts';
 
 function row(machine: Machine): NodeRow {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AUDIT_LISTS, AUDIT_MAX, type AuditList, type AuditRow } from '../../src/scheduler/state/audit-rows.ts';
-import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import { AUDIT_LISTS, AUDIT_MAX, type AuditList, type AuditRow } from '../../src/scheduler/state/model/audit-rows.ts';
+import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL, SECOND_MS } from './machine.ts';
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
-import { priorityOf } from '../../src/scheduler/leader/waiting.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { priorityOf } from '../../src/scheduler/leader/cache/wait-queue.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
 

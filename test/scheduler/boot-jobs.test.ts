@@ -1,11 +1,11 @@
 /** `@reboot`: the start of a machine starts jobs on its node, once, whoever leads. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MachineStart } from '../../src/jobs/machine-start.ts';
-import { BOOT_JOBS_MAX } from '../../src/scheduler/state/boot-jobs.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/rows.ts';
+import type { MachineStart } from '../../src/jobs/machine-boot.ts';
+import { BOOT_JOBS_MAX } from '../../src/scheduler/state/jobs/boot-jobs.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { Machine, makeJob } from './machine.ts';
 
 function setup() {

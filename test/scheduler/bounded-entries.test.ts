@@ -1,9 +1,9 @@
 /** No entry may take longer with what users choose: how many nodes a job runs on, how often it tries, how many children it has. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Command } from '../../src/scheduler/state/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import type { Command } from '../../src/scheduler/state/model/command.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { assertBounded } from './count-rows.ts';
 import { Machine, makeFinish, SECOND_MS } from './machine.ts';
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Caller } from '../../src/jobs/caller.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
-import { jobView, runView } from '../../src/scheduler/state/reader.ts';
-import { scopeOf } from '../../src/scheduler/state/requests.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { NodeRow, RunRow } from '../../src/scheduler/state/rows.ts';
+import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
+import { jobView, runView } from '../../src/scheduler/state/model/reader.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NodeRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { Machine, makeJob, SECOND_MS } from './machine.ts';
 
 const ANN: Caller = { door: 'http', name: 'ann@laptop', address: '10.0.0.7' };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { closeChain, dueItems, openChain } from '../../src/scheduler/leader/chain.ts';
-import { Schedules } from '../../src/scheduler/leader/schedules.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { closeChain, dueItems, openChain } from '../../src/scheduler/leader/planning/chain.ts';
+import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeJob, NOON_MS, SECOND_MS, schedules } from './machine.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createPromMetrics } from '../../src/base/prom-metrics.ts';
+import { createPromMetrics } from '../../src/base/metrics/prom-metrics.ts';
 import { type Log, silentLog } from '../../src/base/telemetry.ts';
 import { ClusterTime } from '../../src/scheduler/leader/cluster-time.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';

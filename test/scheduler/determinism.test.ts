@@ -71,7 +71,7 @@ test('nothing that apply calls reads a clock, a random number, a locale or the w
   assert.ok(files.size > 15, [...files.keys()].join('\n'));
   for (const [file, text] of files) {
     for (const pattern of forbidden) {
-      const isScan = file.endsWith('scheduler/state/state.ts') && pattern.source.includes('sort');
+      const isScan = file.endsWith('scheduler/state/core/state.ts') && pattern.source.includes('sort');
       if (!isScan) assert.doesNotMatch(code(text), pattern, path.relative(SOURCES, file));
     }
   }

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { EventRun, RunOutcome } from '../../src/scheduler/state/intent.ts';
-import { RESPONSE_RETENTION_MS } from '../../src/scheduler/state/requests.ts';
+import { RESPONSE_RETENTION_MS } from '../../src/scheduler/state/core/idempotency.ts';
+import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/model/command.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { EventRun, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { checkState } from './invariants.ts';
 import { Machine, makeSubmission, SECOND_MS } from './machine.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Intent } from '../../src/scheduler/state/intent.ts';
+import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { Machine, makeJob } from './machine.ts';
 
 const CHANGES = [

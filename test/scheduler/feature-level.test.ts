@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isAtLevel, KNOWN_LEVEL, neededBuild } from '../../src/scheduler/state/feature-level.ts';
-import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, NodeRow } from '../../src/scheduler/state/rows.ts';
-import { State } from '../../src/scheduler/state/state.ts';
+import { State } from '../../src/scheduler/state/core/state.ts';
+import { isAtLevel, KNOWN_LEVEL, neededBuild } from '../../src/scheduler/state/model/feature-level.ts';
+import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { Machine, NEXT_LEVEL } from './machine.ts';
 
 function raised(level = NEXT_LEVEL): Machine {

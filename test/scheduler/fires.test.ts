@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import type { ApplyContext } from '../../src/scheduler/state/applying.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { appendFire, resolveFire } from '../../src/scheduler/state/fires.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import type { ApplyContext } from '../../src/scheduler/state/core/apply-context.ts';
+import { appendFire, resolveFire } from '../../src/scheduler/state/history/fires.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { fc, pick } from '../helpers/seed.ts';
 import { checkLedger } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';

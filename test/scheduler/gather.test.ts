@@ -1,7 +1,7 @@
 /** `gather`: a burst of events has one run. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, SECOND_MS } from './machine.ts';
 
 function setup(gatherMs: number | null) {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { idIndex, newLeaderMeta } from '../../src/scheduler/state/id-index.ts';
-import type { MetaRow } from '../../src/scheduler/state/rows.ts';
-import { EMPTY_META } from '../../src/scheduler/state/state.ts';
+import { idIndex, newLeaderMeta } from '../../src/scheduler/state/cluster/id-index.ts';
+import { EMPTY_META } from '../../src/scheduler/state/core/state.ts';
+import type { MetaRow } from '../../src/scheduler/state/model/rows.ts';
 import { MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 
 const COPIED: MetaRow = { ...EMPTY_META, featureLevel: 9, appliedIndex: 100, loggedMs: NOON_MS, ledTerm: 3 };

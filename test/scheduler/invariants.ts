@@ -1,26 +1,26 @@
 import assert from 'node:assert/strict';
 import { partsOfRun, uidFromKey } from '../../src/jobs/ids.ts';
-import { countInstants } from '../../src/jobs/next.ts';
-import type { ScheduledJob } from '../../src/jobs/reading.ts';
 import { isFinished } from '../../src/jobs/run.ts';
-import { triggersOf } from '../../src/jobs/starts-by.ts';
-import { AUDIT_LISTS } from '../../src/scheduler/state/audit-rows.ts';
-import { calendarsOf } from '../../src/scheduler/state/calendars.ts';
-import { BOOT } from '../../src/scheduler/state/children.ts';
-import { pendingTriggers } from '../../src/scheduler/state/children-left.ts';
-import type { RecordRow } from '../../src/scheduler/state/record-rows.ts';
-import type { RequestRow } from '../../src/scheduler/state/request-row.ts';
-import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
-import { keys, padded } from '../../src/scheduler/state/row-keys.ts';
+import { countInstants } from '../../src/jobs/schedule/next.ts';
+import type { ScheduledJob } from '../../src/jobs/schedule/schedule-settings.ts';
+import { triggersOf } from '../../src/jobs/triggers.ts';
+import { calendarsOf } from '../../src/scheduler/state/cluster/calendars.ts';
+import { hashRow } from '../../src/scheduler/state/core/state.ts';
+import { BOOT } from '../../src/scheduler/state/dependencies/children.ts';
+import { pendingTriggers } from '../../src/scheduler/state/dependencies/deferred-children.ts';
+import { AUDIT_LISTS } from '../../src/scheduler/state/model/audit-rows.ts';
+import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
+import type { RequestRow } from '../../src/scheduler/state/model/request-row.ts';
+import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import { keys, padded } from '../../src/scheduler/state/model/row-keys.ts';
 import {
   type FireRow,
   type GenerationRow,
   NEVER_MS,
   type RunRow,
   type StateRow,
-} from '../../src/scheduler/state/rows.ts';
-import { hashRow } from '../../src/scheduler/state/state.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+} from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { type Machine, makeJob } from './machine.ts';
 
 /** What must hold of the rows after every entry. Throws at the first thing that does not. */

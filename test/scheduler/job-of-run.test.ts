@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { executeItem } from '../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import { jobOfRun } from '../../src/scheduler/state/applying.ts';
+import { jobOfRun } from '../../src/scheduler/state/core/apply-context.ts';
 import { Machine } from './machine.ts';
 
 test('a run by hand keeps what it was given, for its retries too, whatever becomes of its job', () => {

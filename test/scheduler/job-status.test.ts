@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
-import { withInput } from '../../src/jobs/written-input.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { withInput } from '../../src/jobs/values/raw-input.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, makeFinish } from './machine.ts';
 
 /** A job that is paused after its second failure in a row. */

@@ -1,15 +1,15 @@
 /** Of each command the entry that has most to do, in the largest state that limits allow, or one that shows as much. */
 
-import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json-text.ts';
+import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
 import type { Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { RUN_TARGETS_MAX } from '../../src/jobs/placement.ts';
-import type { EnqueueOptions } from '../../src/jobs/run-terms.ts';
-import { CHILDREN_MAX } from '../../src/scheduler/state/apply-jobs.ts';
-import { COMMAND_ITEMS_MAX, type Command, FINISHES_MAX, type Target } from '../../src/scheduler/state/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { Intent } from '../../src/scheduler/state/intent.ts';
-import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/settings.ts';
+import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
+import { CHILDREN_MAX } from '../../src/scheduler/state/jobs/apply-jobs.ts';
+import { COMMAND_ITEMS_MAX, type Command, FINISHES_MAX, type Target } from '../../src/scheduler/state/model/command.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent } from '../../src/scheduler/state/model/intent.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob } from './machine.ts';
 
 type Entries = { readonly [Type in Command['type']]: (machine: Machine) => Extract<Command, { readonly type: Type }> };

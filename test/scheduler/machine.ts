@@ -2,26 +2,27 @@ import { sha256Hex } from '../../src/base/hash.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { Attributed } from '../../src/jobs/caller.ts';
 import type { ExecutionOutcome, Finish } from '../../src/jobs/execution.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
-import { dueItems } from '../../src/scheduler/leader/chain.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { Roster } from '../../src/scheduler/leader/cache/roster.ts';
 import { complete } from '../../src/scheduler/leader/complete.ts';
-import { Roster } from '../../src/scheduler/leader/roster.ts';
-import { Schedules } from '../../src/scheduler/leader/schedules.ts';
+import { dueItems } from '../../src/scheduler/leader/planning/chain.ts';
+import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
 import { apply } from '../../src/scheduler/state/apply.ts';
-import { jobRow, statusRow } from '../../src/scheduler/state/applying.ts';
+import { jobRow, statusRow } from '../../src/scheduler/state/core/apply-context.ts';
+import { callOf, limitToFeatureLevel } from '../../src/scheduler/state/core/idempotency.ts';
+import { HASH_KEY, State } from '../../src/scheduler/state/core/state.ts';
 import {
   type Command,
   decodeCommand,
   encodeCommand,
   type FireItem,
   type Target,
-} from '../../src/scheduler/state/command.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { Intent, Result, Submission, WriteCall } from '../../src/scheduler/state/intent.ts';
-import { callOf, limitToFeatureLevel } from '../../src/scheduler/state/requests.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+} from '../../src/scheduler/state/model/command.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent, Result, Submission, WriteCall } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type {
   ExecutionRow,
   FireRow,
@@ -30,9 +31,8 @@ import type {
   NodeRow,
   RunRow,
   StateRow,
-} from '../../src/scheduler/state/rows.ts';
-import { HASH_KEY, State } from '../../src/scheduler/state/state.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+} from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { type CrashMode, MemoryDatabase } from '../store/memory-storage.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
-import { Roster } from '../../src/scheduler/leader/roster.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
+import { Roster } from '../../src/scheduler/leader/cache/roster.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { MINUTE_MS, makeFinish, NOON_MS, SECOND_MS } from './machine.ts';
 import { put, leadingServer as setup } from './server.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import type { JobResult } from '../../src/scheduler/state/intent.ts';
+import type { JobResult } from '../../src/scheduler/state/model/intent.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeJob, SECOND_MS } from './machine.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fullJob } from '../../src/jobs/job.ts';
-import { jobView } from '../../src/scheduler/state/reader.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, StateRow } from '../../src/scheduler/state/rows.ts';
-import { NEW_STATUS } from '../../src/scheduler/state/status-row.ts';
+import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { NEW_STATUS } from '../../src/scheduler/state/model/status-row.ts';
 
 const JOB = { uid: '0-1', job: fullJob({ name: 'a', schedule: '@hourly', executor: 'shell' }) } as JobRow;
 const STRETCH = { firstMs: 1_000, lastMs: 2_000, count: 2, reason: 'no-target' };

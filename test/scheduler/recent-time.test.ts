@@ -1,7 +1,7 @@
 /** `@at` with a time that has just passed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { writeInstant } from '../../src/jobs/instant.ts';
+import { writeInstant } from '../../src/jobs/schedule/time/instant.ts';
 import { NEXT_LEVEL, SECOND_MS } from './machine.ts';
 import { leadingServer, put, type Server } from './server.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RecordRow, Records } from '../../src/scheduler/state/record-rows.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import type { RecordRow, Records } from '../../src/scheduler/state/model/record-rows.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { Machine } from './machine.ts';
 
 const VIEWER: Records['token'] = { hash: 'a1', role: 'viewer' };

@@ -1,13 +1,13 @@
 /** What an operator sees of the scheduler's work: counters and log lines. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createPromMetrics } from '../../src/base/prom-metrics.ts';
+import { createPromMetrics } from '../../src/base/metrics/prom-metrics.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { executionIdOf, runIdOf } from '../../src/jobs/ids.ts';
 import type { Cause } from '../../src/jobs/run.ts';
 import { OutcomeCounter } from '../../src/scheduler/leader/count-outcomes.ts';
 import { Report } from '../../src/scheduler/leader/report.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { runView } from '../api/fake-backend.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RUN_TARGETS_MAX } from '../../src/jobs/placement.ts';
-import { DEFAULT_LIMITS } from '../../src/raft/state.ts';
-import { nodeShortageField, Roster } from '../../src/scheduler/leader/roster.ts';
-import { encodeCommand } from '../../src/scheduler/state/command.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { NodeRow } from '../../src/scheduler/state/rows.ts';
+import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
+import { DEFAULT_LIMITS } from '../../src/raft/core/state.ts';
+import { nodeShortageField, Roster } from '../../src/scheduler/leader/cache/roster.ts';
+import { encodeCommand } from '../../src/scheduler/state/model/command.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { Machine, makeJob, SECOND_MS } from './machine.ts';
 import { Server } from './server.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeCommand } from '../../src/scheduler/state/command.ts';
-import { decodeRow } from '../../src/scheduler/state/row-bytes.ts';
+import { decodeCommand } from '../../src/scheduler/state/model/command.ts';
+import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 
 test('a row or a command of another version is refused, with what to do', () => {
   for (const decode of [decodeRow, decodeCommand]) {

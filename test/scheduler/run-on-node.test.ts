@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RunOverrides } from '../../src/jobs/run.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine } from './machine.ts';
 
 function setup(): { readonly machine: Machine; readonly run: (change: RunOverrides) => readonly string[] | string } {

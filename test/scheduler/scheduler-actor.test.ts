@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../../src/scheduler/state/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../../src/scheduler/state/model/command.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { MINUTE_MS, makeJob, NOON_MS, SECOND_MS } from './machine.ts';
 import { put, Server, leadingServer as setup } from './server.ts';
 

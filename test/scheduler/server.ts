@@ -6,30 +6,30 @@ import { type Log, noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import { createCallsActor } from '../../src/calls/calls-actor.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer, WaitAnswer } from '../../src/calls/calls-message.ts';
 import { Forwarder, type ForwardFrame, type ForwardMessage } from '../../src/calls/forwards.ts';
-import { decodeFrame } from '../../src/cluster/json-frame.ts';
+import { decodeFrame } from '../../src/cluster/transport/json-frame.ts';
 import { Dispatcher } from '../../src/dispatcher/dispatcher.ts';
 import type { FromNode, ToNode } from '../../src/executors/protocol.ts';
-import type { Undelivered } from '../../src/messages/message.ts';
-import type { NotifierAnswer, NotifierMessage } from '../../src/messages/messenger-actor.ts';
-import type { NotificationSubscription } from '../../src/messages/wishes.ts';
-import type { Entry, ProposeAnswer, RaftAnswer, RaftEvent, RaftRequest } from '../../src/raft/raft-protocol.ts';
+import type { Undelivered } from '../../src/messages/notification.ts';
+import type { NotifierAnswer, NotifierMessage } from '../../src/messages/notifier-actor.ts';
+import type { NotificationSubscription } from '../../src/messages/subscriptions.ts';
+import type { Entry, ProposeAnswer, RaftAnswer, RaftEvent, RaftRequest } from '../../src/raft/model/raft-protocol.ts';
 import { ClusterTime } from '../../src/scheduler/leader/cluster-time.ts';
 import type { SchedulerMessage } from '../../src/scheduler/leader/leader.ts';
+import type { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
 import { createSchedulerActor } from '../../src/scheduler/leader/scheduler-actor.ts';
-import type { Schedules } from '../../src/scheduler/leader/schedules.ts';
-import { type Command, decodeCommand, encodeCommand } from '../../src/scheduler/state/command.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import type { CompleteAnswer, Intent, Submission, WriteCall } from '../../src/scheduler/state/intent.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { NodeRow } from '../../src/scheduler/state/rows.ts';
-import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/settings.ts';
+import { type Command, decodeCommand, encodeCommand } from '../../src/scheduler/state/model/command.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import type { CompleteAnswer, Intent, Submission, WriteCall } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
+import type { StoredAnswer } from '../../src/scheduler/storage/flusher.ts';
 import {
   createStateActor,
   type EventsMessage,
   type Progress,
   type StateMessage,
 } from '../../src/scheduler/storage/state-actor.ts';
-import type { StoredAnswer } from '../../src/scheduler/storage/storing.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { Machine, makeJob, makeSubmission, SECOND_MS } from './machine.ts';
 

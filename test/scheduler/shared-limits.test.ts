@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noSuch } from '../../src/base/errors.ts';
-import { UNITS_MAX } from '../../src/jobs/run-fields.ts';
-import type { LimitChange } from '../../src/jobs/shared-limit.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import { UNITS_MAX } from '../../src/jobs/fields/run-fields.ts';
+import type { LimitChange } from '../../src/jobs/placement/concurrency-limit.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from './machine.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { SnapshotMeta, SnapshotPort, SnapshotReader, SnapshotWriter } from '../../src/raft/raft-protocol.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { StateRow } from '../../src/scheduler/state/rows.ts';
-import { State } from '../../src/scheduler/state/state.ts';
+import type { SnapshotMeta, SnapshotPort, SnapshotReader, SnapshotWriter } from '../../src/raft/model/raft-protocol.ts';
+import { State } from '../../src/scheduler/state/core/state.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { createSnapshotPort, stateMeta } from '../../src/scheduler/storage/snapshot.ts';
 import { openStateStorage, replaceWithEmptyState } from '../../src/scheduler/storage/state-names.ts';
 import type { Disk } from '../../src/store/disk.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Entry } from '../../src/raft/raft-protocol.ts';
-import { encodeCommand } from '../../src/scheduler/state/command.ts';
+import type { Entry } from '../../src/raft/model/raft-protocol.ts';
+import { encodeCommand } from '../../src/scheduler/state/model/command.ts';
 import { ALL_CHANGED, CHANGED_JOBS_MAX, type Changes, joinChanges } from '../../src/scheduler/storage/changes.ts';
-import type { StoredAnswer } from '../../src/scheduler/storage/storing.ts';
+import type { StoredAnswer } from '../../src/scheduler/storage/flusher.ts';
 import { makeJob, SECOND_MS } from './machine.ts';
 import { leadingServer, put, Server } from './server.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
-import { scanAll } from '../../src/scheduler/leader/sweep.ts';
-import { encodeRow } from '../../src/scheduler/state/row-bytes.ts';
-import type { StateRow } from '../../src/scheduler/state/rows.ts';
-import { hashRow, State } from '../../src/scheduler/state/state.ts';
+import { scanAll } from '../../src/scheduler/leader/cache/sweep.ts';
+import { hashRow, State } from '../../src/scheduler/state/core/state.ts';
+import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { fc } from '../helpers/seed.ts';
 import { MemoryDatabase } from '../store/memory-storage.ts';

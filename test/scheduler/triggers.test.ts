@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { jobView } from '../../src/scheduler/state/reader.ts';
-import type { RunRow } from '../../src/scheduler/state/rows.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish } from './machine.ts';
 

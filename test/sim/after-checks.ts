@@ -5,13 +5,13 @@
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { CAUSE, type RunState } from '../../src/jobs/run.ts';
-import { triggersOf } from '../../src/jobs/starts-by.ts';
-import { pendingTriggers } from '../../src/scheduler/state/children-left.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, RunRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import { triggersOf } from '../../src/jobs/triggers.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { pendingTriggers } from '../../src/scheduler/state/dependencies/deferred-children.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import type { Ledger } from './ledger.ts';
 import { check } from './violation.ts';
 

@@ -1,13 +1,13 @@
 /** Whatever an entry does for a client stands in the record of who did what, written by the same entry. */
 
-import type { AuditList, AuditRow, VersionRow, VersionsRow } from '../../src/scheduler/state/audit-rows.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { idIndex } from '../../src/scheduler/state/id-index.ts';
-import type { Result } from '../../src/scheduler/state/intent.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
-import type { JobView } from '../../src/scheduler/state/views.ts';
+import { idIndex } from '../../src/scheduler/state/cluster/id-index.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { AuditList, AuditRow, VersionRow, VersionsRow } from '../../src/scheduler/state/model/audit-rows.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Result } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
+import type { JobView } from '../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 
 /** `jobs`: those that the entry has put, switched or deleted. `isNewRun`: it has begun the run that it answers with. */

@@ -5,7 +5,7 @@ import type { BackupItem } from '../../src/backup/backup-format.ts';
 import { packBackup } from '../../src/backup/pack-backup.ts';
 import { readBackup } from '../../src/backup/read-backup.ts';
 import { CodedError, messageOf } from '../../src/base/errors.ts';
-import type { RestoredRow } from '../../src/scheduler/state/restored.ts';
+import type { RestoredRow } from '../../src/scheduler/state/model/restore-types.ts';
 import type { SimNode } from './sim-node.ts';
 import { check, Violation } from './violation.ts';
 import type { World } from './world.ts';

@@ -5,10 +5,10 @@
  * And the rule that keeps entries cheap (I24): an entry looks at a few rows for each thing that the entry does, however many attempts a
  * run has had and however many children wait for it, and does so many things at most.
  */
-import type { Entry } from '../../src/raft/raft-protocol.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import type { StateRow } from '../../src/scheduler/state/rows.ts';
-import { State } from '../../src/scheduler/state/state.ts';
+import type { Entry } from '../../src/raft/model/raft-protocol.ts';
+import { State } from '../../src/scheduler/state/core/state.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
 import type { SimNode } from './sim-node.ts';
 import { check } from './violation.ts';
 import type { World } from './world.ts';

@@ -1,12 +1,12 @@
 /** The counters of a job are what its attempts have come to since its runs were last deleted, and no less than what was brought. */
 import { mayHaveStarted } from '../../src/jobs/execution.ts';
 import { parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
-import type { Command } from '../../src/scheduler/state/command.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { NameRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { Command } from '../../src/scheduler/state/model/command.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NameRow } from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { check } from './violation.ts';
 
 interface Counts {

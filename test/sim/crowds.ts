@@ -5,11 +5,11 @@
 
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import type { Intent } from '../../src/scheduler/state/intent.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/rows.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { letAllRun } from './pause.ts';
 import { stateOf } from './standing.ts';

@@ -5,11 +5,11 @@
  * a row: it must begin anew, from the log or from the leader (decision 0024).
  */
 import { type Random, randomInteger } from '../../src/base/random.ts';
-import { readBallot } from '../../src/raft/ballot.ts';
-import { HEAD_KEY, type LogHead } from '../../src/raft/log-head.ts';
-import { clusterHash } from '../../src/raft/log-record.ts';
-import { RECORD_PREFIX, recordKey } from '../../src/raft/stable-entries.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import { readBallot } from '../../src/raft/log/ballot.ts';
+import { HEAD_KEY, type LogHead } from '../../src/raft/log/log-head.ts';
+import { RECORD_PREFIX, recordKey } from '../../src/raft/log/stable-entries.ts';
+import { clusterHash } from '../../src/raft/model/log-record.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { MemoryDatabase } from '../store/memory-storage.ts';
 import { chance, pick, SOURCES, sourceFor } from './draw.ts';
 import { CLUSTER_UUID } from './members.ts';

@@ -4,13 +4,13 @@
  */
 import { hashKey, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import { isFinished } from '../../src/jobs/run.ts';
-import { isBatch } from '../../src/scheduler/state/batches.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import type { SerialQueueRow } from '../../src/scheduler/state/queue-rows.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import { NEVER_MS, type RunRow } from '../../src/scheduler/state/rows.ts';
-import { isKey } from '../../src/scheduler/state/run-keys.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import type { SerialQueueRow } from '../../src/scheduler/state/model/queue-rows.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { NEVER_MS, type RunRow } from '../../src/scheduler/state/model/rows.ts';
+import { isBatch } from '../../src/scheduler/state/queue/batches.ts';
+import { isKey } from '../../src/scheduler/state/queue/run-keys.ts';
 import { check } from './violation.ts';
 
 /** For an entry, and for a leader that has just begun. */

@@ -8,7 +8,7 @@ const BACKUP_AT_ANY_TIME: Place = {
 };
 
 const NAMESAKE_OF_EMPTY_CLUSTER: Place = {
-  file: 'cluster/presence-rules.js',
+  file: 'cluster/discovery/conflict-rules.js',
   find: 'if (here.hadJobs === false && here.clusterUuid !== identity.clusterUuid)',
   replace: 'if (false)',
 };
@@ -20,7 +20,7 @@ export const DISASTER_MISTAKES: readonly Mistake[] = [
     ...BACKUP_AT_ANY_TIME,
     also: [
       { file: 'backup/read-backup.js', find: 'checkWhole(item.row);', replace: ';' },
-      { file: 'scheduler/state/restore-rows.js', find: 'command.rows.some(isOfPartialState)', replace: 'false' },
+      { file: 'scheduler/state/cluster/restore.js', find: 'command.rows.some(isOfPartialState)', replace: 'false' },
     ],
     seedsMax: 60,
   },
@@ -36,7 +36,7 @@ export const DISASTER_MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a real server gives way to an empty one of its name that has started first',
-    file: 'cluster/presence-rules.js',
+    file: 'cluster/discovery/conflict-rules.js',
     find: 'if (isMember !== (here.clusterUuid !== null))',
     replace: 'if (self.stage === here.stage && isMember !== (here.clusterUuid !== null))',
     // The empty server also says that it never had jobs.
@@ -45,7 +45,7 @@ export const DISASTER_MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a real server does not start beside an empty cluster',
-    file: 'cluster/presence-rules.js',
+    file: 'cluster/discovery/conflict-rules.js',
     find: ' && peer.here.hadJobs !== false',
     replace: '',
     seedsMax: 10,
@@ -53,21 +53,21 @@ export const DISASTER_MISTAKES: readonly Mistake[] = [
   { name: 'a real server gives way to its namesake in an empty cluster', ...NAMESAKE_OF_EMPTY_CLUSTER, seedsMax: 10 },
   {
     name: 'a new cluster says that it is empty only after its first words',
-    file: 'cluster/formation.js',
+    file: 'cluster/formation/formation.js',
     find: 'presence.hadJobs = () => false;',
     replace: 'presence.hadJobs = () => undefined; presence.onBeat(() => { presence.hadJobs = () => false; });',
     seedsMax: 60,
   },
   {
     name: 'an empty cluster that restarts does not say that it is empty before its state is open',
-    file: 'cluster/presence.js',
+    file: 'cluster/discovery/presence.js',
     find: 'this.#identity.hadJobs',
     replace: 'undefined',
     seedsMax: 10,
   },
   {
     name: 'an empty cluster runs on beside the real one',
-    file: 'cluster/presence-rules.js',
+    file: 'cluster/discovery/conflict-rules.js',
     find: 'self.isEmpty === true',
     replace: 'false',
     seedsMax: 10,

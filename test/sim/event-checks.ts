@@ -1,5 +1,5 @@
 /** A webhook call or NATS message reaches at most one run of each job, however often it is delivered or retried. */
-import type { RunView } from '../../src/scheduler/state/views.ts';
+import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 
 /** Each event has a unique payload that starts with this. */

@@ -1,11 +1,11 @@
 /** Outside systems that call webhooks and publish NATS messages. They repeat deliveries, and some use a wrong secret. */
 import { createHmac } from 'node:crypto';
-import type { HookHeaders } from '../../src/api/call.ts';
+import type { HookHeaders } from '../../src/api/request.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import { randomInteger } from '../../src/base/random.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, NameRow } from '../../src/scheduler/state/rows.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
 import { EVENT_PREFIX } from './event-checks.ts';
 import { drawName, PLAIN_JOB } from './job-draws.ts';

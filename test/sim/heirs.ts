@@ -3,7 +3,7 @@
  * for the others must fail at the right moment. So each time that an entry is committed this asks whether it could
  * happen: all servers go down now, come up with what their disks have, and vote for whoever asks first.
  */
-import type { EntryId } from '../../src/raft/types.ts';
+import type { EntryId } from '../../src/raft/model/types.ts';
 import type { SimNode } from './sim-node.ts';
 import { check } from './violation.ts';
 import type { World } from './world.ts';

@@ -11,7 +11,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { messageOf } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
-import { watchJobs } from '../../src/cluster/had-jobs.ts';
+import { watchJobs } from '../../src/cluster/discovery/had-jobs.ts';
 import { World as HallWorld, TestNode } from '../cluster/formation-world.ts';
 import { between, chance, pick } from './draw.ts';
 import { Trace } from './trace.ts';

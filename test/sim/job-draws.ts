@@ -1,10 +1,10 @@
 /** The jobs that clients put. */
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
-import { DEFAULT_RETRY } from '../../src/jobs/retry.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { chance, pick } from './draw.ts';
 import { withOtherFields } from './job-field-draws.ts';
 

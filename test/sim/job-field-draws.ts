@@ -5,10 +5,10 @@
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { JOB_FIELDS } from '../../src/jobs/job-fields.ts';
-import { PRIORITY_MAX } from '../../src/jobs/run-terms.ts';
-import { isManualOnly, triggersOf } from '../../src/jobs/starts-by.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
+import { PRIORITY_MAX } from '../../src/jobs/runs/enqueue-options.ts';
+import { isManualOnly, triggersOf } from '../../src/jobs/triggers.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { chance, pick } from './draw.ts';
 import type { BasicField, JobDrawing } from './job-draws.ts';
 

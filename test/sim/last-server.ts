@@ -6,13 +6,13 @@
  */
 import type { Random } from '../../src/base/random.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
+import { successorUuid } from '../../src/cluster/discovery/successor.ts';
 import type { Identity } from '../../src/cluster/identity.ts';
-import { successorUuid } from '../../src/cluster/successor.ts';
 import { recoverServer } from '../../src/node/recover-server.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { MetaRow } from '../../src/scheduler/state/rows.ts';
-import { State } from '../../src/scheduler/state/state.ts';
+import { State } from '../../src/scheduler/state/core/state.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { MetaRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance } from './draw.ts';
 import type { Lost } from './invariants.ts';
 import { beBusy, begunBy, goOn, lostTwice, successorOf } from './lost-cluster.ts';

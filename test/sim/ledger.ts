@@ -1,21 +1,21 @@
 /**
  * The offline truth about nominal times: for each job, which instants its generations name, recomputed with
- * `src/jobs/next.ts` from what was put, and which of them have an outcome. Fed by the events of the committed log, and
+ * `src/jobs/schedule/next.ts` from what was put, and which of them have an outcome. Fed by the events of the committed log, and
  * compared with the rows of the state.
  */
 
-import { CATCH_UP_WINDOW_MS, nextDue } from '../../src/jobs/catch-up.ts';
 import type { FireOutcome, FireReason } from '../../src/jobs/fire.ts';
-import { countInstants, nextInstant } from '../../src/jobs/next.ts';
-import { triggersOf } from '../../src/jobs/starts-by.ts';
-import type { Zones } from '../../src/jobs/zone.ts';
-import { Schedules } from '../../src/scheduler/leader/schedules.ts';
-import { currentVersions } from '../../src/scheduler/state/calendars.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { FireRow, JobRow, StateRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
-import { fireTimeOf } from '../../src/scheduler/state/triggers.ts';
+import { CATCH_UP_WINDOW_MS, nextDue } from '../../src/jobs/schedule/catch-up.ts';
+import { countInstants, nextInstant } from '../../src/jobs/schedule/next.ts';
+import type { Zones } from '../../src/jobs/schedule/time/zone.ts';
+import { triggersOf } from '../../src/jobs/triggers.ts';
+import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
+import { currentVersions } from '../../src/scheduler/state/cluster/calendars.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { fireTimeOf } from '../../src/scheduler/state/history/triggers.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { FireRow, JobRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { listedRuns } from './vain-waits.ts';
 import { check } from './violation.ts';
 

@@ -4,7 +4,7 @@
  * the thread computes: what it has spent at one moment of the virtual clock passes before it does anything else.
  */
 import type { Turns } from '../../src/actors/system.ts';
-import type { Clock, Timer } from '../../src/base/time.ts';
+import type { Clock, Timer } from '../../src/base/clock.ts';
 import type { RunningNode } from '../../src/node/node.ts';
 import type { VirtualTurns } from '../actors/virtual-turns.ts';
 import type { VirtualClock, VirtualClockView } from '../base/virtual-clock.ts';

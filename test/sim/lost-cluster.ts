@@ -1,5 +1,5 @@
 /** A cluster that is about to be lost, and the one that goes on after it: from a backup (`way-back.ts`) or one server (`last-server.ts`). */
-import { idIndex } from '../../src/scheduler/state/id-index.ts';
+import { idIndex } from '../../src/scheduler/state/cluster/id-index.ts';
 import type { Lost } from './invariants.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { letAllRun } from './pause.ts';

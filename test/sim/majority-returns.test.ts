@@ -1,9 +1,9 @@
 /** The majority of the servers is lost for a while, and an agent that fits lives all the time: no run is missed for it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { FireRow } from '../../src/scheduler/state/rows.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { FireRow } from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { SOURCES, sourceFor } from './draw.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { LEADER_MS, quietWorld, untilLeader } from './quiet-world.ts';

@@ -1,5 +1,5 @@
 /** An operator who changes who votes: adds, removes, replaces and promotes servers, and in the end lets all vote. */
-import type { ConfigurationChange } from '../../src/raft/raft-protocol.ts';
+import type { ConfigurationChange } from '../../src/raft/model/raft-protocol.ts';
 import { chance, pick, SOURCES } from './draw.ts';
 import { nameOf } from './members.ts';
 import { Player } from './player.ts';

@@ -2,17 +2,18 @@
  * Messages about runs: each that is due is delivered in the end, whoever leads. If a receiver gets several copies of a message, all but
  * one say that they may be repeats. That one may come last: a server that leads no longer may not know it yet.
  */
+
+import type { Clock } from '../../src/base/clock.ts';
 import type { Random } from '../../src/base/random.ts';
-import type { Clock } from '../../src/base/time.ts';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { RunState } from '../../src/jobs/run.ts';
-import type { Notifier, Undelivered } from '../../src/messages/message.ts';
-import type { NotificationSubscription } from '../../src/messages/wishes.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import type { Notifier, Undelivered } from '../../src/messages/notification.ts';
+import type { NotificationSubscription } from '../../src/messages/subscriptions.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance, SOURCES, sourceFor } from './draw.ts';
 import { check } from './violation.ts';
 import type { World } from './world.ts';

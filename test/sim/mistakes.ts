@@ -23,7 +23,7 @@ export interface Mistake extends Place {
 
 /** Ids go on at the present time, which hides that they do not go on behind those of the lost cluster. */
 const IDS_BY_TIME: Place = {
-  file: 'scheduler/state/id-index.js',
+  file: 'scheduler/state/cluster/id-index.js',
   find: 'Math.max(indexOffset, nowMs * IDS_PER_MS - appliedIndex)',
   replace: 'indexOffset',
 };
@@ -32,14 +32,14 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a vote leaves before it is durable',
     reference: 2,
-    file: 'raft/election.js',
+    file: 'raft/core/election.js',
     find: 'state.sendAfterAppend(reply);',
     replace: 'state.send(reply);',
     seedsMax: 3,
   },
   {
     name: 'entries are acknowledged before they are durable',
-    file: 'raft/follower.js',
+    file: 'raft/core/follower.js',
     find: 'state.sendAfterAppend(state.flagIfRecovering({',
     replace: 'state.send(state.flagIfRecovering({',
     seedsMax: 3,
@@ -47,14 +47,14 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'the vote is forgotten with each change of role',
     reference: 3,
-    file: 'raft/state.js',
+    file: 'raft/core/state.js',
     find: 'this.leader = null;\n        this.electionElapsed = 0;',
     replace: 'this.leader = null;\n        this.vote = null;\n        this.electionElapsed = 0;',
     seedsMax: 3,
   },
   {
     name: 'a leader commits what it alone has',
-    file: 'raft/configuration.js',
+    file: 'raft/model/configuration.js',
     find: 'sorted[majority(sorted.length) - 1]',
     replace: 'sorted[0]',
     seedsMax: 3,
@@ -62,28 +62,28 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a late append cuts what a later one brought',
     reference: 4,
-    file: 'raft/log.js',
+    file: 'raft/core/log.js',
     find: 'if (fresh !== -1)\n            this.append(fresh === 0 ? entries : entries.slice(fresh));',
     replace: 'this.append(entries);',
     seedsMax: 60,
   },
   {
     name: 'a fire need not continue the chain',
-    file: 'scheduler/state/apply-fires.js',
+    file: 'scheduler/state/runs/apply-fires.js',
     find: 'item.generation === status.generation &&\n        item.previousMs === status.cursorMs &&',
     replace: '',
     seedsMax: 60,
   },
   {
     name: 'of several instants that are due only the newest fires',
-    file: 'scheduler/leader/chain.js',
+    file: 'scheduler/leader/planning/chain.js',
     find: '...planDue(job, isPaused, nowMs, backloggedSinceMs)]',
     replace: '...planDue(job, isPaused, nowMs, backloggedSinceMs).slice(-1)]',
     seedsMax: 3,
   },
   {
     name: 'a job that is disabled fires',
-    file: 'jobs/timeline.js',
+    file: 'jobs/schedule/timeline.js',
     find: 'if (disabled)',
     replace: 'if (disabled === null)',
     seedsMax: 10,
@@ -106,7 +106,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'request ids are not looked up',
     reference: 11,
-    file: 'scheduler/state/requests.js',
+    file: 'scheduler/state/core/idempotency.js',
     find: 'if (row === undefined)\n        return undefined;\n    if (row.bodyHash',
     replace: 'return undefined;\n    if (row.bodyHash',
     seedsMax: 3,
@@ -141,14 +141,14 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a new leader does not know what has waited since before its time',
-    file: 'scheduler/leader/picture.js',
+    file: 'scheduler/leader/cache/leader-cache.js',
     find: 'this.waiting.add(wait);',
     replace: '{ }',
     seedsMax: 20,
   },
   {
     name: 'a silent node is given up before its lease is over',
-    file: 'dispatcher/pulse.js',
+    file: 'dispatcher/failure-detector.js',
     find: '?? this.#sinceMs) > this.#limits.downMs',
     replace: '?? this.#sinceMs) > 200',
     seedsMax: 20,
@@ -179,14 +179,14 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a child whose ephemeral parent is gone cannot be toggled',
-    file: 'scheduler/state/children.js',
+    file: 'scheduler/state/dependencies/children.js',
     find: 'name === undefined ? orphansOf(state, parent) : statusRow(state, name.uid).children',
     replace: 'statusRow(state, name.uid).children',
     seedsMax: 60,
   },
   {
     name: 'the state of one server depends on who it is',
-    file: 'scheduler/state/apply-finishes.js',
+    file: 'scheduler/state/runs/apply-finishes.js',
     find: 'state.delete(keys.open(finish.execution));',
     replace: 'if (Math.random() > 0.01) state.delete(keys.open(finish.execution));',
     seedsMax: 3,
@@ -214,21 +214,21 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a hint alone deposes a leader that was heard a moment ago',
-    file: 'raft/election.js',
+    file: 'raft/core/election.js',
     find: 'const SILENT_TICKS = 2;',
     replace: 'const SILENT_TICKS = 0;',
-    also: [{ file: 'raft/leader-hint.js', find: 'if (leftMs <= 0)', replace: 'if (!(leftMs > Infinity))' }],
+    also: [{ file: 'raft/actor/leader-hint.js', find: 'if (leftMs <= 0)', replace: 'if (!(leftMs > Infinity))' }],
     seedsMax: 300,
   },
   {
     name: 'a transfer goes to a follower that is behind, and its log is not asked about',
-    file: 'raft/transfer.js',
+    file: 'raft/core/leadership-transfer.js',
     find: 'if (state.progressOf(to).match < state.log.lastIndex)\n        return false;',
     replace: '',
     // Alone each of the two does no harm: who is behind loses the vote, and who is level has the log for it.
     also: [
       {
-        file: 'raft/election.js',
+        file: 'raft/core/election.js',
         find: '!isRolledBack && state.log.isUpToDate(message.last)',
         replace: '!isRolledBack && (message.isTransfer || state.log.isUpToDate(message.last))',
       },
@@ -244,7 +244,7 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a candidate leads before its own vote is durable',
-    file: 'raft/election.js',
+    file: 'raft/core/election.js',
     find: ' || state.votes.get(state.id) !== true',
     replace: '',
     seedsMax: 1_000,
@@ -252,7 +252,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'entries of earlier terms are committed by counting',
     reference: 1,
-    file: 'raft/replication.js',
+    file: 'raft/core/replication.js',
     find: 'if (index <= log.committed || log.term(index) !== state.term)',
     replace: 'if (index <= log.committed)',
     seedsMax: 1_000,
@@ -260,18 +260,18 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a follower commits what its leader has, beyond what it knows to match',
     reference: 5,
-    file: 'raft/follower.js',
+    file: 'raft/core/follower.js',
     find: 'log.commitTo(Math.min(message.commit, lastMatching));',
     replace: 'log.commitTo(Math.min(message.commit, log.lastIndex));',
     // Followers are probed so exactly that the first entries they get cut what conflicts. Heartbeats bring none.
     also: [
       {
-        file: 'raft/replication.js',
+        file: 'raft/core/replication.js',
         find: 'const commit = Math.min(progress.match, state.log.committed);',
         replace: 'const commit = state.log.committed;',
       },
       {
-        file: 'raft/follower.js',
+        file: 'raft/core/follower.js',
         find: 'state.log.commitTo(message.commit);',
         replace: 'state.log.commitTo(Math.min(message.commit, state.log.lastIndex));',
       },
@@ -281,7 +281,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a read is answered by a new leader that has committed nothing yet',
     reference: 6,
-    file: 'raft/reads.js',
+    file: 'raft/core/reads.js',
     find: 'if (!state.readQueue.isDue || !state.hasCommittedInTerm)',
     replace: 'if (!state.readQueue.isDue)',
     seedsMax: 20,
@@ -289,7 +289,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a read asks no quorum whether its leader still leads',
     reference: 7,
-    file: 'raft/reads.js',
+    file: 'raft/core/reads.js',
     find: 'const position = jointCommittedIndex(state.electorate, ',
     replace: 'const position = readQueue.position || jointCommittedIndex(state.electorate, ',
     seedsMax: 1_000,
@@ -297,7 +297,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a write that ends late counts for the entries that took its place',
     reference: 8,
-    file: 'raft/raft.js',
+    file: 'raft/core/raft.js',
     find: 'if (receipt.term === term && receipt.last !== null)\n            log.unstable.stableTo(receipt.last);',
     replace:
       'if (receipt.last !== null && log.unstable.entry(receipt.last.index) !== undefined)\n            log.unstable.stableTo({ index: receipt.last.index, term: log.term(receipt.last.index) });',
@@ -306,7 +306,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'one who only learns counts for a majority',
     reference: 9,
-    file: 'raft/replication.js',
+    file: 'raft/core/replication.js',
     find: 'jointCommittedIndex(state.electorate, ',
     replace: 'jointCommittedIndex({ ...state.electorate, voters: state.log.configurations.members }, ',
     seedsMax: 300,
@@ -314,7 +314,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a snapshot leaves a tail that conflicts',
     reference: 10,
-    file: 'raft/follower.js',
+    file: 'raft/core/follower.js',
     find: 'if (log.matches(point)) {',
     replace: 'if (log.lastIndex >= point.index) {',
     seedsMax: 1_000,
@@ -332,7 +332,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a write that failed is taken for one that is done',
     reference: 13,
-    file: 'raft/log-store.js',
+    file: 'raft/log/log-store.js',
     find: 'this.#failure = storageFailed(error);',
     replace: 'show();',
     seedsMax: 20,
@@ -340,28 +340,28 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'what is missing in a log when it is opened is taken for a torn tail',
     reference: 14,
-    file: 'raft/log-open.js',
+    file: 'raft/log/log-open.js',
     find: 'durable, wound }',
     replace: 'durable, wound: null }',
-    also: [{ file: 'raft/log-open.js', find: 'wound: wound ?? found.wound', replace: 'wound: null' }],
+    also: [{ file: 'raft/log/log-open.js', find: 'wound: wound ?? found.wound', replace: 'wound: null' }],
     seedsMax: 300,
   },
   {
     name: 'a new leader counts only the nodes that it has heard',
-    file: 'dispatcher/pulse.js',
+    file: 'dispatcher/failure-detector.js',
     find: 'return !this.#heardMs.has(node) && nowMs - this.#sinceMs < this.#limits.awaitedMs;',
     replace: 'return false;',
     seedsMax: 60,
   },
   {
     name: 'a paused job goes on',
-    file: 'scheduler/state/apply-fires.js',
+    file: 'scheduler/state/runs/apply-fires.js',
     find: "return 'paused';",
     replace: "return '';",
     // The leader does not plan them either.
     also: [
       {
-        file: 'scheduler/leader/chain.js',
+        file: 'scheduler/leader/planning/chain.js',
         find: 'pausedUntilMs: pausedThroughMs(pauses)',
         replace: 'pausedUntilMs: 0',
       },
@@ -370,56 +370,56 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a run that is queued does not wait for the others',
-    file: 'scheduler/state/apply-ends.js',
+    file: 'scheduler/state/runs/apply-ends.js',
     find: 'if (!forbidsOverlap(job) ||',
     replace: 'if (true ||',
     seedsMax: 20,
   },
   {
     name: 'what a run takes of a shared limit is not counted',
-    file: 'scheduler/state/apply-limits.js',
+    file: 'scheduler/state/limits/shared-limits.js',
     find: 'changeUsed(state, limits, 1);',
     replace: '',
     seedsMax: 20,
   },
   {
     name: 'a deleted job gives back the units of runs that go on',
-    file: 'scheduler/state/remove-job.js',
+    file: 'scheduler/state/runs/purge.js',
     find: 'orphanUnits(state, run, attempts);',
     replace: 'orphanUnits(state, run, 0);',
     seedsMax: 40,
   },
   {
     name: 'a child that is disabled leaves no trace of its triggers',
-    file: 'scheduler/state/apply-ends.js',
+    file: 'scheduler/state/runs/apply-ends.js',
     find: 'if (child === undefined)',
     replace: 'if (child === undefined || child.job.disabled)',
     seedsMax: 20,
   },
   {
     name: 'a run that was stopped is tried again',
-    file: 'scheduler/state/apply-finishes.js',
+    file: 'scheduler/state/runs/apply-finishes.js',
     find: 'if (run.isStopped === true)',
     replace: 'if (run.isStopped === null)',
     seedsMax: 60,
   },
   {
     name: 'a message that was not delivered goes like the others',
-    file: 'scheduler/state/message-queue.js',
+    file: 'scheduler/state/notifications/notification-queue.js',
     find: 'if (undelivered?.length === 0)',
     replace: 'if (undelivered !== null)',
     seedsMax: 20,
   },
   {
     name: 'a new leader does not look for messages of the last one',
-    file: 'scheduler/leader/courier.js',
+    file: 'scheduler/leader/notification-dispatcher.js',
     find: 'this.#readDue();\n        if (this.#isGraceOver)',
     replace: 'if (this.#isGraceOver)',
     seedsMax: 20,
   },
   {
     name: 'a restored cluster goes on with the ids of the one that was lost',
-    file: 'scheduler/state/restore-rows.js',
+    file: 'scheduler/state/cluster/restore.js',
     find: 'idIndex(backup) + INDEX_GAP - meta.appliedIndex',
     replace: '0',
     also: [IDS_BY_TIME],
@@ -427,7 +427,7 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a recovered cluster goes on with the ids of the one that was lost',
-    file: 'scheduler/state/restore-rows.js',
+    file: 'scheduler/state/cluster/restore.js',
     find: '(meta.indexOffset ?? 0) + INDEX_GAP',
     replace: '(meta.indexOffset ?? 0)',
     also: [IDS_BY_TIME],
@@ -438,51 +438,53 @@ export const MISTAKES: readonly Mistake[] = [
   ...FIELD_MISTAKES,
   {
     name: 'messages about what a restore ends are sent before its end, and again after it',
-    file: 'scheduler/leader/courier.js',
+    file: 'scheduler/leader/notification-dispatcher.js',
     find: ' && !this.#isSuspended',
     replace: '',
     seedsMax: 160,
   },
   {
     name: 'a new leader does not say that the last one may have sent a message',
-    file: 'scheduler/leader/message-from.js',
+    file: 'scheduler/leader/render-notification.js',
     find: ' || writtenIn !== term',
     replace: '',
     seedsMax: 40,
   },
   {
     name: 'an old copy of a directory is taken for the newest',
-    file: 'raft/heard-logs.js',
+    file: 'raft/core/rollback-detection.js',
     find: 'if (state.isWounded || heard <= last)',
     replace: 'if (heard >= 0)',
     // It would still get no vote from those that know it.
-    also: [{ file: 'raft/election.js', find: '!state.isWounded && !isRolledBack &&', replace: '!state.isWounded &&' }],
+    also: [
+      { file: 'raft/core/election.js', find: '!state.isWounded && !isRolledBack &&', replace: '!state.isWounded &&' },
+    ],
     seedsMax: 20,
   },
   {
     name: 'the end of a run reads all its attempts',
-    file: 'scheduler/state/large-run.js',
+    file: 'scheduler/state/history/large-run.js',
     find: 'return targets * attempts > ATTEMPTS_PER_ENTRY_MAX;',
     replace: 'return false;',
     seedsMax: 120,
   },
   {
     name: 'one entry starts all children of its successes',
-    file: 'scheduler/state/children-left.js',
+    file: 'scheduler/state/dependencies/deferred-children.js',
     find: 'return work.children < STARTED_PER_ENTRY || !isAtLevel(state, 9);',
     replace: 'return true;',
     seedsMax: 120,
   },
   {
     name: 'a follower whose disk hangs keeps its leader in office',
-    file: 'raft/follower.js',
+    file: 'raft/core/follower.js',
     find: 'if (state.isDiskHanging)\n        return;',
     replace: '',
     seedsMax: 40,
   },
   {
     name: 'a run host forgets a result once it has told its node',
-    file: 'executors/hosts/kept-runs.js',
+    file: 'executors/hosts/retained-runs.js',
     find: 'if (!hasNode && ending.reason === NODE_STALLED_STOP.reason)',
     replace: 'if (hasNode || ending.reason === NODE_STALLED_STOP.reason)',
     seedsMax: 40,

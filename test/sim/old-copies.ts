@@ -7,7 +7,7 @@
  * A copy of an earlier boot is refused in the hall, which has a world of its own (`test/cluster/formation-world.ts`).
  */
 import type { Random } from '../../src/base/random.ts';
-import { PEER_INDEXES_KEY, readPeerIndexes } from '../../src/raft/heard-logs.ts';
+import { PEER_INDEXES_KEY, readPeerIndexes } from '../../src/raft/core/rollback-detection.ts';
 import type { MemoryDrive } from '../store/memory-disk.ts';
 import { chance, pick, SOURCES, sourceFor } from './draw.ts';
 import type { SimNode } from './sim-node.ts';

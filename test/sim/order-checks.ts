@@ -3,11 +3,11 @@
  * step of it: whoever leads, and whatever the job has waited for.
  */
 import { parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
-import { priorityOf } from '../../src/scheduler/leader/waiting.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, RunRow, WaitRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import { priorityOf } from '../../src/scheduler/leader/cache/wait-queue.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, RunRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
 import { check } from './violation.ts';
 
 const STEP_MS = 60_000;

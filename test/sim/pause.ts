@@ -1,10 +1,10 @@
 import { hasPauseEnded, type Pause } from '../../src/jobs/pause.ts';
-import { NO_PARENTS } from '../../src/jobs/starts-by.ts';
-import { statusRow } from '../../src/scheduler/state/applying.ts';
-import type { PauseChange } from '../../src/scheduler/state/intent.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, NameRow, NodeRow } from '../../src/scheduler/state/rows.ts';
-import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/settings.ts';
+import { NO_PARENTS } from '../../src/jobs/triggers.ts';
+import { statusRow } from '../../src/scheduler/state/core/apply-context.ts';
+import type { PauseChange } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { stateOf } from './standing.ts';
 import type { Workload } from './workload.ts';
 import type { World } from './world.ts';

@@ -1,6 +1,6 @@
 /** Swarm testing: each seed turns on a random subset of what can go wrong, each with a random strength. */
 import type { Random } from '../../src/base/random.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
 import { FLEET_MAX, VOTERS_MAX } from './members.ts';
 import { type Plan, QUIET, SLOWEST_MESSAGE_MS, SLOWEST_WRITE_MS } from './plan.ts';

@@ -1,5 +1,5 @@
 /** What goes wrong in one seed; `plan-draws.ts` draws it. */
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 
 /** Of what happens again and again `…EveryMs` is the mean time between two; 0: never. */
 export interface Plan {

@@ -1,18 +1,18 @@
 /** What each policy promises, held against every committed entry. */
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Pause } from '../../src/jobs/pause.ts';
-import { writeRate } from '../../src/jobs/rate.ts';
+import type { Units } from '../../src/jobs/placement/concurrency-limit.ts';
+import { writeRate } from '../../src/jobs/placement/rate-limit.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
-import type { Units } from '../../src/jobs/shared-limit.ts';
-import type { Zones } from '../../src/jobs/zone.ts';
-import { Schedules } from '../../src/scheduler/leader/schedules.ts';
-import { currentVersions } from '../../src/scheduler/state/calendars.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, OpenRow, RunRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import type { Zones } from '../../src/jobs/schedule/time/zone.ts';
+import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
+import { currentVersions } from '../../src/scheduler/state/cluster/calendars.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, OpenRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { check } from './violation.ts';
 
 /** By then a leader has heard of an entry. */

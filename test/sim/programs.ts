@@ -4,9 +4,9 @@
  */
 import { randomInteger } from '../../src/base/random.ts';
 import type { WorkerAnswer, WorkerCall, WorkerEnd, WorkerTask } from '../../src/executors/workers/worker-call.ts';
-import { workerNodeId } from '../../src/node/worker-desk.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, NameRow } from '../../src/scheduler/state/rows.ts';
+import { workerNodeId } from '../../src/node/worker-registry.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
 import { WORKED_FOR } from './job-draws.ts';
 import { Player } from './player.ts';

@@ -4,11 +4,12 @@
  * ever goes back on a disk, over all lives (I9). Entries of one place and term are the same everywhere (I3), and a
  * leader's log only grows (I2): both are read from the appends, where each entry stands with the hash of all before it.
  */
-import { EMPTY_HEAD, HEAD_KEY, type LogHead, readHead } from '../../src/raft/log-head.ts';
-import { BlockEncoder, clusterHash, decodeBlock } from '../../src/raft/log-record.ts';
-import { recordKey } from '../../src/raft/stable-entries.ts';
-import { type Append, type EntryId, type LogPoint, UNKNOWN_CHAIN } from '../../src/raft/types.ts';
-import { decodeMessage } from '../../src/raft/wire.ts';
+
+import { decodeMessage } from '../../src/raft/actor/wire.ts';
+import { EMPTY_HEAD, HEAD_KEY, type LogHead, readHead } from '../../src/raft/log/log-head.ts';
+import { recordKey } from '../../src/raft/log/stable-entries.ts';
+import { BlockEncoder, clusterHash, decodeBlock } from '../../src/raft/model/log-record.ts';
+import { type Append, type EntryId, type LogPoint, UNKNOWN_CHAIN } from '../../src/raft/model/types.ts';
 import type { MemoryStorage } from '../store/memory-storage.ts';
 import { nameOf } from './members.ts';
 import type { SimNode } from './sim-node.ts';

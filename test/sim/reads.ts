@@ -2,7 +2,7 @@
  * Clients that read: whichever server they ask, what it says to apply before it answers must cover everything that was
  * committed and applied anywhere before they asked, so all that anybody was told is done (I13).
  */
-import type { RaftAnswer, RaftRequest } from '../../src/raft/raft-protocol.ts';
+import type { RaftAnswer, RaftRequest } from '../../src/raft/model/raft-protocol.ts';
 import { chance, pick, SOURCES } from './draw.ts';
 import { Player } from './player.ts';
 import type { SimNode } from './sim-node.ts';

@@ -4,9 +4,9 @@
  */
 import { parseExecutionId, parseRunId } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow } from '../../src/scheduler/state/rows.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { meetCrowds } from './crowds.ts';
 import { chance, pick, SOURCES, sourceFor } from './draw.ts';
 import type { EventSenders } from './event-senders.ts';

@@ -5,9 +5,9 @@
  */
 import { sha256Hex } from '../../src/base/hash.ts';
 import type { SubmitAnswer } from '../../src/calls/calls-message.ts';
-import type { Intent } from '../../src/scheduler/state/intent.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, NameRow } from '../../src/scheduler/state/rows.ts';
+import type { Intent } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkLinearizability } from '../linearizability/checker.ts';
 import { type Begun, History } from '../linearizability/history.ts';
 import { chance, pick, SOURCES } from './draw.ts';

@@ -1,5 +1,5 @@
 /** Every row of a state is where its lists and counts say, and no other is left: the law of `test/scheduler`, for a whole cluster. */
-import { State } from '../../src/scheduler/state/state.ts';
+import { State } from '../../src/scheduler/state/core/state.ts';
 import { checkState } from '../scheduler/invariants.ts';
 import { Machine } from '../scheduler/machine.ts';
 import { checkNoneLate } from './delay-checks.ts';

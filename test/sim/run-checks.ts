@@ -2,13 +2,13 @@
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import { forbidsOverlap } from '../../src/jobs/job.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
-import { jobRow } from '../../src/scheduler/state/applying.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { forbidsOverlapPerNode } from '../../src/scheduler/state/left-out.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import { forbidsOverlapPerNode } from '../../src/scheduler/state/queue/busy-nodes.ts';
 import type { Ledger } from './ledger.ts';
 import { check } from './violation.ts';
 

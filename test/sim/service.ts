@@ -1,5 +1,5 @@
 /** Whether a cluster does its work: fresh writes are answered, and a new job fires in time. */
-import type { State } from '../../src/scheduler/state/state.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { letAllRun } from './pause.ts';
 import type { SimNode } from './sim-node.ts';

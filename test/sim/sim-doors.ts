@@ -4,9 +4,9 @@
  */
 import { type Msg, type NatsConnection, headers as natsHeaders, type SubscriptionOptions } from 'nats';
 import type { Backend } from '../../src/api/backend/backend.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../../src/api/call.ts';
-import { JobSubjects } from '../../src/api/doors/nats-subjects.ts';
-import { WEBHOOK_HANDLERS } from '../../src/api/start-by-event.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from '../../src/api/request.ts';
+import { WEBHOOK_HANDLERS } from '../../src/api/runs/start-by-event.ts';
+import { JobSubjects } from '../../src/api/transports/nats-subjects.ts';
 
 export type DoorParts = Pick<ApiContext, 'backend' | 'clock' | 'log' | 'metrics' | 'makeRequestId'>;
 

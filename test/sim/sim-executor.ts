@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/base/time.ts';
+import type { Clock } from '../../src/base/clock.ts';
 import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
 
 /** How an attempt goes, as the world has drawn it. */

@@ -2,11 +2,11 @@
  * The process of a run host under `--survive-restarts`. It goes on while its node stands still or is gone. The product's rules
  * decide when it ends work (`NodeLease`) and when it forgets a result (`RetainedRuns`); here are only its children and its timer.
  */
-import type { Clock } from '../../src/base/time.ts';
+import type { Clock } from '../../src/base/clock.ts';
 import { NODE_STALLED_STOP, type Stop } from '../../src/executors/endings.ts';
 import type { Ending, ResumedRun, Task } from '../../src/executors/executor.ts';
-import { RetainedRuns } from '../../src/executors/hosts/kept-runs.ts';
 import { NodeLease } from '../../src/executors/hosts/node-lease.ts';
+import { RetainedRuns } from '../../src/executors/hosts/retained-runs.ts';
 import { type Fate, SimExecutor } from './sim-executor.ts';
 
 export interface SimHostOptions {

@@ -1,5 +1,5 @@
 /** The run hosts of all machines, and the executor by which one life of a node reaches its own host and those of earlier lives. */
-import type { Clock } from '../../src/base/time.ts';
+import type { Clock } from '../../src/base/clock.ts';
 import type { Ending, Executor, ResumedRun, Task } from '../../src/executors/executor.ts';
 import type { Life } from './life.ts';
 import type { Fate } from './sim-executor.ts';

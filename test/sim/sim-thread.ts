@@ -8,10 +8,10 @@ import { type LinkBatch, type LinkPort, ThreadLink } from '../../src/actors/thre
 import { CodedError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { type Log, noMetrics } from '../../src/base/telemetry.ts';
-import type { Arrival, Channel, Transport } from '../../src/cluster/transport.ts';
-import type { Zones } from '../../src/jobs/zone.ts';
-import { routeFrames } from '../../src/node/arrivals.ts';
+import type { Arrival, Channel, Transport } from '../../src/cluster/transport/transport.ts';
+import type { Zones } from '../../src/jobs/schedule/time/zone.ts';
 import { type ConsensusProbes, startConsensus } from '../../src/node/consensus.ts';
+import { routeFrames } from '../../src/node/frame-router.ts';
 import { type ConsensusHandle, type Platform, transferLeadership } from '../../src/node/platform.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import type { Life, Thread } from './life.ts';

@@ -1,7 +1,8 @@
 /** How a node stands with its cluster, as the checks of a cluster that is well ask it. */
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { NodeRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import type { SimNode } from './sim-node.ts';
 import { check } from './violation.ts';
 import type { World } from './world.ts';

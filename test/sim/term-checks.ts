@@ -5,11 +5,11 @@
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
-import type { EnqueueOptions } from '../../src/jobs/run-terms.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, RunRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
-import type { RunView } from '../../src/scheduler/state/views.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 
 export class TermChecks {

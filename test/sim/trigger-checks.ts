@@ -1,11 +1,11 @@
 /** Each success of a parent has one outcome for each of its children, in the entry that records the success or soon after it. */
 import { parseExecutionId } from '../../src/jobs/ids.ts';
-import { pendingTriggers } from '../../src/scheduler/state/children-left.ts';
-import type { StateEvent } from '../../src/scheduler/state/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { JobRow, NameRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { pendingTriggers } from '../../src/scheduler/state/dependencies/deferred-children.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { check } from './violation.ts';
 
 export class TriggerChecks {

@@ -4,10 +4,10 @@
  * for all nodes leaves none out that was there. The servers come back with a newer build, and the cluster rises to its level.
  */
 import type { Random } from '../../src/base/random.ts';
-import { statusRow } from '../../src/scheduler/state/applying.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { ExecutionRow, FinishedRow, FireRow, RunRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
+import { statusRow } from '../../src/scheduler/state/core/apply-context.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { ExecutionRow, FinishedRow, FireRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { pick, SOURCES, sourceFor } from './draw.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { pause } from './pause.ts';

@@ -3,13 +3,13 @@
  * and an operator has to stop it.
  */
 import { partsOfRun } from '../../src/jobs/ids.ts';
-import { isCandidate } from '../../src/jobs/placement.ts';
-import { hasUnits } from '../../src/jobs/shared-limit.ts';
-import { jobOfRun } from '../../src/scheduler/state/applying.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { ExecutionRow, NodeRow, OpenRow, RunRow, WaitRow } from '../../src/scheduler/state/rows.ts';
-import type { State } from '../../src/scheduler/state/state.ts';
-import type { StatusRow } from '../../src/scheduler/state/status-row.ts';
+import { hasUnits } from '../../src/jobs/placement/concurrency-limit.ts';
+import { isCandidate } from '../../src/jobs/placement/placement.ts';
+import { jobOfRun } from '../../src/scheduler/state/core/apply-context.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { ExecutionRow, NodeRow, OpenRow, RunRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { stateOf } from './standing.ts';
 import { check } from './violation.ts';
 import type { Workload } from './workload.ts';

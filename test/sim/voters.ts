@@ -2,8 +2,8 @@
  * Who votes, by the committed log, and whether it may be so (I12): a change goes through a configuration in which both
  * majorities count, and a leader appends the next only when the last is committed.
  */
-import { decodeConfiguration } from '../../src/raft/configuration.ts';
-import type { Configuration, Entry } from '../../src/raft/raft-protocol.ts';
+import { decodeConfiguration } from '../../src/raft/model/configuration.ts';
+import type { Configuration, Entry } from '../../src/raft/model/raft-protocol.ts';
 import { nameOf } from './members.ts';
 import { check } from './violation.ts';
 

@@ -6,13 +6,13 @@
  */
 
 import type { Random } from '../../src/base/random.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/feature-level.ts';
-import type { Intent } from '../../src/scheduler/state/intent.ts';
-import type { RestoredRow, RestoreStep } from '../../src/scheduler/state/restored.ts';
-import { decodeRow } from '../../src/scheduler/state/row-bytes.ts';
-import { keys } from '../../src/scheduler/state/row-keys.ts';
-import type { MetaRow } from '../../src/scheduler/state/rows.ts';
-import { HASH_KEY } from '../../src/scheduler/state/state.ts';
+import { HASH_KEY } from '../../src/scheduler/state/core/state.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent } from '../../src/scheduler/state/model/intent.ts';
+import type { RestoredRow, RestoreStep } from '../../src/scheduler/state/model/restore-types.ts';
+import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { MetaRow } from '../../src/scheduler/state/model/rows.ts';
 import { askForBackup } from './backups.ts';
 import { rowsOnDisk } from './disk-rows.ts';
 import { between, chance, pick } from './draw.ts';

@@ -6,9 +6,9 @@
 import { sha256Hex } from '../../src/base/hash.ts';
 import { randomInteger } from '../../src/base/random.ts';
 import type { SubmitAnswer } from '../../src/calls/calls-message.ts';
-import { isAtLevel } from '../../src/scheduler/state/feature-level.ts';
-import type { Intent, JobResult, Result, Submission } from '../../src/scheduler/state/intent.ts';
-import { scopeOf } from '../../src/scheduler/state/requests.ts';
+import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent, JobResult, Result, Submission } from '../../src/scheduler/state/model/intent.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
 import { drawIntent } from './intent-draws.ts';
 import type { Effect } from './invariants.ts';

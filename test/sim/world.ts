@@ -10,12 +10,12 @@
 
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { LogFields } from '../../src/base/telemetry.ts';
-import { isId } from '../../src/cluster/envelope.ts';
+import { isId } from '../../src/cluster/transport/envelope.ts';
 import type { Task } from '../../src/executors/executor.ts';
-import { createIntlZones } from '../../src/jobs/intl-zones.ts';
-import type { Zones } from '../../src/jobs/zone.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import type { Zones } from '../../src/jobs/schedule/time/zone.ts';
 import type { NodeConfig } from '../../src/node/platform.ts';
-import type { EntryId } from '../../src/raft/types.ts';
+import type { EntryId } from '../../src/raft/model/types.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryNetwork } from '../cluster/memory-transport.ts';

@@ -1,10 +1,10 @@
 import { strict as assert } from 'node:assert';
+import type { Clock } from '../../src/base/clock.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
-import type { Clock } from '../../src/base/time.ts';
 import { assertDiskName, type Disk } from '../../src/store/disk.ts';
+import type { DiskSpace } from '../../src/store/disk-space.ts';
 import type { Journal } from '../../src/store/journal.ts';
-import type { DiskSpace } from '../../src/store/shortage.ts';
 import type { Storage } from '../../src/store/storage.ts';
 import { type CrashMode, MemoryDatabase, type MemoryStorage } from './memory-storage.ts';
 

@@ -1,7 +1,7 @@
 /** Frames as a stranger on the network would make them, and whom the tests of transports are about. */
 import { crc32Of } from '../../src/base/hash.ts';
-import { type Envelope, encodeEnvelope, NULL_ID } from '../../src/cluster/envelope.ts';
-import type { Channel } from '../../src/cluster/transport.ts';
+import { type Envelope, encodeEnvelope, NULL_ID } from '../../src/cluster/transport/envelope.ts';
+import type { Channel } from '../../src/cluster/transport/transport.ts';
 
 export const CLUSTER = '1'.repeat(32);
 export const KEY = new TextEncoder().encode('the key of cluster 1');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { NULL_ID } from '../../src/cluster/envelope.ts';
-import type { Channel, Transport } from '../../src/cluster/transport.ts';
+import { NULL_ID } from '../../src/cluster/transport/envelope.ts';
+import type { Channel, Transport } from '../../src/cluster/transport/transport.ts';
 import { A, B, C, STRANGE, say, seal } from './strange-frames.ts';
 
 /** One life of a node, on a network whose nodes have `CLUSTER` and `KEY` unless they say otherwise. */

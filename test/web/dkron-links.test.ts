@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromDkron } from '../../web/dkron-links.ts';
+import { fromDkron } from '../../web/app/dkron-links.ts';
 
 // The first is in mails and in the admin pages of https://github.com/surface-security/django-dkron.
 test("links to Dkron's page lead to the same job here", () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { daysOf, monthAfter, notedDays } from '../../web/month.ts';
+import { daysOf, monthAfter, notedDays } from '../../web/calendars/month.ts';
 
 test('a month shows which days are closed, which hours of others, and the remarks of both', () => {
   const closed = ['sat-sun', '12-25 # Christmas Day', '2026-12-24 14:00-24:00 # half a day', 'open 2026-12-19'];

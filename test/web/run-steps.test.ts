@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Execution, WholeRun } from '../../src/api/rows/run-answers.ts';
-import { stepsOf } from '../../web/run-steps.ts';
+import type { Execution, WholeRun } from '../../src/api/runs/schemas.ts';
+import { stepsOf } from '../../web/runs/run-steps.ts';
 
 const time = (second: number) => new Date(Date.UTC(2026, 11, 21, 3, 0, second)).toISOString();
 

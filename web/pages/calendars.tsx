@@ -1,17 +1,17 @@
 /** The calendars page. A calendar lists the days and hours when the jobs that use it do not run. */
 import { type ReactNode, useState } from 'react';
-import type { CalendarAnswer } from '../../src/api/rows/calendar-answers.ts';
-import { CLOSURE_SYNTAX } from '../../src/jobs/calendar.ts';
-import { encodeSegment } from '../api.ts';
-import { useApi, useWrites } from '../data.ts';
-import { showToast } from '../notices.ts';
-import { Allowed } from '../parts/allowed.tsx';
-import { Card, ErrorMessage, PageHeader } from '../parts/card.tsx';
-import { Dialog } from '../parts/dialog.tsx';
-import { MonthOf } from '../parts/month.tsx';
-import { usePermissions } from '../rights.ts';
-import { formatTimeWithZone, useZone } from '../time.ts';
-import { count } from '../words.ts';
+import type { CalendarAnswer } from '../../src/api/calendars/schemas.ts';
+import { CLOSURE_SYNTAX } from '../../src/jobs/schedule/calendar.ts';
+import { encodeSegment } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { useApi, useWrites } from '../api/queries.ts';
+import { MonthOf } from '../calendars/month-view.tsx';
+import { Allowed } from '../components/allowed.tsx';
+import { Card, ErrorMessage, PageHeader } from '../components/card.tsx';
+import { Dialog } from '../components/dialog.tsx';
+import { showToast } from '../components/toast.ts';
+import { count } from '../format/text.ts';
+import { formatTimeWithZone, useZone } from '../format/time.ts';
 
 export function CalendarsPage() {
   const found = useApi<readonly CalendarAnswer[]>('/v1/calendars');

@@ -1,19 +1,19 @@
 /** The cluster page: leader, replication progress, servers waiting to join, and this server's metrics. */
-import type { Cluster } from '../../src/api/rows/cluster-answers.ts';
-import { encodeSegment, query } from '../api.ts';
-import type { Server } from '../api-types.ts';
-import { FAST_POLL_MS, useApi, useWrites } from '../data.ts';
-import { countUnreachable } from '../health.ts';
-import { useMetrics } from '../metrics.ts';
-import { showToast } from '../notices.ts';
-import type { Status } from '../outcome.ts';
-import { Allowed } from '../parts/allowed.tsx';
-import { Card, ErrorMessage, PageHeader } from '../parts/card.tsx';
-import { StatusLabel } from '../parts/mark.tsx';
-import { UndeliveredCard } from '../parts/undelivered.tsx';
-import { usePermissions } from '../rights.ts';
-import { duration } from '../time.ts';
-import { capitalize, count } from '../words.ts';
+import type { Cluster } from '../../src/api/cluster/schemas.ts';
+import type { Server } from '../api/api-types.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { useMetrics } from '../api/metrics.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { FAST_POLL_MS, useApi, useWrites } from '../api/queries.ts';
+import { Allowed } from '../components/allowed.tsx';
+import { Card, ErrorMessage, PageHeader } from '../components/card.tsx';
+import { StatusLabel } from '../components/status-icon.tsx';
+import { showToast } from '../components/toast.ts';
+import type { Status } from '../format/status.ts';
+import { capitalize, count } from '../format/text.ts';
+import { duration } from '../format/time.ts';
+import { countUnreachable } from '../monitoring/health.ts';
+import { UndeliveredCard } from '../monitoring/undelivered-card.tsx';
 
 /** A lag of up to this many entries is normal replication delay. */
 const LAG_MAX = 100;

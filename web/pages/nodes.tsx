@@ -1,16 +1,16 @@
 /** The nodes page: status, load and draining. */
 import { Link } from 'wouter';
-import type { Member } from '../../src/api/rows/cluster-answers.ts';
-import { extraExecutors } from '../../src/jobs/node-executors.ts';
-import { encodeSegment, query } from '../api.ts';
-import { FAST_POLL_MS, useApi, useWrites } from '../data.ts';
-import { useHasLeader } from '../health.ts';
-import { showToast } from '../notices.ts';
-import type { Status } from '../outcome.ts';
-import { ErrorMessage, PageHeader } from '../parts/card.tsx';
-import { StatusLabel } from '../parts/mark.tsx';
-import { usePermissions } from '../rights.ts';
-import { count } from '../words.ts';
+import type { Member } from '../../src/api/cluster/schemas.ts';
+import { extraExecutors } from '../../src/jobs/placement/node-executors.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { FAST_POLL_MS, useApi, useWrites } from '../api/queries.ts';
+import { ErrorMessage, PageHeader } from '../components/card.tsx';
+import { StatusLabel } from '../components/status-icon.tsx';
+import { showToast } from '../components/toast.ts';
+import type { Status } from '../format/status.ts';
+import { count } from '../format/text.ts';
+import { useHasLeader } from '../monitoring/health.ts';
 
 /** Built-in tags, which are shown separately. */
 const BUILT_IN_TAGS = new Set(['server', 'version']);

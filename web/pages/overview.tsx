@@ -1,27 +1,27 @@
 /** The overview page: what needs attention, what is running and what is due next. */
 import { useMemo, useState } from 'react';
 import { Link } from 'wouter';
-import type { Cluster, Member } from '../../src/api/rows/cluster-answers.ts';
-import type { Failures } from '../../src/api/rows/run-answers.ts';
-import { query } from '../api.ts';
-import { isPaused } from '../api-types.ts';
-import { useApi, useStaleness, useWrites } from '../data.ts';
-import { formatSince, hasRecovered, useFailures, useSince } from '../failures.ts';
-import { describeCluster, headline } from '../health.ts';
-import { EXEC_JOB, useJobs } from '../jobs.ts';
-import { showToast } from '../notices.ts';
-import { ErrorMessage, PageHeader } from '../parts/card.tsx';
-import { AttentionCard, lateJobs } from '../parts/needs.tsx';
-import { NewJob, NoJobs } from '../parts/no-jobs.tsx';
-import { PauseDialog } from '../parts/pause-dialog.tsx';
-import { RunningCard } from '../parts/running.tsx';
-import { TimelineCard, useTimelineRows } from '../parts/score-card.tsx';
-import { SinceChoice } from '../parts/since.tsx';
-import { StartsCard } from '../parts/starts.tsx';
-import { usePermissions } from '../rights.ts';
-import { useZone } from '../time.ts';
-import { useWaiting } from '../waiting.ts';
-import { count, endOfPause } from '../words.ts';
+import type { Cluster, Member } from '../../src/api/cluster/schemas.ts';
+import type { Failures } from '../../src/api/runs/schemas.ts';
+import { isPaused } from '../api/api-types.ts';
+import { query } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { useApi, useStaleness, useWrites } from '../api/queries.ts';
+import { ErrorMessage, PageHeader } from '../components/card.tsx';
+import { showToast } from '../components/toast.ts';
+import { count, endOfPause } from '../format/text.ts';
+import { useZone } from '../format/time.ts';
+import { EXEC_JOB, useJobs } from '../jobs/job-list.ts';
+import { NewJob, NoJobs } from '../jobs/no-jobs.tsx';
+import { PauseDialog } from '../jobs/pause-dialog.tsx';
+import { AttentionCard, lateJobs } from '../monitoring/attention-card.tsx';
+import { formatSince, hasRecovered, useFailures, useSince } from '../monitoring/failures.ts';
+import { describeCluster, headline } from '../monitoring/health.ts';
+import { useWaiting } from '../monitoring/queued-runs.ts';
+import { RunningCard } from '../monitoring/running-card.tsx';
+import { SinceChoice } from '../monitoring/since-choice.tsx';
+import { StartsCard } from '../timeline/starts.tsx';
+import { TimelineCard, useTimelineRows } from '../timeline/timeline-card.tsx';
 
 const LINES_MAX = 12;
 /** How often the jobs in the timeline are reselected. */

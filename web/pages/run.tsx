@@ -1,29 +1,29 @@
 /** The run page: timeline, attempts and output. */
 import { Fragment } from 'react';
 import { Link, useLocation } from 'wouter';
-import type { Job, Why } from '../../src/api/rows/job-answers.ts';
-import type { Execution, WholeRun } from '../../src/api/rows/run-answers.ts';
+import type { Job, Why } from '../../src/api/job-schemas.ts';
+import type { Execution, WholeRun } from '../../src/api/runs/schemas.ts';
 import {
   decisiveAttempt,
   describeEnding,
   describeOutputHolder,
   describeReason,
   describeSkippedNodes,
-} from '../../src/jobs/outcome-words.ts';
-import { progressText } from '../../src/jobs/work-progress.ts';
-import { useUrlState } from '../address.ts';
-import { ApiError, encodeSegment, query } from '../api.ts';
-import { FAST_POLL_MS, type Started, useApi, useWrites } from '../data.ts';
-import { displayNameOf } from '../jobs.ts';
-import { useLogs } from '../logs.ts';
-import { labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../outcome.ts';
-import { Card, EmptyState, ErrorMessage, PageHeader } from '../parts/card.tsx';
-import { StatusLabel } from '../parts/mark.tsx';
-import { Output } from '../parts/output.tsx';
-import { Steps } from '../parts/steps.tsx';
-import { usePermissions } from '../rights.ts';
-import { formatTime, formatTimeWithZone, useZone } from '../time.ts';
-import { capitalize } from '../words.ts';
+} from '../../src/jobs/runs/describe-outcome.ts';
+import { progressText } from '../../src/jobs/runs/progress.ts';
+import { ApiError, encodeSegment, query } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { FAST_POLL_MS, type Started, useApi, useWrites } from '../api/queries.ts';
+import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.tsx';
+import { StatusLabel } from '../components/status-icon.tsx';
+import { useUrlState } from '../components/url-state.ts';
+import { labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../format/status.ts';
+import { capitalize } from '../format/text.ts';
+import { formatTime, formatTimeWithZone, useZone } from '../format/time.ts';
+import { displayNameOf } from '../jobs/job-list.ts';
+import { useLogs } from '../runs/logs.ts';
+import { Output } from '../runs/output.tsx';
+import { Steps } from '../runs/steps.tsx';
 
 /** Limits the per-node remarks of a run on many nodes. */
 const REMARKS_MAX = 5;

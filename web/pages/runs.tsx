@@ -1,16 +1,15 @@
 /** The run list: active runs first, then the most recently finished. */
 import { Link } from 'wouter';
-import type { ListedRun } from '../../src/api/rows/run-answers.ts';
-import { useUrlState } from '../address.ts';
-import { encodeSegment, query } from '../api.ts';
-import { FAST_POLL_MS, type Page, pagedLoader, useApi, useWrites } from '../data.ts';
-import { displayNameOf } from '../jobs.ts';
-import { CAUSES, labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../outcome.ts';
-import { ErrorMessage, PageHeader } from '../parts/card.tsx';
-import { Choice } from '../parts/choice.tsx';
-import { StatusLabel } from '../parts/mark.tsx';
-import { usePermissions } from '../rights.ts';
-import { useFrozenOnHover } from '../still.ts';
+import type { ListedRun } from '../../src/api/runs/schemas.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { FAST_POLL_MS, type Page, pagedLoader, useApi, useWrites } from '../api/queries.ts';
+import { ErrorMessage, PageHeader } from '../components/card.tsx';
+import { Choice } from '../components/choice.tsx';
+import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
+import { StatusLabel } from '../components/status-icon.tsx';
+import { useUrlState } from '../components/url-state.ts';
+import { CAUSES, labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../format/status.ts';
 import {
   duration,
   formatTime,
@@ -23,7 +22,8 @@ import {
   useDebounced,
   useNow,
   useZone,
-} from '../time.ts';
+} from '../format/time.ts';
+import { displayNameOf } from '../jobs/job-list.ts';
 
 const PER_PAGE = 50;
 const PAGES_MAX = 20;

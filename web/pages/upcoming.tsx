@@ -1,18 +1,14 @@
 /** The upcoming page: expected starts over time, and the next scheduled and delayed runs. */
 import { useMemo } from 'react';
 import { Link } from 'wouter';
-import type { ScoreLine } from '../../src/api/rows/job-answers.ts';
-import type { ListedRun } from '../../src/api/rows/run-answers.ts';
-import { encodeSegment, query } from '../api.ts';
-import { isTime } from '../api-types.ts';
-import { FAST_POLL_MS, type Page, useApi } from '../data.ts';
-import { useHasLeader } from '../health.ts';
-import { useJobs } from '../jobs.ts';
-import { Card, PageHeader } from '../parts/card.tsx';
-import { NoJobs } from '../parts/no-jobs.tsx';
-import { TimelineCard } from '../parts/score-card.tsx';
-import { StartsCard } from '../parts/starts.tsx';
-import { useFrozenOnHover } from '../still.ts';
+import type { ScoreLine } from '../../src/api/job-schemas.ts';
+import type { ListedRun } from '../../src/api/runs/schemas.ts';
+import { isTime } from '../api/api-types.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { FAST_POLL_MS, type Page, useApi } from '../api/queries.ts';
+import { Card, PageHeader } from '../components/card.tsx';
+import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
+import { count } from '../format/text.ts';
 import {
   formatTime,
   formatTimeWithZone,
@@ -22,8 +18,12 @@ import {
   untilNext,
   useNow,
   useZone,
-} from '../time.ts';
-import { count } from '../words.ts';
+} from '../format/time.ts';
+import { useJobs } from '../jobs/job-list.ts';
+import { NoJobs } from '../jobs/no-jobs.tsx';
+import { useHasLeader } from '../monitoring/health.ts';
+import { StartsCard } from '../timeline/starts.tsx';
+import { TimelineCard } from '../timeline/timeline-card.tsx';
 
 const JOBS_MAX = 30;
 const TIMES_MAX = 25;

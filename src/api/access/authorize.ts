@@ -6,6 +6,10 @@
 
 import { CodedError } from '../../base/errors.ts';
 import { isAtLeast, type Role } from '../../jobs/role.ts';
+import { isJsonObject, parseJson } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { readFields } from '../query.ts';
+import { plain } from '../query-parsers.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -14,16 +18,12 @@ import {
   authPolicyOf,
   type Operation,
   type StreamEvent,
-} from '../call.ts';
-import { isJsonObject, parseJson } from '../json-text.ts';
-import { OPERATIONS } from '../operation-table.ts';
-import { readFields } from '../query.ts';
-import { plain } from '../query-kinds.ts';
-import { authenticateCaller, type CallerPermissions, unauthorizedError, withToken } from './identify.ts';
-import { scopedBackend } from './limited-backend.ts';
-import { authorizeIntent } from './limited-writes.ts';
-import { describeScope } from './limits.ts';
-import { checkedChunks, isValid, unlessRevoked } from './still-valid.ts';
+} from '../request.ts';
+import { authenticateCaller, type CallerPermissions, unauthorizedError, withToken } from './authenticate.ts';
+import { checkedChunks, isValid, unlessRevoked } from './revocation.ts';
+import { describeScope } from './scope.ts';
+import { scopedBackend } from './scoped-backend.ts';
+import { authorizeIntent } from './scoped-writes.ts';
 
 export interface Authorized {
   readonly context: ApiContext;

@@ -1,12 +1,12 @@
 import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
+import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import { type Clock, pauseOn } from '../../base/time.ts';
-import { keys } from '../../scheduler/state/row-keys.ts';
-import type { JobRow, MetaRow } from '../../scheduler/state/rows.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { StoredAnswer } from '../../scheduler/storage/flusher.ts';
 import type { StateMessage } from '../../scheduler/storage/state-actor.ts';
-import type { StoredAnswer } from '../../scheduler/storage/storing.ts';
-import type { DiskReader } from './disk-reader.ts';
+import type { DiskReader } from '../reads/disk-reader.ts';
 
 const READ_MS = 5_000;
 const POLL_MS = 5;

@@ -3,7 +3,7 @@
  * believes that it leads, and an idle cluster logs nothing. So the server asks a quorum how far the log is committed (Raft's
  * ReadIndex) and waits until it has applied that much. One confirmation serves all reads of the next two seconds.
  */
-import { type Clock, pauseOn, type Timer } from '../../base/time.ts';
+import { type Clock, pauseOn, type Timer } from '../../base/clock.ts';
 import type { Staleness } from '../../jobs/staleness.ts';
 
 export interface FreshnessOptions {

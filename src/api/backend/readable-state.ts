@@ -3,12 +3,12 @@
  * so jobs would appear lost until a leader confirms them.
  */
 import type { ActorRef } from '../../actors/actor.ts';
+import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import { type Clock, pauseOn } from '../../base/time.ts';
+import type { StoredAnswer } from '../../scheduler/storage/flusher.ts';
 import type { StateMessage } from '../../scheduler/storage/state-actor.ts';
-import type { StoredAnswer } from '../../scheduler/storage/storing.ts';
+import type { DiskReader } from '../reads/disk-reader.ts';
 import { awaitStored } from './await-stored.ts';
-import type { DiskReader } from './disk-reader.ts';
 
 export interface ReadableStateOptions {
   /** The state actor, which responds once everything applied is on disk. */

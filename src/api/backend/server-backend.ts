@@ -10,16 +10,35 @@ import type { MembershipAnswer, MembershipRequest } from '../../calls/membership
 import type { OutputPart, OutputRange } from '../../executors/executor.ts';
 import type { OutputMessage, OutputReply } from '../../executors/results/output-actor.ts';
 import { parseRunId } from '../../jobs/ids.ts';
-import type { Schedules } from '../../scheduler/leader/schedules.ts';
-import type { Submission } from '../../scheduler/state/intent.ts';
-import type { BatchRow } from '../../scheduler/state/queue-rows.ts';
-import { finishedRun, jobView, runView } from '../../scheduler/state/reader.ts';
-import type { RecordKind, RecordRow } from '../../scheduler/state/record-rows.ts';
-import { keys } from '../../scheduler/state/row-keys.ts';
-import type { JobRow, MetaRow, NameRow, NodeRow, RunRow } from '../../scheduler/state/rows.ts';
-import { EMPTY_META } from '../../scheduler/state/state.ts';
-import type { RunView } from '../../scheduler/state/views.ts';
+import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
+import { EMPTY_META } from '../../scheduler/state/core/state.ts';
+import type { Submission } from '../../scheduler/state/model/intent.ts';
+import type { BatchRow } from '../../scheduler/state/model/queue-rows.ts';
+import { finishedRun, jobView, runView } from '../../scheduler/state/model/reader.ts';
+import type { RecordKind, RecordRow } from '../../scheduler/state/model/record-rows.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { JobRow, MetaRow, NameRow, NodeRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { RunView } from '../../scheduler/state/model/views.ts';
 import type { Progress } from '../../scheduler/storage/state-actor.ts';
+import type { ChangeFeed, ChangeListener, JobNames } from '../reads/change-feed.ts';
+import { countFinished } from '../reads/count-finished.ts';
+import { countStarts, type StartsRange } from '../reads/count-starts.ts';
+import type { DiskReader } from '../reads/disk-reader.ts';
+import { JobIndex } from '../reads/job-index.ts';
+import { nextTryMs, runsOfJob } from '../reads/job-runs.ts';
+import { type AuditFilter, listAudit } from '../reads/list-audit.ts';
+import { type ExecutionOrder, LIST_MAX, listExecutions, readExecution } from '../reads/list-executions.ts';
+import { type FailureFilter, listFailures } from '../reads/list-failures.ts';
+import { type JobFilter, listJobs, SparseNameIndex } from '../reads/list-jobs.ts';
+import { listNewestRuns } from '../reads/list-newest-runs.ts';
+import { listBusy, listNodes } from '../reads/list-nodes.ts';
+import { listNotifications, type NotificationFilter } from '../reads/list-notifications.ts';
+import { listRuns, type RunFilter } from '../reads/list-runs.ts';
+import { type MissedRange, readMissed } from '../reads/missed-times.ts';
+import { type FireRange, readFires, unplannedRuns } from '../reads/read-fires.ts';
+import { readVersions } from '../reads/read-versions.ts';
+import { readScheduledTime } from '../reads/scheduled-time.ts';
+import { WaitingRuns } from '../reads/waiting-runs.ts';
 import { readJob } from './await-stored.ts';
 import type {
   Backend,
@@ -31,29 +50,10 @@ import type {
   OutputSearch,
   Submitted,
 } from './backend.ts';
-import type { ChangeFeed, ChangeListener, JobNames } from './change-feed.ts';
-import { ClusterInfoCache } from './cluster-facts.ts';
-import { countFinished } from './count-ended.ts';
-import { countStarts, type StartsRange } from './count-starts.ts';
-import { whyNoLeader } from './disk-facts.ts';
-import type { DiskReader } from './disk-reader.ts';
+import { ClusterInfoCache } from './cluster-info.ts';
 import { Freshness } from './freshness.ts';
-import { JobIndex } from './job-index.ts';
-import { type AuditFilter, listAudit } from './list-audit.ts';
-import { type ExecutionOrder, LIST_MAX, listExecutions, readExecution } from './list-executions.ts';
-import { type FailureFilter, listFailures } from './list-failures.ts';
-import { type JobFilter, listJobs, SparseNameIndex } from './list-jobs.ts';
-import { listNotifications, type NotificationFilter } from './list-messages.ts';
-import { listNewestRuns } from './list-newest-runs.ts';
-import { listBusy, listNodes } from './list-nodes.ts';
-import { listRuns, type RunFilter } from './list-runs.ts';
-import { type MissedRange, readMissed } from './missed-times.ts';
-import { readScheduledTime } from './nominal-time.ts';
-import { type FireRange, readFires, unplannedRuns } from './read-fires.ts';
-import { readVersions } from './read-versions.ts';
 import { ReadableState, type ReadableStateOptions } from './readable-state.ts';
-import { nextTryMs, runsOfJob } from './runs-of-job.ts';
-import { WaitingRuns } from './waiting-runs.ts';
+import { whyNoLeader } from './state-checks.ts';
 
 interface ServerBackendOptions extends ReadableStateOptions {
   readonly cluster: string;

@@ -1,10 +1,11 @@
 /** `carillon audit`: lists or follows the audit log. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
-import type { Audited, AuditPage } from '../../api/rows/audit-answers.ts';
+import type { Audited, AuditPage } from '../../api/audit/schemas.ts';
 import { parseReply } from '../../client/client.ts';
-import { fetchPages } from '../../client/pages.ts';
-import { patient } from '../../client/patience.ts';
+import { fetchPages } from '../../client/pagination.ts';
+import { patient } from '../../client/retry.ts';
+import { changesText, formatTime, pastTime, relativeTime, table } from './common/output.ts';
 import {
   type ClientFlags,
   cellText,
@@ -13,8 +14,7 @@ import {
   type Session,
   sessionAction,
   wholeNumber,
-} from './client-command.ts';
-import { changesText, formatTime, pastTime, relativeTime, table } from './output.ts';
+} from './common/session.ts';
 
 interface AuditFlags extends ClientFlags {
   readonly since?: string;

@@ -1,10 +1,10 @@
 /** `carillon calendar`: manages calendars, the days and hours on which jobs do not run. */
 import type { Command } from 'commander';
-import { pluralize } from '../../base/counted.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
-import { cellText, clientGroup, requestAction, sessionAction } from './client-command.ts';
-import { readClosures } from './closures-file.ts';
-import { table } from './output.ts';
+import { readClosures } from '../formats/calendar-file.ts';
+import { table } from './common/output.ts';
+import { cellText, clientGroup, requestAction, sessionAction } from './common/session.ts';
 
 export function calendarCommands(): Command {
   const calendar = clientGroup('calendar', 'manage calendars: days and hours on which jobs do not run');

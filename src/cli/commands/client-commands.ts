@@ -3,23 +3,23 @@ import type { Command } from 'commander';
 
 /** The top-level client commands, in help order. Each is loaded on demand. */
 const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> = {
-  job: async (typed) => (await import('./job-commands.ts')).jobCommands(typed),
-  plan: async () => (await import('./plan-commands.ts')).planCommand(),
-  apply: async () => (await import('./plan-commands.ts')).applyCommand(),
-  rehearse: async () => (await import('./rehearse-command.ts')).rehearseCommand(),
-  run: async (typed) => (await import('./run-commands.ts')).runCommands(typed),
+  job: async (typed) => (await import('./job/job-commands.ts')).jobCommands(typed),
+  plan: async () => (await import('./apply/plan-commands.ts')).planCommand(),
+  apply: async () => (await import('./apply/plan-commands.ts')).applyCommand(),
+  rehearse: async () => (await import('./rehearse/rehearse-command.ts')).rehearseCommand(),
+  run: async (typed) => (await import('./run/run-commands.ts')).runCommands(typed),
   exec: async () => (await import('./exec-command.ts')).execCommand(),
   schedule: async () => (await import('./schedule-commands.ts')).scheduleCommands(),
-  cluster: async () => (await import('./cluster-commands.ts')).clusterCommands(),
-  node: async () => (await import('./cluster-commands.ts')).nodeAdminCommands(),
-  limit: async () => (await import('./cluster-commands.ts')).limitCommands(),
+  cluster: async () => (await import('./cluster/cluster-commands.ts')).clusterCommands(),
+  node: async () => (await import('./cluster/cluster-commands.ts')).nodeAdminCommands(),
+  limit: async () => (await import('./cluster/cluster-commands.ts')).limitCommands(),
   calendar: async () => (await import('./calendar-commands.ts')).calendarCommands(),
-  backup: async () => (await import('./backup-command.ts')).backupCommand(),
+  backup: async () => (await import('./backup/backup-command.ts')).backupCommand(),
   secret: async () => (await import('./secret-commands.ts')).secretCommands(),
-  message: async () => (await import('./message-commands.ts')).messageCommands(),
-  import: async () => (await import('./import-commands.ts')).importCommands(),
+  message: async () => (await import('./notification-commands.ts')).messageCommands(),
+  import: async () => (await import('./import/import-commands.ts')).importCommands(),
   audit: async () => (await import('./audit-command.ts')).auditCommand(),
-  restore: async () => (await import('./restore-command.ts')).restoreCommand(),
+  restore: async () => (await import('./backup/restore-command.ts')).restoreCommand(),
   token: async () => (await import('./token-commands.ts')).tokenCommands(),
   whoami: async () => (await import('./token-commands.ts')).whoamiCommand(),
   health: async () => (await import('./health-command.ts')).healthCommand(),
@@ -39,7 +39,7 @@ export async function registerClientCommand(program: Command, word: string, next
 /** Registers all commands, for help and for unknown commands. */
 export async function registerClientCommands(program: Command): Promise<void> {
   for (const command of await Promise.all(Object.values(COMMANDS).map((load) => load()))) program.addCommand(command);
-  const { addSuggestions } = await import('./command-group.ts');
+  const { addSuggestions } = await import('./common/command-group.ts');
   addSuggestions(program, SUGGESTIONS);
   addUsageHints(program);
 }

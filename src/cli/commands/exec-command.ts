@@ -1,13 +1,13 @@
 /** `carillon exec`: runs a command on a node, streams its output, and exits with its exit code. */
 import { Command } from 'commander';
 import { parseReply } from '../../client/client.ts';
-import { shellQuote } from '../../jobs/split-words.ts';
+import { shellQuote } from '../../jobs/options/split-words.ts';
 import { exitOnUsageError } from '../exit-codes.ts';
-import { type ClientFlags, collect, type Session, sessionAction } from './client-command.ts';
-import type { RunResponse } from './ended-run.ts';
-import { type OverrideFlags, overridesOf } from './job-run.ts';
-import { watchRun } from './logs-command.ts';
-import { stopOnInterrupt, withRetries } from './run-wait.ts';
+import { type ClientFlags, collect, type Session, sessionAction } from './common/session.ts';
+import { type OverrideFlags, overridesOf } from './job/run.ts';
+import type { RunResponse } from './run/finished-run.ts';
+import { watchRun } from './run/logs.ts';
+import { stopOnInterrupt, withRetries } from './run/wait.ts';
 
 export function execCommand(): Command {
   const exec = new Command('exec')

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { warningsOf } from '../../api/health-checks.ts';
 import { CodedError } from '../../base/errors.ts';
 import { type ClientReply, parseReply, throwIfError } from '../../client/client.ts';
-import { cellText, clientGroup, sessionAction } from './client-command.ts';
+import { cellText, clientGroup, sessionAction } from './common/session.ts';
 
 const UNHEALTHY = 1;
 

@@ -3,8 +3,8 @@ import { type Command, Option } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseReply } from '../../client/client.ts';
 import { isJobName } from '../../jobs/ids.ts';
-import { type ClientFlags, clientGroup, definedFields, requestAction } from './client-command.ts';
-import { table } from './output.ts';
+import { table } from './common/output.ts';
+import { type ClientFlags, clientGroup, definedFields, requestAction } from './common/session.ts';
 
 interface PreviewFlags extends ClientFlags {
   readonly timezone?: string;

@@ -2,11 +2,11 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { Command } from 'commander';
-import { pluralize } from '../../base/counted.ts';
 import { CodedError } from '../../base/errors.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
-import { type ClientFlags, cellText, clientGroup, readText, requestAction, sessionAction } from './client-command.ts';
-import { table } from './output.ts';
+import { table } from './common/output.ts';
+import { type ClientFlags, cellText, clientGroup, readText, requestAction, sessionAction } from './common/session.ts';
 
 interface SetFlags extends ClientFlags {
   readonly file?: string;

@@ -2,6 +2,8 @@
 import type { Command } from 'commander';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { ROLES } from '../../jobs/role.ts';
+import { pairs } from './common/name-values.ts';
+import { relativeTime, table } from './common/output.ts';
 import {
   type ClientFlags,
   cellText,
@@ -10,9 +12,7 @@ import {
   type Document,
   requestAction,
   sessionAction,
-} from './client-command.ts';
-import { pairs } from './name-values.ts';
-import { relativeTime, table } from './output.ts';
+} from './common/session.ts';
 
 interface CreateFlags extends ClientFlags {
   readonly role: string;

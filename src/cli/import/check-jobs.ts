@@ -1,10 +1,10 @@
 /** Validates imported jobs as the server would, so that no file is written that the cluster would reject. */
-import { readJobDocument } from '../../api/job-document.ts';
+import { readJobDocument } from '../../api/jobs/job-document.ts';
 import { CodedError } from '../../base/errors.ts';
+import { EXECUTORS } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Json } from '../../jobs/job.ts';
 import type { JobCheckContext } from '../../jobs/job-check.ts';
-import { EXECUTORS } from '../../jobs/options/executor-kinds.ts';
-import type { Zones } from '../../jobs/zone.ts';
+import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import type { Imported, ImportedJob, JobFields, Note } from './import.ts';
 
 /** Rejected jobs and warnings become notes. Warnings change over time, so they are not written to the files. */

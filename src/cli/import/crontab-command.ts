@@ -1,6 +1,6 @@
 /** Converts the command and environment of a crontab entry. */
-import { findEmailAddresses } from '../../jobs/addresses.ts';
-import { VARIABLE_NAME } from '../../jobs/variables.ts';
+import { findEmailAddresses } from '../../jobs/fields/recipients.ts';
+import { VARIABLE_NAME } from '../../jobs/values/variables.ts';
 import type { Variable } from './crontab-lines.ts';
 
 export interface CommandParts {

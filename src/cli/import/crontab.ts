@@ -9,9 +9,9 @@ import {
 } from './crontab-command.ts';
 import { type CrontabEntry, readCrontabLines } from './crontab-lines.ts';
 import { hasFixedTime, readCrontabSchedule } from './crontab-schedule.ts';
-import { LABEL } from './former-jobs.ts';
 import { documentOf, type Imported, type ImportedJob, type Note, withoutEmpty } from './import.ts';
 import { NameAllocator, nameOfCommand, slug } from './job-names.ts';
+import { LABEL } from './previous-jobs.ts';
 
 export interface CrontabOptions {
   /** Cron's time zone, unless the file sets `CRON_TZ`. */

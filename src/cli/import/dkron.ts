@@ -1,13 +1,13 @@
 /** Converts the jobs in a Dkron `/v1/jobs` response. */
-import { unknownFields, withFieldNames } from '../../api/unknown-fields.ts';
+import { unknownFields, withFieldNames } from '../../api/jobs/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
-import { formatDuration } from '../../jobs/duration.ts';
-import { parseInstant } from '../../jobs/instant.ts';
+import { EXECUTORS } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
-import { nextInstant } from '../../jobs/next.ts';
-import { EXECUTORS } from '../../jobs/options/executor-kinds.ts';
-import { dependsOnName, parseSchedule, readDkronAfter } from '../../jobs/schedule.ts';
-import type { Zones } from '../../jobs/zone.ts';
+import { nextInstant } from '../../jobs/schedule/next.ts';
+import { dependsOnName, parseSchedule, readDkronAfter } from '../../jobs/schedule/schedule.ts';
+import { formatDuration } from '../../jobs/schedule/time/duration.ts';
+import { parseInstant } from '../../jobs/schedule/time/instant.ts';
+import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { documentOf, type Imported, type ImportedJob, type Note } from './import.ts';
 import { namesFor } from './job-names.ts';
 

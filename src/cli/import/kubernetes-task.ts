@@ -1,6 +1,7 @@
 /** Converts a CronJob's pod to executor options: a Kubernetes Job, a container on a node, or a shell command. */
-import { formatSize } from '../../jobs/size.ts';
-import { shellQuote } from '../../jobs/split-words.ts';
+
+import { shellQuote } from '../../jobs/options/split-words.ts';
+import { formatSize } from '../../jobs/values/size.ts';
 import { withoutEmpty } from './import.ts';
 import { type Fields, fieldsIn, listIn } from './manifests.ts';
 

@@ -1,7 +1,7 @@
 /** Parses Kubernetes resources from YAML or JSON, including multi-document files and `kubectl get -o yaml` lists. */
 import { isMap, isNode, isScalar, isSeq, LineCounter, type Node, parseAllDocuments } from 'yaml';
 import { CodedError } from '../../base/errors.ts';
-import { isJsonMap } from '../../jobs/field-kinds.ts';
+import { isJsonMap } from '../../jobs/values/field-types.ts';
 
 export interface Manifest {
   readonly line: number;

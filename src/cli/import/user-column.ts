@@ -1,5 +1,5 @@
 /** Detects whether a crontab has a user column, as `/etc/crontab` and `/etc/cron.d` do. */
-import { isWellKnownUser } from '../../jobs/crontab-line.ts';
+import { isWellKnownUser } from '../../jobs/schedule/cron/crontab-mistakes.ts';
 import { WRAPPERS } from './job-names.ts';
 
 const USER = /^[a-z_][a-z0-9_-]{0,31}\$?$/;

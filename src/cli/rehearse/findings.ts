@@ -3,14 +3,14 @@ import type { ExecutionState } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
-import { describeMiss, describeWait, type WaitContext } from '../../jobs/lack-words.ts';
-import { describeEnding } from '../../jobs/outcome-words.ts';
-import { missingParents } from '../../jobs/starts-by.ts';
-import { jobRow, statusRow } from '../../scheduler/state/applying.ts';
-import type { StateEvent } from '../../scheduler/state/event.ts';
-import { keys } from '../../scheduler/state/row-keys.ts';
-import type { RunRow } from '../../scheduler/state/rows.ts';
-import type { State } from '../../scheduler/state/state.ts';
+import { describeEnding } from '../../jobs/runs/describe-outcome.ts';
+import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
+import { missingParents } from '../../jobs/triggers.ts';
+import { jobRow, statusRow } from '../../scheduler/state/core/apply-context.ts';
+import type { State } from '../../scheduler/state/core/state.ts';
+import type { StateEvent } from '../../scheduler/state/model/event.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { RunRow } from '../../scheduler/state/model/rows.ts';
 
 export const FINDING_KINDS = ['missed', 'skipped', 'late', 'overlapping', 'cut-off'] as const;
 export type FindingKind = (typeof FINDING_KINDS)[number];
@@ -94,7 +94,7 @@ export class Findings {
     if (parts === undefined || parts.attempt > 1 || parts.ordinal > 0) return;
     const { run } = parts;
     this.runs += 1;
-    // Without a recorded wait, the run was deferred outside the log for lack of a slot (`held-back.ts`).
+    // Without a recorded wait, the run was deferred outside the log for lack of a slot (`backlog.ts`).
     this.#late(run, this.#state.meta.loggedMs, this.#waits.get(run) ?? `waited ${describeWait('', NOTHING_KNOWN)}`);
     this.#waits.delete(run);
     const { uid, row } = this.#rowOf(run);

@@ -7,32 +7,32 @@
  */
 import { type Actor, type ActorRef, LARGE_MAILBOX, type Reply } from '../../actors/actor.ts';
 import { ActorSystem } from '../../actors/system.ts';
+import type { Clock } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { seededRandom } from '../../base/random.ts';
 import { noMetrics, silentLog } from '../../base/telemetry.ts';
-import type { Clock } from '../../base/time.ts';
-import { VirtualTime } from '../../base/time-line.ts';
+import { VirtualTime } from '../../base/virtual-time.ts';
 import { type Job, shortJob } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
-import type { SharedLimit } from '../../jobs/shared-limit.ts';
-import type { Zones } from '../../jobs/zone.ts';
+import type { SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
+import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { DEFAULT_TIMING } from '../../node/self.ts';
-import type { RaftAnswer, RaftRequest } from '../../raft/raft-protocol.ts';
-import { openChain } from '../../scheduler/leader/chain.ts';
+import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
 import { ClusterTime } from '../../scheduler/leader/cluster-time.ts';
 import type { SchedulerMessage } from '../../scheduler/leader/leader.ts';
+import { openChain } from '../../scheduler/leader/planning/chain.ts';
+import { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { createSchedulerActor } from '../../scheduler/leader/scheduler-actor.ts';
-import { Schedules } from '../../scheduler/leader/schedules.ts';
 import { apply } from '../../scheduler/state/apply.ts';
-import { type ClientCommand, type Command, decodeCommand } from '../../scheduler/state/command.ts';
-import { KNOWN_LEVEL } from '../../scheduler/state/feature-level.ts';
-import type { CompleteAnswer } from '../../scheduler/state/intent.ts';
-import type { NodeRow, RunRow } from '../../scheduler/state/rows.ts';
-import type { ClusterSettings } from '../../scheduler/state/settings.ts';
-import { State } from '../../scheduler/state/state.ts';
+import { State } from '../../scheduler/state/core/state.ts';
+import { type ClientCommand, type Command, decodeCommand } from '../../scheduler/state/model/command.ts';
+import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
+import type { CompleteAnswer } from '../../scheduler/state/model/intent.ts';
+import type { NodeRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
 import { VolatileStorage } from '../../store/volatile-storage.ts';
 import { type Finding, Findings } from './findings.ts';
-import { type NodeGone, SimulatedNodes } from './nodes-in-time.ts';
+import { type NodeGone, SimulatedNodes } from './simulated-nodes.ts';
 
 export interface Scenario {
   readonly fromMs: number;

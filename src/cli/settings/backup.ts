@@ -1,7 +1,7 @@
 /** Settings for scheduled backups. */
 import { isS3 } from '../../backup/system-s3-store.ts';
-import { forServers, type SettingDefinition, type SettingsOf } from './row.ts';
-import { duration, integer } from './text.ts';
+import { forServers, type SettingDefinition, type SettingsOf } from './definition.ts';
+import { duration, integer } from './parsers.ts';
 
 export const BACKUP_SETTINGS = {
   'backup-dir': {

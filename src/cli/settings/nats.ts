@@ -1,8 +1,8 @@
 /** Settings for the NATS connection and for access over NATS. */
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES } from '../nats-logins.ts';
-import { forAllNodes, forClusterNodes, forServers, REQUIRED, type SettingDefinition, text } from './row.ts';
-import { JOIN_PORT, oneOf, readJoin, readNatsUrl, readPeers } from './text.ts';
+import { forAllNodes, forClusterNodes, forServers, REQUIRED, type SettingDefinition, text } from './definition.ts';
+import { JOIN_PORT, oneOf, readJoin, readNatsUrl, readPeers } from './parsers.ts';
 
 export const NATS_SETTINGS = {
   join: {

@@ -5,8 +5,8 @@
 import { availableParallelism, hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { CodedError, type ValidationError } from '../../base/errors.ts';
-import type { Zones } from '../../jobs/zone.ts';
-import { type NodeCommand, REQUIRED } from './row.ts';
+import type { Zones } from '../../jobs/schedule/time/zone.ts';
+import { type NodeCommand, REQUIRED } from './definition.ts';
 import { checkRules } from './rules.ts';
 import {
   DATA_DIRECTORY,

@@ -2,11 +2,11 @@
  * Rules for combinations of settings. Nodes are secure by default: any interface reachable from other machines requires
  * authentication, unless the operator explicitly opts out.
  */
-import { isLoopbackHost } from '../../api/doors/http-guard.ts';
-import { parseNatsAddress } from '../../api/doors/nats-address.ts';
+import { isLoopbackHost } from '../../api/transports/http-guard.ts';
+import { parseNatsAddress } from '../../api/transports/nats-address.ts';
 import type { ValidationError } from '../../base/errors.ts';
-import type { NatsEndpoint } from '../../cluster/nats-door.ts';
-import type { NodeCommand } from './row.ts';
+import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
+import type { NodeCommand } from './definition.ts';
 import { type NodeSettings, SETTINGS } from './table.ts';
 
 /** Settings that failed to parse are absent, and violate no rule. */

@@ -2,11 +2,9 @@
  * The table of node settings, with a default for each command that accepts them. Help, reference, validation and the
  * settings type are all generated from it. An empty string means none.
  */
-import { LOG_LEVELS } from '../../base/pino-log.ts';
-import { unknownZone } from '../../jobs/zone-names.ts';
+import { LOG_LEVELS } from '../../base/log/pino-log.ts';
+import { unknownZone } from '../../jobs/schedule/time/zone-names.ts';
 import { BACKUP_SETTINGS } from './backup.ts';
-import { NOTIFICATION_SETTINGS } from './messages.ts';
-import { NATS_SETTINGS } from './nats.ts';
 import {
   flag,
   forAllNodes,
@@ -16,9 +14,11 @@ import {
   type SettingDefinition,
   type SettingsOf,
   text,
-} from './row.ts';
+} from './definition.ts';
+import { NATS_SETTINGS } from './nats.ts';
+import { NOTIFICATION_SETTINGS } from './notifications.ts';
+import { duration, integer, oneOf, readAddress, readName, readReachableAddress, readTags } from './parsers.ts';
 import { TELEMETRY_SETTINGS } from './telemetry.ts';
-import { duration, integer, oneOf, readAddress, readName, readReachableAddress, readTags } from './text.ts';
 
 export interface HttpAddress {
   readonly host: string;

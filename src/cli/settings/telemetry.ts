@@ -1,6 +1,6 @@
 /** Settings for metrics and traces. Those that Dkron also has keep its names. */
-import { flag, forAllNodes, forServers, type SettingDefinition } from './row.ts';
-import { integer, readDatadogTags, readReachableAddress, readWebAddress } from './text.ts';
+import { flag, forAllNodes, forServers, type SettingDefinition } from './definition.ts';
+import { integer, readDatadogTags, readReachableAddress, readWebAddress } from './parsers.ts';
 
 export const TELEMETRY_SETTINGS = {
   'job-metrics': {

@@ -1,10 +1,10 @@
 /** Runs on a thread of the client host. Loads the client that a job needs and calls it. */
 import { fileURLToPath } from 'node:url';
-import { kindOf } from '../../jobs/options/executor-kinds.ts';
-import { readOptions } from '../../jobs/options/read-options.ts';
+import { kindOf } from '../../jobs/executor-kinds/executor-kinds.ts';
+import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext, ClientWork } from './client-context.ts';
-import { installCommand, isInstalled } from './system-packages.ts';
+import type { ClientContext, ClientWork } from './common/client-context.ts';
+import { installCommand, isInstalled } from './common/system-packages.ts';
 
 /** Resolves with the result on success. Throws `AttemptFailure` for expected failures that need no stack trace. */
 export type RunClient<Options> = (options: Options, context: ClientContext) => Promise<unknown>;

@@ -4,13 +4,13 @@
  * output. Client libraries therefore cannot harm the node, and are loaded only when a job needs them.
  */
 import { fileURLToPath } from 'node:url';
-import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
-import { readOptions } from '../../jobs/options/read-options.ts';
+import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import type { Task } from '../executor.ts';
 import { callParts, FunctionExecutor } from '../functions/function-executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';
 import type { UserWorkOptions } from '../hosts/system-run-host.ts';
-import type { ClientWork } from './client-context.ts';
+import type { ClientWork } from './common/client-context.ts';
 
 /** All clients share one executor and its process. */
 export function createClientExecutor(options: Omit<UserWorkOptions, 'inheritEnvironment'>): FunctionExecutor {

@@ -8,19 +8,24 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
-import type { CONTAINER } from '../../jobs/options/container-kind.ts';
+import type { CONTAINER } from '../../jobs/executor-kinds/container-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import { taskEnvironment } from '../hosts/system-environment.ts';
-import type { ClientContext } from './client-context.ts';
-import { clusterIn, clusterOf, labelsOf } from './container-labels.ts';
-import { copyOutput } from './container-output.ts';
-import { endAsReported } from './reported-end.ts';
-import { ContainerEngine, type EngineResponse, EngineUnreachable, messageIn } from './system-container-engine.ts';
-import { ensureImage } from './system-container-image.ts';
-import { followProgress, reportIn, reportPath } from './system-container-report.ts';
-import { prepareReport } from './system-container-tmp.ts';
-import { isDoneWithin } from './unless-ended.ts';
+import { isDoneWithin } from './common/abortable.ts';
+import type { ClientContext } from './common/client-context.ts';
+import { endAsReported } from './common/reported-end.ts';
+import { clusterIn, clusterOf, labelsOf } from './container/container-labels.ts';
+import { copyOutput } from './container/container-output.ts';
+import {
+  ContainerEngine,
+  type EngineResponse,
+  EngineUnreachable,
+  messageIn,
+} from './container/system-container-engine.ts';
+import { ensureImage } from './container/system-container-image.ts';
+import { followProgress, reportIn, reportPath } from './container/system-container-report.ts';
+import { prepareReport } from './container/system-container-tmp.ts';
 
 type Options = OptionValues<typeof CONTAINER.options>;
 

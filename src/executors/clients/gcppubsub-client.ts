@@ -1,9 +1,9 @@
 import { type AuthClient, GoogleAuth, gaxios, JWT } from 'google-auth-library';
 import { messageOf } from '../../base/errors.ts';
-import type { GCPPUBSUB } from '../../jobs/options/gcppubsub-kind.ts';
+import type { GCPPUBSUB } from '../../jobs/executor-kinds/gcppubsub-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-context.ts';
+import type { ClientContext } from './common/client-context.ts';
 
 type Options = OptionValues<typeof GCPPUBSUB.options>;
 

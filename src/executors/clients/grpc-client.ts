@@ -1,12 +1,12 @@
 import { type DescMethod, type FileRegistry, fromBinary, fromJson, toBinary, toJson } from '@bufbuild/protobuf';
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { messageOf } from '../../base/errors.ts';
-import { trustedCas } from '../../base/system-outgoing.ts';
-import { type GRPC, GRPC_CODES, type GrpcTarget } from '../../jobs/options/grpc-kind.ts';
+import { trustedCas } from '../../base/net/system-outgoing.ts';
+import { type GRPC, GRPC_CODES, type GrpcTarget } from '../../jobs/executor-kinds/grpc-kind.ts';
 import type { Headers } from '../../jobs/options/http-options.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-context.ts';
+import type { ClientContext } from './common/client-context.ts';
 import { describeService, type QueryReflection } from './grpc-reflection.ts';
 
 type Options = OptionValues<typeof GRPC.options>;

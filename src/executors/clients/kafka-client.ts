@@ -1,11 +1,11 @@
 import { compatibilityPartitioner, type ProduceResult, Producer, stringSerializers } from '@platformatic/kafka';
 import { messageOf } from '../../base/errors.ts';
-import { trustedCas } from '../../base/system-outgoing.ts';
-import type { KAFKA } from '../../jobs/options/kafka-kind.ts';
+import { trustedCas } from '../../base/net/system-outgoing.ts';
+import type { KAFKA } from '../../jobs/executor-kinds/kafka-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-context.ts';
-import { abortable, waitBrieflyForClose } from './unless-ended.ts';
+import { abortable, waitBrieflyForClose } from './common/abortable.ts';
+import type { ClientContext } from './common/client-context.ts';
 
 type Options = OptionValues<typeof KAFKA.options>;
 

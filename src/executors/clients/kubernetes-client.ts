@@ -10,13 +10,13 @@
  */
 import { loadYaml } from '@kubernetes/client-node';
 import { taskEnvironment } from '../hosts/system-environment.ts';
-import type { ClientContext } from './client-context.ts';
-import { clusterOf } from './container-labels.ts';
-import { jobManifest, type KubernetesOptions } from './kubernetes-job.ts';
-import { REMOVAL, REMOVE_MS } from './remote-work-executor.ts';
-import { KubernetesApi, retryWhileUnavailable } from './system-kubernetes-api.ts';
-import { follow } from './system-kubernetes-follow.ts';
-import { AttemptJobs } from './system-kubernetes-jobs.ts';
+import type { ClientContext } from './common/client-context.ts';
+import { REMOVAL, REMOVE_MS } from './common/remote-work-executor.ts';
+import { clusterOf } from './container/container-labels.ts';
+import { jobManifest, type KubernetesOptions } from './kubernetes/kubernetes-job.ts';
+import { KubernetesApi, retryWhileUnavailable } from './kubernetes/system-kubernetes-api.ts';
+import { follow } from './kubernetes/system-kubernetes-follow.ts';
+import { AttemptJobs } from './kubernetes/system-kubernetes-jobs.ts';
 
 export async function run(options: KubernetesOptions, given: ClientContext): Promise<unknown> {
   const context = { ...given, cluster: clusterOf(process.env) };

@@ -7,13 +7,13 @@ import {
   PermissionViolationError,
 } from 'nats';
 import { messageOf } from '../../base/errors.ts';
-import { dialNats } from '../../cluster/nats-dial.ts';
-import type { NATS } from '../../jobs/options/nats-kind.ts';
+import { dialNats } from '../../cluster/nats/nats-dial.ts';
+import type { NATS } from '../../jobs/executor-kinds/nats-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-context.ts';
+import { abortable } from './common/abortable.ts';
+import type { ClientContext } from './common/client-context.ts';
 import { store } from './nats-jetstream.ts';
-import { abortable } from './unless-ended.ts';
 
 type Options = OptionValues<typeof NATS.options>;
 

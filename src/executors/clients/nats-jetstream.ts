@@ -6,7 +6,7 @@
 import { createInbox, type Msg, type NatsConnection } from 'nats';
 import { messageOf } from '../../base/errors.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-context.ts';
+import type { ClientContext } from './common/client-context.ts';
 
 export interface Storing {
   readonly subject: string;

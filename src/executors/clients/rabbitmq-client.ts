@@ -1,12 +1,12 @@
 import { type ChannelModel, type ConfirmChannel, connect, credentials } from 'amqplib';
 import { messageOf } from '../../base/errors.ts';
-import { percentDecoded } from '../../base/percent-text.ts';
-import { CONNECT_ATTEMPT_MS, trustedCas } from '../../base/system-outgoing.ts';
+import { percentDecoded } from '../../base/net/percent-decode.ts';
+import { CONNECT_ATTEMPT_MS, trustedCas } from '../../base/net/system-outgoing.ts';
+import type { RABBITMQ } from '../../jobs/executor-kinds/rabbitmq-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
-import type { RABBITMQ } from '../../jobs/options/rabbitmq-kind.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
-import type { ClientContext } from './client-context.ts';
-import { abortable, waitBrieflyForClose } from './unless-ended.ts';
+import { abortable, waitBrieflyForClose } from './common/abortable.ts';
+import type { ClientContext } from './common/client-context.ts';
 
 type Options = OptionValues<typeof RABBITMQ.options>;
 

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
-import { Mask } from '../../base/mask.ts';
+import type { Timer } from '../../base/clock.ts';
 import { SystemClock } from '../../base/system-clock.ts';
-import type { Timer } from '../../base/time.ts';
-import type { WorkProgress } from '../../jobs/work-progress.ts';
+import { Mask } from '../../base/text/mask.ts';
+import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import { blockedStop, endingOf, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending } from '../executor.ts';
 import { type FunctionCall, GAUGE, type ThreadResult } from '../hosts/host-protocol.ts';

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import type { Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
 import { messageOf, stackOf } from '../../base/errors.ts';
-import { progressOf, type WorkProgress } from '../../jobs/work-progress.ts';
+import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { failedEnding, MEMORY_STOP, NODE_STALLED_STOP } from '../endings.ts';
 import type { Ending } from '../executor.ts';
 import {

@@ -4,7 +4,7 @@ import { format, inspect } from 'node:util';
 import { getHeapStatistics } from 'node:v8';
 import { parentPort } from 'node:worker_threads';
 import { stackOf } from '../../base/errors.ts';
-import { progressOf, type WorkProgress } from '../../jobs/work-progress.ts';
+import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { AttemptFailure, failWork } from '../attempt-failure.ts';
 import {
   GAUGE,

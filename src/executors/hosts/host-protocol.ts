@@ -4,7 +4,7 @@
  */
 import type { RetryHint } from '../../jobs/execution.ts';
 import type { FunctionOptions } from '../../jobs/options/function-options.ts';
-import type { WorkProgress } from '../../jobs/work-progress.ts';
+import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
 import type { ChildCommand } from './launcher.ts';
 

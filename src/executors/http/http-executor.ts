@@ -1,8 +1,8 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { messageOf } from '../../base/errors.ts';
-import { Mask } from '../../base/mask.ts';
-import { KEEP_ALIVE_PROBE_MS } from '../../base/system-outgoing.ts';
-import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
+import { KEEP_ALIVE_PROBE_MS } from '../../base/net/system-outgoing.ts';
+import { Mask } from '../../base/text/mask.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { type HttpOptions, readHttpOptions } from '../../jobs/options/http-options.ts';
 import { endingOf, failedEnding } from '../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
@@ -10,9 +10,9 @@ import { type KeptResult, keepRawResult, NO_RESULT, omittedResult } from '../res
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
 import { type Hop, isSafeMethod, nextHop } from './http-redirect.ts';
-import { retryOfResponse } from './system-answer-retry.ts';
 import { HttpAgents, type HttpAgentsOptions } from './system-http-agents.ts';
 import { BODY_START_BYTES, BodyStart, matchesBody, readBody } from './system-http-body.ts';
+import { retryOfResponse } from './system-retry-headers.ts';
 
 /** Maximum response size. The rest is neither kept nor waited for. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;

@@ -3,9 +3,9 @@ import type { ClientRequest, Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
-import { lruSet } from '../../base/set-last.ts';
-import { http } from '../../base/system-http.ts';
-import { CONNECT_ATTEMPT_MS, fileStamp, trustedCas } from '../../base/system-outgoing.ts';
+import { lruSet } from '../../base/lru-map.ts';
+import { http } from '../../base/net/system-http.ts';
+import { CONNECT_ATTEMPT_MS, fileStamp, trustedCas } from '../../base/net/system-outgoing.ts';
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
 import { type Hop, isSafeMethod } from './http-redirect.ts';
 

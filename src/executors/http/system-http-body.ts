@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { type Context, createContext, Script } from 'node:vm';
 import { createBrotliDecompress, createGunzip, createInflate } from 'node:zlib';
-import type { Pattern } from '../../jobs/go-pattern.ts';
+import type { Pattern } from '../../jobs/options/go-regexp.ts';
 
 export interface BodyReader {
   readonly onBytes: (bytes: Buffer) => void;

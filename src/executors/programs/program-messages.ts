@@ -7,10 +7,10 @@
  *   {"type": "result", "value": {"tables": 3}}
  *   {"type": "error", "text": "no such customer", "retry": false}
  */
-import { compactJson, membersOf } from '../../base/json-parts.ts';
+import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { REASON_CHARACTERS_MAX, type RetryHint } from '../../jobs/execution.ts';
-import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/retry.ts';
-import { progressOf, progressText, type WorkProgress } from '../../jobs/work-progress.ts';
+import { progressOf, progressText, type WorkProgress } from '../../jobs/runs/progress.ts';
+import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
 import type { Ending } from '../executor.ts';
 import { type KeptResult, keepResult, NO_RESULT, omittedResult } from '../result-limits.ts';
 

@@ -1,8 +1,8 @@
-import { writeInstant } from '../../jobs/instant.ts';
+import type { ProgramManifest, ProgramValues } from '../../jobs/executor-kinds/program-kind.ts';
+import { readByTable } from '../../jobs/executor-kinds/read-options.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
-import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
-import type { ProgramManifest, ProgramValues } from '../../jobs/options/program-kind.ts';
-import { readByTable } from '../../jobs/options/read-options.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
 import { taskEnvironment, withoutUser } from '../hosts/system-environment.ts';

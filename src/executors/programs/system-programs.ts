@@ -2,10 +2,10 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
-import { decodeText } from '../../base/text.ts';
+import { decodeText } from '../../base/text/decode.ts';
+import { EXECUTORS } from '../../jobs/executor-kinds/executor-kinds.ts';
+import { readManifest } from '../../jobs/executor-kinds/program-kind.ts';
 import type { Json } from '../../jobs/job.ts';
-import { EXECUTORS } from '../../jobs/options/executor-kinds.ts';
-import { readManifest } from '../../jobs/options/program-kind.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 import type { Program } from './program-work.ts';
 

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { Log } from '../../base/telemetry.ts';
-import { continuationBytes } from '../../base/text.ts';
+import { continuationBytes } from '../../base/text/decode.ts';
 import { type RefusalReason, UNKNOWN_FINISH } from '../../jobs/execution.ts';
 import type { Ending } from '../executor.ts';
 import type { Finish } from '../protocol.ts';

@@ -9,7 +9,7 @@
  * not delay shutdown and is evicted first when the outbox is full.
  */
 import type { ActorContext } from '../../actors/actor.ts';
-import { rateLimited } from '../../base/rate-limited.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../executor-message.ts';
 import { type Finish, outputMessage } from '../protocol.ts';

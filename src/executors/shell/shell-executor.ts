@@ -1,16 +1,16 @@
 import { dirname, resolve } from 'node:path';
 import type { Log } from '../../base/telemetry.ts';
-import { formatOptionErrors } from '../../jobs/options/faults-text.ts';
+import { KEEP_OUTPUT_MAX } from '../../jobs/fields/run-fields.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { readShellOptions } from '../../jobs/options/shell-options.ts';
-import { KEEP_OUTPUT_MAX } from '../../jobs/run-fields.ts';
 import type { Ending, OutputPart, OutputRange, ResumedRun, Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
 import { replacementDirectory } from '../hosts/system-directory.ts';
 import { environmentForChildren, taskEnvironment, withoutUser } from '../hosts/system-environment.ts';
 import { RunHost, type UserWorkOptions } from '../hosts/system-run-host.ts';
 import { type Program, programWorkOf } from '../programs/program-work.ts';
+import { type DetachedHost, findDetachedHosts } from './system-detached-host.ts';
 import { KeptOutputs } from './system-kept-outputs.ts';
-import { type DetachedHost, findDetachedHosts } from './system-older-host.ts';
 
 /** From cheapest to most expensive: the `starter.c` program, long-lived shells, Node's `spawn`. */
 export type LauncherName = 'starter' | 'sh' | 'spawn';

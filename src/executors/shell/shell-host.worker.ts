@@ -1,10 +1,10 @@
 import type { Launcher } from '../hosts/launcher.ts';
 import { NodeLease } from '../hosts/node-lease.ts';
 import { environmentForChildren } from '../hosts/system-environment.ts';
-import { OutputBudget } from '../hosts/system-growing-room.ts';
 import { openHost } from '../hosts/system-host-channel.ts';
+import { OutputBudget } from '../hosts/system-output-budget.ts';
+import { HostDetachment } from './system-host-detachment.ts';
 import { InterpreterLauncher } from './system-interpreter-launcher.ts';
-import { HostDetachment } from './system-outliving.ts';
 import { ShLauncher } from './system-sh-launcher.ts';
 import { ShellHost } from './system-shell-host.ts';
 import { SpawnLauncher } from './system-spawn-launcher.ts';

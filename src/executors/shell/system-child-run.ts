@@ -1,13 +1,13 @@
 import type { Readable } from 'node:stream';
-import { Mask } from '../../base/mask.ts';
+import type { Timer } from '../../base/clock.ts';
 import { SystemClock } from '../../base/system-clock.ts';
-import type { Timer } from '../../base/time.ts';
-import type { WorkProgress } from '../../jobs/work-progress.ts';
+import { Mask } from '../../base/text/mask.ts';
+import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import { endingOf, failedEnding, MEMORY_STOP, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputHolder } from '../executor.ts';
 import type { ChildWork } from '../hosts/host-protocol.ts';
 import type { Launcher, LaunchListener } from '../hosts/launcher.ts';
-import type { OutputBudget } from '../hosts/system-growing-room.ts';
+import type { OutputBudget } from '../hosts/system-output-budget.ts';
 import { holdsOutput, memoryBytesOf, type ProcessInfo, signal } from '../hosts/system-processes.ts';
 import { ProgramMessages } from '../programs/program-messages.ts';
 import { reportedEnd, reportedProgress } from '../report-text.ts';
@@ -17,7 +17,7 @@ import type { OutputThrottle } from './system-output-throttle.ts';
 import { ReportFile } from './system-report-file.ts';
 import { RunOutput } from './system-run-output.ts';
 import { RunProcesses } from './system-run-processes.ts';
-import { diagnoseScript } from './system-script-fault.ts';
+import { diagnoseScript } from './system-script-diagnosis.ts';
 import { discardOutput, makeService } from './system-services.ts';
 
 export interface ChildRunOptions extends ChildWork {

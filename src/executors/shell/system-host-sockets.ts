@@ -2,7 +2,7 @@
 import { closeSync, constants, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { type FromDetachedHost, LineReader, type ToDetachedHost } from './host-lines.ts';
+import { type FromDetachedHost, LineReader, type ToDetachedHost } from './detached-host-protocol.ts';
 
 const SUFFIX = '.socket';
 

@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { isShell } from '../../jobs/shell-tokens.ts';
+import { isShell } from '../../jobs/options/shell-syntax.ts';
 import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 

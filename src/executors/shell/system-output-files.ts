@@ -5,7 +5,7 @@
  */
 import { type FileHandle, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { OutputBudget } from '../hosts/system-growing-room.ts';
+import type { OutputBudget } from '../hosts/system-output-budget.ts';
 import type { StreamChange } from '../streams.ts';
 
 export interface Piece {

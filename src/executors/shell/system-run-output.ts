@@ -1,9 +1,9 @@
-import type { Mask, MaskStream } from '../../base/mask.ts';
-import { unfinishedBytes } from '../../base/text.ts';
-import type { WorkProgress } from '../../jobs/work-progress.ts';
+import { unfinishedBytes } from '../../base/text/decode.ts';
+import type { Mask, MaskStream } from '../../base/text/mask.ts';
+import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { OutputPart } from '../executor.ts';
 import type { KeptOutput } from '../hosts/host-protocol.ts';
-import type { OutputBudget } from '../hosts/system-growing-room.ts';
+import type { OutputBudget } from '../hosts/system-output-budget.ts';
 import { changesWithin, type StreamName, Streams } from '../streams.ts';
 import { Tail } from '../tail.ts';
 import { OutputFiles } from './system-output-files.ts';

@@ -1,10 +1,10 @@
-import { SuspendDetector } from '../../base/sleep-watch.ts';
+import { SuspendDetector } from '../../base/suspend-detector.ts';
 import { NODE_STALLED_STOP } from '../endings.ts';
 import { type ChildWork, type FromHost, ORPHAN_GRACE_MS, type ToHost } from '../hosts/host-protocol.ts';
 import type { Launcher } from '../hosts/launcher.ts';
 import type { NodeLease } from '../hosts/node-lease.ts';
-import type { OutputBudget } from '../hosts/system-growing-room.ts';
 import { machineMs } from '../hosts/system-machine-clock.ts';
+import type { OutputBudget } from '../hosts/system-output-budget.ts';
 import { listProcesses, type ProcessInfo } from '../hosts/system-processes.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { ChildRun } from './system-child-run.ts';

@@ -6,7 +6,7 @@ import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.t
 import { findProgram, findUser, setprivPrefix, type UserInfo } from '../hosts/system-environment.ts';
 import { openBytes, type Pipe, Pipes } from '../hosts/system-pipes.ts';
 import { raiseOomScore } from '../hosts/system-processes.ts';
-import { diagnoseScript } from './system-script-fault.ts';
+import { diagnoseScript } from './system-script-diagnosis.ts';
 
 /** Starts any command with Node's `spawn`, which blocks the thread for about a millisecond. */
 export class SpawnLauncher implements Launcher {

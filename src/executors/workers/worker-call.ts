@@ -3,7 +3,7 @@
  * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
 import type { RetryHint } from '../../jobs/execution.ts';
-import type { WorkProgress } from '../../jobs/work-progress.ts';
+import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { ParentRun } from '../executor.ts';
 
 export interface WorkerCall {

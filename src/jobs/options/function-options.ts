@@ -1,7 +1,7 @@
 /** Parses the options of the `function` and `worker` executors. */
 
-import { parseSize } from '../size.ts';
-import { inputText, WRITTEN_INPUT } from '../written-input.ts';
+import { inputText, WRITTEN_INPUT } from '../values/raw-input.ts';
+import { parseSize } from '../values/size.ts';
 import {
   DURATION_SYNTAX,
   type ExecutorConfig,

@@ -1,6 +1,6 @@
 /** Parses the options of the `http` executor, which are compatible with Dkron's. */
 
-import { PATTERN_SYNTAX, type Pattern, parsePattern } from '../go-pattern.ts';
+import { PATTERN_SYNTAX, type Pattern, parsePattern } from './go-regexp.ts';
 import {
   BOOLEAN_SYNTAX,
   type ExecutorConfig,

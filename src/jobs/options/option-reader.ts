@@ -3,9 +3,9 @@
  * reader, so they always agree. It also reads the options of output processors and notification channels.
  */
 import type { ValidationError } from '../../base/errors.ts';
-import { nearestName } from '../../base/nearest-name.ts';
-import { parseDuration } from '../duration.ts';
-import type { Json } from '../field-kinds.ts';
+import { nearestName } from '../../base/text/nearest-name.ts';
+import { parseDuration } from '../schedule/time/duration.ts';
+import type { Json } from '../values/field-types.ts';
 
 export type ExecutorConfig = Readonly<Record<string, Json>>;
 

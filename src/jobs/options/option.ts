@@ -2,7 +2,7 @@
  * Building blocks for executor option tables. One table drives validation, the executor's parsed values, the reference
  * and the form in the web UI. As in Dkron, a job stores option values as strings.
  */
-import { parseSize } from '../size.ts';
+import { parseSize } from '../values/size.ts';
 import {
   BOOLEAN_SYNTAX,
   DURATION_SYNTAX,

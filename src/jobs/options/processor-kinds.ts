@@ -2,11 +2,11 @@
  * The registry of output processors, which receive the full output of each execution of a job. To add one, add an entry
  * here and implement it in `messages/processors/`.
  */
-import { withNearestName } from '../../base/nearest-name.ts';
+import { withNearestName } from '../../base/text/nearest-name.ts';
 import type { Job } from '../job.ts';
-import { REQUEST_OPTIONS } from './message-variables.ts';
 import { type OptionTable, readTable, text } from './option.ts';
 import { OptionReader, type OptionsRead } from './option-reader.ts';
+import { REQUEST_OPTIONS } from './templates.ts';
 
 export interface ProcessorKind<Table extends OptionTable = OptionTable> {
   /** The description in the reference. */

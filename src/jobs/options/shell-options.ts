@@ -1,9 +1,7 @@
 /** Parses the options of the `shell` executor, which are compatible with Dkron's. */
 import { JOB_DEFAULTS } from '../job-fields.ts';
-import { findMaskedPipeFailure, isShell, readShebang } from '../shell-tokens.ts';
-import { parseSize } from '../size.ts';
-import { splitWords } from '../split-words.ts';
-import { readVariables, VARIABLE_NAME_SYNTAX, type Variables } from '../variables.ts';
+import { parseSize } from '../values/size.ts';
+import { readVariables, VARIABLE_NAME_SYNTAX, type Variables } from '../values/variables.ts';
 import { base64Digits } from './option.ts';
 import {
   BOOLEAN_SYNTAX,
@@ -15,6 +13,8 @@ import {
   parseTimeLimit,
   SIZE_SYNTAX,
 } from './option-reader.ts';
+import { findMaskedPipeFailure, isShell, readShebang } from './shell-syntax.ts';
+import { splitWords } from './split-words.ts';
 
 export interface ShellOptions {
   /** The program and its arguments. */

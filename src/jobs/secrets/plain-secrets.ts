@@ -2,9 +2,9 @@
  * Finds and masks plaintext secrets in a job. They are recognised by the names of options, variables and headers (such
  * as `saslPassword`, `API_KEY` and `Authorization`) and by their position in a URL.
  */
-import { MASK } from '../../base/mask.ts';
-import { isJsonMap, type Json } from '../field-kinds.ts';
-import { readVariables, writeVariables } from '../variables.ts';
+import { MASK } from '../../base/text/mask.ts';
+import { isJsonMap, type Json } from '../values/field-types.ts';
+import { readVariables, writeVariables } from '../values/variables.ts';
 import { mentionsSecrets } from './references.ts';
 
 /** Called for each secret that is found. */

@@ -5,12 +5,13 @@
  * Whether a value is a reference depends on that value alone, never on its neighbours. Permissions are checked on the
  * values that a caller supplies, and these are later combined with values of the job and of other callers.
  */
-import type { Json } from '../field-kinds.ts';
-import { RECORD_NAME_PATTERN } from '../letters.ts';
-import { kindOf } from '../options/executor-kinds.ts';
+
+import { kindOf } from '../executor-kinds/executor-kinds.ts';
+import { RECORD_NAME_PATTERN } from '../names.ts';
 import { parseHeaders } from '../options/http-options.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
-import { isObjectText, readVariables, writeVariables } from '../variables.ts';
+import type { Json } from '../values/field-types.ts';
+import { isObjectText, readVariables, writeVariables } from '../values/variables.ts';
 
 /** Per job. This many secrets of maximum size still fit into the message that dispatches an attempt. */
 export const SECRETS_MAX = 32;

@@ -1,7 +1,7 @@
-import type { REQUEST_OPTIONS } from '../../jobs/options/message-variables.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
-import { instantOrNull } from '../letter.ts';
-import { signedPost } from '../signature.ts';
+import type { REQUEST_OPTIONS } from '../../jobs/options/templates.ts';
+import { instantOrNull } from '../render.ts';
+import { signedPost } from '../webhook-signature.ts';
 import type { ProcessorTools, Result } from './processor.ts';
 
 export async function sendByHttp(

@@ -1,7 +1,7 @@
 /** The input of an output processor: a finished execution with its full output. */
 import type { Log } from '../../base/telemetry.ts';
-import type { Variables } from '../../jobs/options/message-variables.ts';
-import type { OutputDue } from '../message.ts';
+import type { Variables } from '../../jobs/options/templates.ts';
+import type { OutputDue } from '../notification.ts';
 import type { Tools } from '../receivers/receiver.ts';
 
 export interface Result {

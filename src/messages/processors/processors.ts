@@ -3,7 +3,7 @@ import { isProcessor, PROCESSORS, type ProcessorName, readProcessor } from '../.
 import { sendByHttp } from './http.ts';
 import type { Processor, ProcessorTools, Result } from './processor.ts';
 import { writeFiles } from './system-files.ts';
-import { sendToFluent } from './system-forward.ts';
+import { sendToFluent } from './system-fluent.ts';
 import { writeSyslog } from './system-syslog.ts';
 
 type OptionsOf<Name extends ProcessorName> = OptionValues<(typeof PROCESSORS)[Name]['options']>;

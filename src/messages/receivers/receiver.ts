@@ -1,12 +1,12 @@
 /** The interface of a receiver (a notification channel). `receivers.ts` lists all receiver types. */
 import type { ValidationError } from '../../base/errors.ts';
-import { withNearestName } from '../../base/nearest-name.ts';
+import { withNearestName } from '../../base/text/nearest-name.ts';
 import type { Happening } from '../../jobs/happening.ts';
 import { type OptionTable, type OptionValues, readTable } from '../../jobs/options/option.ts';
 import { OptionReader } from '../../jobs/options/option-reader.ts';
-import type { RenderedNotification } from '../letter.ts';
-import type { SendPost } from '../system-post.ts';
-import type { Audience } from '../wishes.ts';
+import type { RenderedNotification } from '../render.ts';
+import type { Audience } from '../subscriptions.ts';
+import type { SendPost } from '../system-webhook.ts';
 
 /** Resolves once the notification is delivered. Rejects with a reason that is free of secrets. */
 export type Send = (rendered: RenderedNotification, tools: Tools, signal: AbortSignal) => Promise<void>;

@@ -1,12 +1,12 @@
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
-import { REQUEST_OPTIONS } from '../../jobs/options/message-variables.ts';
 import { text } from '../../jobs/options/option.ts';
-import { renderEvent } from '../letter.ts';
-import { signedPost } from '../signature.ts';
-import { PROBLEM_EVENTS } from '../wishes.ts';
+import { REQUEST_OPTIONS } from '../../jobs/options/templates.ts';
+import { renderEvent } from '../render.ts';
+import { PROBLEM_EVENTS } from '../subscriptions.ts';
+import { signedPost } from '../webhook-signature.ts';
+import { CRONITOR, HEALTHCHECKS } from './heartbeat-monitors.ts';
 import { type ReceiverKind, receiverKind } from './receiver.ts';
 import { SLACK } from './slack.ts';
-import { CRONITOR, HEALTHCHECKS } from './watchdogs.ts';
 
 const NATS_EVENT = receiverKind({
   does: 'publishes the event as JSON on `carillon.<cluster>.events.job.<happening>`',

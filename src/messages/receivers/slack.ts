@@ -1,6 +1,6 @@
-import { urlTemplate } from '../../jobs/options/message-variables.ts';
-import type { RenderedNotification } from '../letter.ts';
-import { PROBLEM_EVENTS } from '../wishes.ts';
+import { urlTemplate } from '../../jobs/options/templates.ts';
+import type { RenderedNotification } from '../render.ts';
+import { PROBLEM_EVENTS } from '../subscriptions.ts';
 import { receiverKind } from './receiver.ts';
 
 /** Slack splits longer messages, even inside a code block. Discord rejects them. */

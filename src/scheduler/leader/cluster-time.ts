@@ -6,9 +6,10 @@
  * Heartbeats carry each server's wall clock. It is stored as an offset from the leader's monotonic clock, so that a
  * jump of any wall clock shows immediately.
  */
-import { rateLimited } from '../../base/rate-limited.ts';
+
+import type { Clock } from '../../base/clock.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
-import type { Clock } from '../../base/time.ts';
 
 export interface ClusterTimeOptions {
   /** This server. */

@@ -3,17 +3,20 @@
  * closing links and the targets. Refusals become commands too, so that no copy of the request can succeed later.
  */
 import { noSuch, unreachable } from '../../base/errors.ts';
-import { nearestName } from '../../base/nearest-name.ts';
 import type { Random } from '../../base/random.ts';
+import { nearestName } from '../../base/text/nearest-name.ts';
+import { describeRequirements } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { describeRequirements } from '../../jobs/options/executor-kinds.ts';
-import { RUN_TARGETS_MAX } from '../../jobs/placement.ts';
+import { RUN_TARGETS_MAX } from '../../jobs/placement/placement.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
-import { withEnqueueDefaults } from '../../jobs/run-terms.ts';
-import { isUnchanged } from '../state/apply-jobs.ts';
-import { jobRow } from '../state/applying.ts';
-import type { ClientCommand, JobPut, Target } from '../state/command.ts';
-import { isAtLevel } from '../state/feature-level.ts';
+import { withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
+import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
+import { jobRow } from '../state/core/apply-context.ts';
+import { RESPONSE_RETENTION_MS, storedResponse } from '../state/core/idempotency.ts';
+import type { State } from '../state/core/state.ts';
+import { isUnchanged } from '../state/jobs/apply-jobs.ts';
+import type { ClientCommand, JobPut, Target } from '../state/model/command.ts';
+import { isAtLevel } from '../state/model/feature-level.ts';
 import type {
   CompleteAnswer,
   DesiredJob,
@@ -22,17 +25,14 @@ import type {
   Result,
   VersionCondition,
   WriteCall,
-} from '../state/intent.ts';
-import { jobView } from '../state/reader.ts';
-import { RESPONSE_RETENTION_MS, storedResponse } from '../state/requests.ts';
-import { isRestoring, RESTORING_MESSAGE } from '../state/restore-rows.ts';
-import { keys } from '../state/row-keys.ts';
-import type { JobRow, NameRow } from '../state/rows.ts';
-import type { State } from '../state/state.ts';
-import { closeChain, openChain, reopenChain, withRecentTime } from './chain.ts';
-import { backfillPositionOf } from './fill-place.ts';
-import type { Roster } from './roster.ts';
-import type { Schedules } from './schedules.ts';
+} from '../state/model/intent.ts';
+import { jobView } from '../state/model/reader.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { JobRow, NameRow } from '../state/model/rows.ts';
+import type { Roster } from './cache/roster.ts';
+import { backfillPositionOf } from './planning/backfill-position.ts';
+import { closeChain, openChain, reopenChain, withRecentTime } from './planning/chain.ts';
+import type { Schedules } from './planning/schedules.ts';
 
 export type Completed =
   | { readonly type: 'command'; readonly command: ClientCommand; readonly targets: readonly Target[] }

@@ -2,7 +2,7 @@
 import type { Metrics } from '../../base/telemetry.ts';
 import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
 import type { RunState } from '../../jobs/run.ts';
-import type { StateEvent } from '../state/event.ts';
+import type { StateEvent } from '../state/model/event.ts';
 
 /** Longer than replication takes, and shorter than an alert's window. */
 const OLD_MS = 60_000;

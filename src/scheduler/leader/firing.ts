@@ -3,21 +3,21 @@
  * commands. A job has at most one fire in flight, and is rescheduled by its `due-moved` event.
  */
 import type { Random } from '../../base/random.ts';
-import { nextDue } from '../../jobs/catch-up.ts';
 import { forbidsOverlap } from '../../jobs/job.ts';
 import { hasPauseEnded, pausedThroughMs, pausesOf } from '../../jobs/pause.ts';
-import { jobRow, statusRow } from '../state/applying.ts';
-import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type FireItem, type Target } from '../state/command.ts';
-import { quarantineOf } from '../state/quarantine.ts';
-import { keys } from '../state/row-keys.ts';
-import type { FireRow, JobRow } from '../state/rows.ts';
-import { isDiskScarce } from '../state/spare-room.ts';
-import type { State } from '../state/state.ts';
-import { delayMs, dueItems, undecided } from './chain.ts';
-import { Backlog } from './held-back.ts';
-import type { LeaderCache } from './picture.ts';
-import { nodeShortageField, type Placed } from './roster.ts';
-import type { Schedules } from './schedules.ts';
+import { nextDue } from '../../jobs/schedule/catch-up.ts';
+import { jobRow, statusRow } from '../state/core/apply-context.ts';
+import { quarantineOf } from '../state/core/quarantine.ts';
+import type { State } from '../state/core/state.ts';
+import { isDiskScarce } from '../state/limits/disk-pressure.ts';
+import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type FireItem, type Target } from '../state/model/command.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { FireRow, JobRow } from '../state/model/rows.ts';
+import { Backlog } from './backlog.ts';
+import type { LeaderCache } from './cache/leader-cache.ts';
+import { nodeShortageField, type Placed } from './cache/roster.ts';
+import { delayMs, dueItems, undecided } from './planning/chain.ts';
+import type { Schedules } from './planning/schedules.ts';
 
 export interface FiringOptions {
   readonly state: State;

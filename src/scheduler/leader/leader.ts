@@ -1,11 +1,11 @@
 /** Interfaces between the scheduler actor and its components. */
 import type { AskOutcome } from '../../actors/actor.ts';
-import type { RaftAnswer, RaftRequest } from '../../raft/raft-protocol.ts';
-import type { Command } from '../state/command.ts';
-import type { StateEvent } from '../state/event.ts';
-import type { WriteCall } from '../state/intent.ts';
+import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
+import type { Command } from '../state/model/command.ts';
+import type { StateEvent } from '../state/model/event.ts';
+import type { WriteCall } from '../state/model/intent.ts';
 import type { EventsMessage, LeadingMessage } from '../storage/state-actor.ts';
-import type { LeaderCache } from './picture.ts';
+import type { LeaderCache } from './cache/leader-cache.ts';
 
 export interface CompleteMessage {
   readonly type: 'complete';

@@ -1,12 +1,11 @@
 /**
- * Assigns waiting runs and targets to free slots, taking turns by priority (`waiting.ts`). If a job finds no slot, its
+ * Assigns waiting runs and targets to free slots, taking turns by priority (`wait-queue.ts`). If a job finds no slot, its
  * other waits are skipped. A pass that ends early resumes behind the waits that it examined, so every wait is reached
  * however long the queue is.
  */
 import type { Random } from '../../base/random.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
-import { isCandidate, runsOnAllNodes } from '../../jobs/placement.ts';
 import {
   hasFreeUnits,
   hasUnits,
@@ -18,25 +17,26 @@ import {
   withAttemptsStarted,
   withRunStarted,
   withUnitsAcquired,
-} from '../../jobs/shared-limit.ts';
-import { jobOfRun, jobRow, overridesOfRun } from '../state/applying.ts';
-import { awaitsParents } from '../state/arrivals.ts';
-import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../state/command.ts';
-import { isAtLevel } from '../state/feature-level.ts';
-import { activePauses, deferringPause } from '../state/held-runs.ts';
-import { forbidsOverlapPerNode, placeAfterWait } from '../state/left-out.ts';
-import { isAnyRunning, mustStartAlone } from '../state/overlaps.ts';
-import { keys } from '../state/row-keys.ts';
-import type { RunRow, WaitRow } from '../state/rows.ts';
-import { isDiskScarce } from '../state/spare-room.ts';
-import { RESTART_MS } from '../state/start-by.ts';
-import type { State } from '../state/state.ts';
-import type { PauseView } from '../state/views.ts';
-import type { LeaderCache } from './picture.ts';
-import type { Placed } from './roster.ts';
-import type { Schedules } from './schedules.ts';
-import { TargetSpread } from './spread.ts';
-import { DUE_PRIORITY, PriorityTurns } from './waiting.ts';
+} from '../../jobs/placement/concurrency-limit.ts';
+import { isCandidate, runsOnAllNodes } from '../../jobs/placement/placement.ts';
+import { jobOfRun, jobRow, overridesOfRun } from '../state/core/apply-context.ts';
+import type { State } from '../state/core/state.ts';
+import { awaitsParents } from '../state/dependencies/parent-runs.ts';
+import { isDiskScarce } from '../state/limits/disk-pressure.ts';
+import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../state/model/command.ts';
+import { isAtLevel } from '../state/model/feature-level.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { RunRow, WaitRow } from '../state/model/rows.ts';
+import type { PauseView } from '../state/model/views.ts';
+import { forbidsOverlapPerNode, placeAfterWait } from '../state/queue/busy-nodes.ts';
+import { isAnyRunning, mustStartAlone } from '../state/queue/overlaps.ts';
+import { activePauses, deferringPause } from '../state/queue/paused-runs.ts';
+import { RESTART_MS } from '../state/queue/start-deadlines.ts';
+import type { LeaderCache } from './cache/leader-cache.ts';
+import type { Placed } from './cache/roster.ts';
+import { DUE_PRIORITY, PriorityTurns } from './cache/wait-queue.ts';
+import type { Schedules } from './planning/schedules.ts';
+import { TargetSpread } from './target-spread.ts';
 
 export interface PlacingOptions {
   readonly state: State;
@@ -339,7 +339,7 @@ export class Placing {
     if (node !== null) return roster.placeOne(job, node, random);
     const takenByOwn = this.#spread.taken(run, ordinal, nowMs);
     if (takenByOwn === null) return undefined;
-    // Runs of such a job may overlap, but only on different nodes (`left-out.ts`).
+    // Runs of such a job may overlap, but only on different nodes (`busy-nodes.ts`).
     const isAlone = forbidsOverlapPerNode(state, job);
     const taken = (other: string) => takenByOwn(other) || (isAlone && roster.isBusyBeside(run, other));
     const elsewhere =

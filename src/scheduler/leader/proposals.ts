@@ -1,8 +1,8 @@
 /** Proposes the leader's commands to Raft. */
 import type { AskOutcome } from '../../actors/actor.ts';
-import type { RaftAnswer, RaftRequest } from '../../raft/raft-protocol.ts';
-import { type Command, encodeCommand } from '../state/command.ts';
-import { isAppended } from './calls.ts';
+import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
+import { type Command, encodeCommand } from '../state/model/command.ts';
+import { isAppended } from './client-requests.ts';
 import type { Leader } from './leader.ts';
 
 type Settled = (outcome: AskOutcome<RaftAnswer>) => void;

@@ -1,13 +1,14 @@
 /** The leader's metrics and log lines for state machine events. */
+
+import type { Clock } from '../../base/clock.ts';
 import { stackOf } from '../../base/errors.ts';
-import { rateLimited } from '../../base/rate-limited.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
-import type { Clock } from '../../base/time.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
 import { causeOfRun, parseExecutionId, parseRunId } from '../../jobs/ids.ts';
-import { writeInstant } from '../../jobs/instant.ts';
 import { isRequestedCause } from '../../jobs/run.ts';
-import type { StateEvent } from '../state/event.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import type { StateEvent } from '../state/model/event.ts';
 import { OutcomeCounter } from './count-outcomes.ts';
 
 const NOISY_LINES_PER_MINUTE = 20;

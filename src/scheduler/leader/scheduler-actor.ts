@@ -10,36 +10,36 @@
  */
 
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../actors/actor.ts';
+import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import type { Timer } from '../../base/time.ts';
-import type { NotifierRef } from '../../messages/messenger-actor.ts';
-import type { RaftAnswer, RaftRequest } from '../../raft/raft-protocol.ts';
-import { jobRow } from '../state/applying.ts';
-import { pendingTriggers } from '../state/children-left.ts';
-import { COMMAND_ITEMS_MAX, type Command } from '../state/command.ts';
-import type { StateEvent } from '../state/event.ts';
-import type { CompleteAnswer } from '../state/intent.ts';
-import { isRestoring } from '../state/restore-rows.ts';
-import { keys } from '../state/row-keys.ts';
-import type { NodeRow, WaitRow } from '../state/rows.ts';
-import type { ClusterSettings } from '../state/settings.ts';
-import type { State } from '../state/state.ts';
+import type { NotifierRef } from '../../messages/notifier-actor.ts';
+import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
+import { isRestoring } from '../state/cluster/restore.ts';
+import { jobRow } from '../state/core/apply-context.ts';
+import type { State } from '../state/core/state.ts';
+import { pendingTriggers } from '../state/dependencies/deferred-children.ts';
+import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
+import type { StateEvent } from '../state/model/event.ts';
+import type { CompleteAnswer } from '../state/model/intent.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { NodeRow, WaitRow } from '../state/model/rows.ts';
+import type { ClusterSettings } from '../state/model/settings.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
-import { ClientRequests, type ClientRequestsOptions, isAppended } from './calls.ts';
+import { LeaderCache } from './cache/leader-cache.ts';
+import { nodeShortageLookup } from './cache/roster.ts';
+import { type SweepResult, scanAll } from './cache/sweep.ts';
+import { ClientRequests, type ClientRequestsOptions, isAppended } from './client-requests.ts';
 import type { ClusterTime } from './cluster-time.ts';
-import { NotificationDispatcher } from './courier.ts';
 import { Firing } from './firing.ts';
-import { TimerPoller } from './later.ts';
 import type { Dispatching, Leader, SchedulerMessage } from './leader.ts';
-import { LeaderCache } from './picture.ts';
+import { NotificationDispatcher } from './notification-dispatcher.ts';
 import { Placing } from './placing.ts';
+import type { Schedules } from './planning/schedules.ts';
 import { Proposals } from './proposals.ts';
+import { Replanner } from './replanner.ts';
 import { Report } from './report.ts';
-import { RestoreFinisher } from './restore-ending.ts';
-import { nodeShortageLookup } from './roster.ts';
-import type { Schedules } from './schedules.ts';
-import { type SweepResult, scanAll } from './sweep.ts';
-import { Replanner } from './zone-renewal.ts';
+import { RestoreFinisher } from './restore-finisher.ts';
+import { TimerPoller } from './timer-poller.ts';
 
 export interface SchedulerOptions<NodeMessage> {
   readonly state: State;

@@ -3,17 +3,18 @@
  * longest of the last ten successful runs, but at least ten minutes and half the job's timeout. It requires three
  * successful runs.
  */
+
+import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
-import { timeLimitMs } from '../../jobs/options/job-limits.ts';
-import { jobRow } from '../state/applying.ts';
-import { retainedRuns } from '../state/reader.ts';
-import { keys } from '../state/row-keys.ts';
-import type { ExecutionRow, MetaRow, RunRow } from '../state/rows.ts';
-import type { State } from '../state/state.ts';
-import type { StatusRow } from '../state/status-row.ts';
-import { hasSubscribers } from '../state/told.ts';
-import type { LeaderCache } from './picture.ts';
+import { jobRow } from '../state/core/apply-context.ts';
+import type { State } from '../state/core/state.ts';
+import { retainedRuns } from '../state/model/reader.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { ExecutionRow, MetaRow, RunRow } from '../state/model/rows.ts';
+import type { StatusRow } from '../state/model/status-row.ts';
+import { hasSubscribers } from '../state/notifications/subscribers.ts';
+import type { LeaderCache } from './cache/leader-cache.ts';
 
 /** Younger attempts are ignored; most end before this. */
 const MIN_AGE_MS = 4_000;

@@ -3,12 +3,12 @@
  * when the node leaves or times out. Long-absent agents are forgotten. Draining a node also applies to its future
  * sessions.
  */
-import { hasMachineStarted } from '../../jobs/machine-start.ts';
-import { type Applied, type ApplyContext, refused } from './applying.ts';
-import { startBootJobs } from './boot-jobs.ts';
-import type { Command } from './command.ts';
-import { keys } from './row-keys.ts';
-import type { NodeRow } from './rows.ts';
+import { hasMachineStarted } from '../../jobs/machine-boot.ts';
+import { type Applied, type ApplyContext, refused } from './core/apply-context.ts';
+import { startBootJobs } from './jobs/boot-jobs.ts';
+import type { Command } from './model/command.ts';
+import { keys } from './model/row-keys.ts';
+import type { NodeRow } from './model/rows.ts';
 
 export function openSession(applying: ApplyContext, command: Extract<Command, { type: 'open-session' }>): void {
   const { state, index, loggedMs, events } = applying;

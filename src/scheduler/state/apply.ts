@@ -1,37 +1,43 @@
 /** Applies one committed entry to the state. Deterministic: it uses no clock, randomness or locale. */
 import { CodedError } from '../../base/errors.ts';
 import { parseRunId, partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
-import { startDeferredChildren, stopRun } from './apply-ends.ts';
-import { expireWait } from './apply-expiries.ts';
-import { finishExecution } from './apply-finishes.ts';
-import { applyFireItem } from './apply-fires.ts';
-import { deleteJob, putJob, putJobs, refuse, toggleJob } from './apply-jobs.ts';
-import { setLimit } from './apply-limits.ts';
-import { setPause } from './apply-pauses.ts';
-import { runJob, runJobs } from './apply-run-job.ts';
-import { assignWaiting, recordNodeShortage } from './apply-runs.ts';
 import { closeSession, drainNode, forgetNodes, openSession, updateExecutors } from './apply-sessions.ts';
-import { replanJobs } from './apply-zones.ts';
-import { type Applied, type ApplyContext, jobNamed, jobRow, refused, StaleCommand } from './applying.ts';
-import { addAuditNotes, audited, dropOldAudit } from './audit.ts';
-import type { AssignItem, ClientCommand, Command } from './command.ts';
-import { endDelays } from './end-delays.ts';
-import type { StateEvent } from './event.ts';
-import { checkLevel, isAtLevel } from './feature-level.ts';
-import { idIndex, newLeaderMeta } from './id-index.ts';
-import type { Result } from './intent.ts';
-import { forgetRuns, importResults } from './job-results.ts';
-import { settleNotifications } from './message-queue.ts';
-import { applyChecks } from './promises.ts';
-import { contain, containUnlessSuspended, failedRequest, refusedByQuarantine, unquarantineJob } from './quarantine.ts';
-import { setRecord } from './records.ts';
-import { purge } from './remove-job.ts';
-import { expireResponses, storedResponse, storeResponse } from './requests.ts';
-import { endRestore, isRestoring, RESTORING_MESSAGE, restore } from './restore-rows.ts';
-import { setShortage } from './spare-room.ts';
-import type { State } from './state.ts';
-import { acknowledgeJob } from './take-job.ts';
-import { setSubscriptions } from './told.ts';
+import { addAuditNotes, audited, dropOldAudit } from './audit/audit.ts';
+import { idIndex, newLeaderMeta } from './cluster/id-index.ts';
+import { setRecord } from './cluster/records.ts';
+import { endRestore, isRestoring, RESTORING_MESSAGE, restore } from './cluster/restore.ts';
+import { type Applied, type ApplyContext, jobNamed, jobRow, refused, StaleCommand } from './core/apply-context.ts';
+import { expireResponses, storedResponse, storeResponse } from './core/idempotency.ts';
+import {
+  contain,
+  containUnlessSuspended,
+  failedRequest,
+  refusedByQuarantine,
+  unquarantineJob,
+} from './core/quarantine.ts';
+import type { State } from './core/state.ts';
+import { acknowledgeJob } from './jobs/acknowledge.ts';
+import { deleteJob, putJob, putJobs, refuse, toggleJob } from './jobs/apply-jobs.ts';
+import { setPause } from './jobs/apply-pauses.ts';
+import { replanJobs } from './jobs/apply-replans.ts';
+import { forgetRuns, importResults } from './jobs/job-results.ts';
+import { setShortage } from './limits/disk-pressure.ts';
+import { setLimit } from './limits/shared-limits.ts';
+import type { AssignItem, ClientCommand, Command } from './model/command.ts';
+import type { StateEvent } from './model/event.ts';
+import { checkLevel, isAtLevel } from './model/feature-level.ts';
+import type { Result } from './model/intent.ts';
+import { settleNotifications } from './notifications/notification-queue.ts';
+import { applyChecks } from './notifications/sla-deadlines.ts';
+import { setSubscriptions } from './notifications/subscribers.ts';
+import { startDeferredChildren, stopRun } from './runs/apply-ends.ts';
+import { runJob, runJobs } from './runs/apply-enqueue.ts';
+import { expireWait } from './runs/apply-expiries.ts';
+import { finishExecution } from './runs/apply-finishes.ts';
+import { applyFireItem } from './runs/apply-fires.ts';
+import { assignWaiting, recordNodeShortage } from './runs/apply-runs.ts';
+import { endDelays } from './runs/apply-timers.ts';
+import { purge } from './runs/purge.ts';
 
 export function apply(
   state: State,

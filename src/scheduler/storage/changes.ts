@@ -1,7 +1,7 @@
 /** Summarises what a flush writes, for clients that follow changes. */
 import { uidFromKey } from '../../jobs/ids.ts';
-import type { MetaRow } from '../state/rows.ts';
-import type { State } from '../state/state.ts';
+import type { State } from '../state/core/state.ts';
+import type { MetaRow } from '../state/model/rows.ts';
 
 export type Changes = {
   /** Uids of the jobs with any changed row, including rows of their runs. Clients receive names instead. */

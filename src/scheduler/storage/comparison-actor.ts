@@ -7,10 +7,10 @@
  */
 import type { Actor, ActorContext } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
-import { rateLimited } from '../../base/rate-limited.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
-import { serversOf } from '../../raft/membership.ts';
-import type { Configuration } from '../../raft/raft-protocol.ts';
+import { serversOf } from '../../raft/model/membership.ts';
+import type { Configuration } from '../../raft/model/raft-protocol.ts';
 import { Comparison, type StateHash, type Verdict } from './comparison.ts';
 
 /** Carries a server's latest hashes to another server. */

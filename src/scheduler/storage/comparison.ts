@@ -5,7 +5,7 @@
  * Only hashes at the same index are compared, so a lagging server is never suspected. Each message repeats the recent
  * hashes, which makes up for lost messages.
  */
-import { type Electorate, jointVoteResult } from '../../raft/configuration.ts';
+import { type Electorate, jointVoteResult } from '../../raft/model/configuration.ts';
 
 export interface StateHash {
   readonly index: number;

@@ -3,15 +3,15 @@
  * storage, and the pointer file switches to it only after its row hash is verified.
  */
 
-import type { Clock, Timer } from '../../base/time.ts';
-import type { SnapshotMeta, SnapshotPort, SnapshotReader, SnapshotWriter } from '../../raft/raft-protocol.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { SnapshotMeta, SnapshotPort, SnapshotReader, SnapshotWriter } from '../../raft/model/raft-protocol.ts';
 import type { Disk } from '../../store/disk.ts';
 import type { PutWrite, Row, ScanRange, Storage, StorageSnapshot } from '../../store/storage.ts';
-import { checkLevel } from '../state/feature-level.ts';
-import { decodeRow } from '../state/row-bytes.ts';
-import { keys } from '../state/row-keys.ts';
-import type { MetaRow } from '../state/rows.ts';
-import { HASH_KEY, hashRow, readMeta, readRowHash, type State } from '../state/state.ts';
+import { HASH_KEY, hashRow, readMeta, readRowHash, type State } from '../state/core/state.ts';
+import { checkLevel } from '../state/model/feature-level.ts';
+import { decodeRow } from '../state/model/row-bytes.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { MetaRow } from '../state/model/rows.ts';
 import { FIRST_NAME, pointToState, type StateNames } from './state-names.ts';
 
 const CHUNK_BYTES = 200 * 1024;

@@ -1,21 +1,21 @@
 /**
  * Runs the state machine. It applies committed entries in time slices so that ticks and heartbeats run in between,
- * flushes changed rows in the background (`storing.ts`), and publishes events.
+ * flushes changed rows in the background (`flusher.ts`), and publishes events.
  */
 
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
-import { rateLimited } from '../../base/rate-limited.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { Entry, RaftAnswer, RaftEvent, RaftRequest, RoleStatus } from '../../raft/raft-protocol.ts';
+import type { Entry, RaftAnswer, RaftEvent, RaftRequest, RoleStatus } from '../../raft/model/raft-protocol.ts';
 import { apply } from '../state/apply.ts';
-import { jobNamed } from '../state/applying.ts';
-import { decodeCommand } from '../state/command.ts';
-import type { StateEvent } from '../state/event.ts';
-import type { State } from '../state/state.ts';
+import { jobNamed } from '../state/core/apply-context.ts';
+import type { State } from '../state/core/state.ts';
+import { decodeCommand } from '../state/model/command.ts';
+import type { StateEvent } from '../state/model/event.ts';
 import { ALL_CHANGED, type Changes } from './changes.ts';
 import { isHashPoint, type StateHash } from './comparison.ts';
-import { Flusher, type StoredAnswer } from './storing.ts';
+import { Flusher, type StoredAnswer } from './flusher.ts';
 
 export type StateMessage =
   | RaftEvent

@@ -6,8 +6,8 @@ import { messageOf } from '../../base/errors.ts';
 import type { Disk } from '../../store/disk.ts';
 import { isCorruptionError } from '../../store/open-error.ts';
 import type { Storage } from '../../store/storage.ts';
-import { keys } from '../state/row-keys.ts';
-import { HASH_KEY, hashRow, readMeta, readRowHash } from '../state/state.ts';
+import { HASH_KEY, hashRow, readMeta, readRowHash } from '../state/core/state.ts';
+import { keys } from '../state/model/row-keys.ts';
 
 /** Records the state's name, index and hash at a clean shutdown. Emptied at each start. */
 const CLEAN_STOP_FILE = 'clean-stop';

@@ -5,7 +5,7 @@ import { type CrontabOptions, importCrontab } from '../../../src/cli/import/cron
 import { splitCommand } from '../../../src/cli/import/crontab-command.ts';
 import { nameOfCommand } from '../../../src/cli/import/job-names.ts';
 import { hasUserColumn } from '../../../src/cli/import/user-column.ts';
-import { createIntlZones } from '../../../src/jobs/intl-zones.ts';
+import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { carillon } from '../cli.ts';
 
 function read(text: string, options: Partial<CrontabOptions> = {}) {

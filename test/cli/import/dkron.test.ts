@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkJobs } from '../../../src/cli/import/check-jobs.ts';
 import { importDkron } from '../../../src/cli/import/dkron.ts';
-import { createIntlZones } from '../../../src/jobs/intl-zones.ts';
+import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 
 const zones = createIntlZones();
 

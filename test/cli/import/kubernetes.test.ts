@@ -4,7 +4,7 @@ import { checkJobs } from '../../../src/cli/import/check-jobs.ts';
 import { importCronJobs } from '../../../src/cli/import/kubernetes.ts';
 import type { TaskExecutor } from '../../../src/cli/import/kubernetes-task.ts';
 import { readManifests } from '../../../src/cli/import/manifests.ts';
-import { createIntlZones } from '../../../src/jobs/intl-zones.ts';
+import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 
 function read(text: string, executor: TaskExecutor = 'kubernetes') {
   const imported = importCronJobs(readManifests(text, 'x.yaml'), { executor, zone: 'UTC' });

@@ -7,9 +7,9 @@ import {
   type ScenarioJob,
   type ScenarioNode,
 } from '../../../src/cli/rehearse/rehearsal.ts';
-import { createIntlZones } from '../../../src/jobs/intl-zones.ts';
 import { fullJob, type Job } from '../../../src/jobs/job.ts';
-import { DEFAULT_CLUSTER_SETTINGS } from '../../../src/scheduler/state/settings.ts';
+import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../../src/scheduler/state/model/settings.ts';
 
 const ZONES = createIntlZones();
 const MINUTE_MS = 60_000;

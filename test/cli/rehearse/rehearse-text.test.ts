@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rehearsedText } from '../../../src/cli/commands/rehearse-text.ts';
+import { rehearsedText } from '../../../src/cli/commands/rehearse/rehearse-text.ts';
 
 test('a change that only adds runs in time is not said to make no difference', () => {
   const untilMs = Date.UTC(2026, 10, 23);

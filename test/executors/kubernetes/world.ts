@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { OWNER_VARIABLE } from '../../../src/executors/clients/container-labels.ts';
-import { RemoteWorkExecutor, removeByClient } from '../../../src/executors/clients/remote-work-executor.ts';
+import { RemoteWorkExecutor, removeByClient } from '../../../src/executors/clients/common/remote-work-executor.ts';
+import { OWNER_VARIABLE } from '../../../src/executors/clients/container/container-labels.ts';
 import type { Task } from '../../../src/executors/executor.ts';
 import type { Json } from '../../../src/jobs/job.ts';
 import { until } from '../../helpers/dev-node.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
 import { escapeReferences, fillText, secretNames, withSecrets } from '../../../src/jobs/secrets/references.ts';
-import { readVariables } from '../../../src/jobs/variables.ts';
+import { readVariables } from '../../../src/jobs/values/variables.ts';
 
 const VALUES: Readonly<Record<string, string>> = { pw: 'a"b@c/d', 'x.y-z_1': '1,B=2' };
 const fill = (name: string): string => VALUES[name] ?? `no ${name}`;

@@ -1,0 +1,98 @@
+/** Authentication for both transports: maps a request's token to the caller's permissions. */
+import { CodedError, type ErrorReason } from '../../base/errors.ts';
+import type { Caller } from '../../jobs/caller.ts';
+import type { Role } from '../../jobs/role.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import type { Token, TokenCache } from './token-cache.ts';
+import { bearerToken, hashOfToken, isSameToken } from './token-format.ts';
+
+export interface CallerPermissions {
+  readonly role: Role;
+  /** The caller sent a valid token: either `token` or the one from `--api-token-file`. */
+  readonly hasToken?: true;
+  readonly token?: Token;
+}
+
+/** A transport's authentication requirements. */
+export interface AuthPolicy {
+  /** Returns the current token, which can be rotated. Null if there is no token file. */
+  readonly apiToken: (() => string) | null;
+  /** Null if the node has no replicated state. */
+  readonly tokens: Pick<TokenCache, 'find'> | null;
+  /** The role of requests without a token; null denies them. */
+  readonly openTo: Role | null;
+}
+
+/** `reason` is for the log; `code` and `advice` are for the client. */
+export interface AuthFailure {
+  readonly code: ErrorReason;
+  readonly reason: string;
+  readonly advice: string;
+}
+
+/** Throws if the token is unknown here and no leader can confirm that. */
+export async function authenticateCaller(
+  { apiToken, tokens, openTo }: AuthPolicy,
+  authorization: string | undefined,
+  nowMs: number,
+): Promise<CallerPermissions | AuthFailure> {
+  const given = bearerToken(authorization);
+  if (given !== undefined && apiToken !== null && isSameToken(given, apiToken())) return ADMIN;
+  const hash = tokens === null ? null : hashOfToken(given);
+  if (hash !== null) {
+    const token = await tokens?.find(hash);
+    if (token === undefined) return UNKNOWN;
+    return hasExpired(token, nowMs) ? expired(token) : { role: token.value.role, hasToken: true, token };
+  }
+  // A transport that requires no token ignores a foreign one.
+  if (openTo !== null) return { role: openTo };
+  return given === undefined ? NONE : OTHER;
+}
+
+export function hasExpired({ value: { expiresMs } }: Token, nowMs: number): boolean {
+  return expiresMs !== undefined && expiresMs <= nowMs;
+}
+
+/** Adds the token to the caller's identity. */
+export function withToken(by: Caller, { hasToken, token }: CallerPermissions): Caller {
+  if (hasToken === undefined) return by;
+  return { ...by, hasToken, ...(token === undefined ? {} : { token: token.name }) };
+}
+
+const ADMIN: CallerPermissions = { role: 'admin', hasToken: true };
+
+const HOW = 'send it as "Authorization: Bearer <token>"';
+const NONE: AuthFailure = {
+  code: 'token-missing',
+  reason: 'it has no token',
+  advice: `this node asks for its API token, and got none: ${HOW}`,
+};
+const OTHER: AuthFailure = {
+  code: 'token-wrong',
+  reason: 'its token is invalid',
+  advice: `this node asks for its API token, and got another one: ${HOW}`,
+};
+const ANOTHER = 'an admin can create a new one with: carillon token create';
+const UNKNOWN: AuthFailure = {
+  code: 'token-unknown',
+  reason: 'its token is not known',
+  advice: `this cluster does not know the token, which may have been revoked: ${ANOTHER}`,
+};
+
+/** For a request whose token was valid when it arrived. */
+export function invalidatedTokenError(token: Token, nowMs: number): CodedError {
+  return unauthorizedError(hasExpired(token, nowMs) ? expired(token) : UNKNOWN);
+}
+
+export function unauthorizedError({ code, advice }: AuthFailure): CodedError {
+  return new CodedError('unauthorized', advice, { reason: code });
+}
+
+function expired({ name, value: { expiresMs = 0 } }: Token): AuthFailure {
+  const at = writeInstant(expiresMs);
+  return {
+    code: 'token-expired',
+    reason: `its token ${name} has expired`,
+    advice: `token ${name} expired at ${at}: ${ANOTHER}`,
+  };
+}

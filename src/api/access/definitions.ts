@@ -1,0 +1,64 @@
+/** Operation definitions for tokens and `whoami`. */
+
+import { listOf } from '../../base/json/shape.ts';
+import { ROLES, type Role } from '../../jobs/role.ts';
+import { type MapParam, type OperationDefinition, param } from '../operation-definition.ts';
+import { oneOf, plain } from '../query-parsers.ts';
+import { NEW_TOKEN, TOKEN, WHOAMI } from './schemas.ts';
+
+const TAGS: MapParam = { isMap: true, meaning: 'node tags that jobs and nodes in scope must have' };
+
+export const ACCESS_OPERATIONS = {
+  whoami: {
+    does: 'shows the identity and permissions of the caller',
+    role: 'viewer',
+    http: ['GET /v1/whoami'],
+    nats: 'cluster.whoami',
+    answer: WHOAMI,
+  },
+  'token-list': {
+    does: 'lists client tokens, without their values',
+    role: 'admin',
+    http: ['GET /v1/tokens'],
+    nats: 'token.list',
+    answer: listOf(TOKEN),
+    isRead: true,
+  },
+  'token-create': {
+    does: 'creates a client token, which is shown only once',
+    role: 'admin',
+    http: ['POST /v1/tokens/:token'],
+    nats: 'token.create',
+    fields: {
+      role: param(oneOf(...(Object.keys(ROLES) as readonly Role[])), 'the role, which determines permissions'),
+      jobs: param(plain, 'a list of job name patterns to restrict the token to; `*` matches any text'),
+      labels: {
+        isMap: true,
+        meaning: 'restricts the token to jobs with all of these labels',
+      } as const satisfies MapParam,
+      nodes: TAGS,
+      su: param(
+        plain,
+        'a list of allowed values for the `su` option of its jobs; default for a restricted token: none',
+      ),
+      secrets: param(
+        plain,
+        'a list of secrets that its jobs may use; `*` matches any text; default for a restricted token: none',
+      ),
+      expires: param(plain, '`90d`, `12h`, or a time; default: no expiry'),
+    },
+    answer: NEW_TOKEN,
+    status: 201,
+    changes: 'cluster',
+    level: 8,
+  },
+  'token-revoke': {
+    does: 'revokes a token on every server, and lists the remaining tokens',
+    role: 'admin',
+    http: ['DELETE /v1/tokens/:token'],
+    nats: 'token.revoke',
+    answer: listOf(TOKEN),
+    changes: 'cluster',
+    level: 8,
+  },
+} as const satisfies Record<string, OperationDefinition>;

@@ -1,0 +1,34 @@
+/** Response schemas of the token operations. The web UI imports their types, so this file must not import Node code. */
+import { listOf, mapOf, object, optional, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import { ROLES, type Role } from '../../jobs/role.ts';
+
+const RIGHTS = {
+  role: word(Object.keys(ROLES) as readonly Role[], 'the role, which determines permissions'),
+  jobs: optional(listOf(text(), 'job name patterns in scope; `*` matches any text')),
+  labels: optional(mapOf(text(), 'labels that jobs in scope must have')),
+  nodes: optional(mapOf(text(), 'node tags that jobs and nodes in scope must have')),
+  su: optional(listOf(text(), 'allowed values for the `su` option of its jobs')),
+  secrets: optional(listOf(text(), 'secrets that its jobs may use; `*` matches any text')),
+  expires_at: orNull(time('expiry time; null if it does not expire')),
+};
+
+const TOKEN_FIELDS = {
+  name: text('the name of the token'),
+  ...RIGHTS,
+  created_at: time('creation time'),
+  by: optional(text('who created it, if known')),
+};
+export const TOKEN = object(TOKEN_FIELDS, 'Token');
+export type TokenAnswer = ValueOf<typeof TOKEN>;
+
+export const NEW_TOKEN = object({ ...TOKEN_FIELDS, token: text('the token itself, shown only once') });
+
+export const WHOAMI = object(
+  {
+    name: text('the token name, or else the name reported by the caller or its proxy; may be empty'),
+    token: orNull(text('the token name; null without a token or with that of `--api-token-file`')),
+    ...RIGHTS,
+  },
+  'Whoami',
+);
+export type Whoami = ValueOf<typeof WHOAMI>;

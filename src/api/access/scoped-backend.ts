@@ -1,0 +1,238 @@
+/**
+ * Wraps the backend for a scoped token: lists contain only its jobs, and reads and writes of other jobs are denied.
+ * Handlers use it like the full backend, so none can forget a check, and every new backend method must be handled here.
+ */
+import type { CodedError } from '../../base/errors.ts';
+import { jobsOfWorker, selectableExecutors, workerExecutorName } from '../../jobs/placement/node-executors.ts';
+import type { JobResult, Submission } from '../../scheduler/state/model/intent.ts';
+import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
+import { type Changes, hasNoChanges, joinChanges, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
+import type { Backend, Submitted } from '../backend/backend.ts';
+import type { ChangeListener } from '../reads/change-feed.ts';
+import type { JobScopeFields } from '../reads/list-jobs.ts';
+import { coversJob, coversSecret, matchesGlob } from './scope.ts';
+import { scopeDependents } from './scoped-dependents.ts';
+import { authorizeIntent, authorizeJobList } from './scoped-writes.ts';
+
+export function scopedBackend(
+  unscoped: Backend,
+  limits: TokenLimits,
+  refuse: (what: string, why?: string) => CodedError,
+): Backend {
+  const own = { fits: (job: JobScopeFields) => coversJob(limits, job) };
+  const requireInScope = (job: JobScopeFields): void => {
+    if (!own.fits(job)) throw refuse(`job ${job.name}`);
+  };
+  /** Checks the name even if no such job exists, so that the response does not reveal whether it does. */
+  const requireNameInScope = (name: string): void => {
+    if (limits.jobs?.some((pattern) => matchesGlob(name, pattern)) === false) throw refuse(`job ${name}`);
+  };
+  const job: Backend['job'] = async (name) => {
+    requireNameInScope(name);
+    const found = await unscoped.job(name);
+    if (found !== undefined) requireInScope(found.job.job);
+    return found;
+  };
+  /** For lookups by ID, such as runs and batches. The error must not reveal the job's name. */
+  const mustBelong = (mark: JobScopeFields, what: string): void => {
+    if (!own.fits(mark)) throw refuse(`job *** (of ${what})`);
+  };
+  const { view, submitted } = scopeDependents((names) => namesInScope(unscoped, own.fits, names));
+  const scopedRead =
+    <Rest extends readonly unknown[], Answer>(read: (name: string, ...rest: Rest) => Promise<Answer>) =>
+    async (name: string, ...rest: Rest): Promise<Answer> => {
+      await job(name);
+      return read(name, ...rest);
+    };
+  const filterInScope = async <Item>(
+    items: readonly Item[],
+    jobOf: (item: Item) => string,
+  ): Promise<readonly Item[]> => {
+    const names = await namesInScope(unscoped, own.fits, [...new Set(items.map(jobOf))]);
+    return items.filter((item) => names.has(jobOf(item)));
+  };
+  const backend: Backend = {
+    async job(name) {
+      const found = await job(name);
+      return found && { ...found, job: await view(found.job) };
+    },
+    async jobToRun(name, isNewest) {
+      requireNameInScope(name);
+      const found = await unscoped.jobToRun(name, isNewest);
+      if (found !== undefined) requireInScope(found.job);
+      return found;
+    },
+    async jobs(filter) {
+      const page = await unscoped.jobs({ ...filter, ...own });
+      return { ...page, items: await Promise.all(page.items.map(view)) };
+    },
+    async run(run) {
+      const found = await unscoped.run(run);
+      if (found !== undefined) mustBelong(await lastVersion(unscoped, found.run.job), `run ${found.run.id}`);
+      return found;
+    },
+    async allRuns(filter) {
+      if (filter.job !== null) await job(filter.job);
+      return unscoped.allRuns({ ...filter, ...own });
+    },
+    failures: (filter) => unscoped.failures({ ...filter, ...own }),
+    ended: (range) => unscoped.ended({ ...range, ...own }),
+    starts: (range, nowMs) => unscoped.starts({ ...range, ...own }, nowMs),
+    runs: scopedRead((name) => unscoped.runs(name)),
+    executions: scopedRead((name, order) => unscoped.executions(name, order)),
+    execution: scopedRead((name, execution) => unscoped.execution(name, execution)),
+    fires: scopedRead((name, range) => unscoped.fires(name, range)),
+    missed: scopedRead((name, range) => unscoped.missed(name, range)),
+    nominalTime: scopedRead((name, atMs) => unscoped.nominalTime(name, atMs)),
+    async busy() {
+      const page = await unscoped.busy();
+      const items = await filterInScope(page.items, (item) => item.job);
+      return { ...page, items, total: items.length };
+    },
+    async messages(filter) {
+      const page = await unscoped.messages({ ...filter, limit: MESSAGES_MAX });
+      const items = await filterInScope(page.items, (item) => item.job);
+      return { ...page, items: items.slice(0, filter.limit), total: items.length };
+    },
+    listen: (listener) => listenInScope(unscoped, limits, listener),
+    async submit(submission, waitMs) {
+      const { intent } = submission;
+      // This server's copy of the job may be stale.
+      await unscoped.catchUp();
+      if (intent.type === 'put-jobs') return submitted(await putOwn(submission, intent.jobs));
+      const allowed = await authorizeIntent({ backend, limits, refuse }, intent);
+      return submitted(await unscoped.submit({ ...submission, intent: allowed }, waitMs));
+    },
+    async membership(request) {
+      if (request.type !== 'status') throw refuse('the servers');
+      return unscoped.membership(request);
+    },
+    async audit(filter) {
+      const page = await unscoped.audit(filter);
+      const items = await filterInScope(page.items, ({ about }) => about);
+      // An earlier version of the job may be outside the scope.
+      return {
+        ...page,
+        items: items.filter(({ versions = [] }) => versions.every((version) => own.fits(version.job))),
+      };
+    },
+    async versions(name) {
+      await job(name);
+      const found = await unscoped.versions(name);
+      return { ...found, versions: found.versions.filter((version) => own.fits(version.job)) };
+    },
+    backup: async () => {
+      throw refuse('the whole cluster');
+    },
+    secrets: async () => (await unscoped.secrets()).filter(({ name }) => coversSecret(limits, name)),
+    // Do not reveal whether out-of-scope secrets exist.
+    hasSecret: (name) => !coversSecret(limits, name) || unscoped.hasSecret(name),
+    tokens: async () => [],
+    recordsIndex: () => 0,
+    subjectsIndex: () => 0,
+    subjects: async () => new Map(),
+    async batch(id) {
+      const found = await unscoped.batch(id);
+      if (found !== undefined) mustBelong(await lastVersion(unscoped, found.job), `batch ${id}`);
+      return found;
+    },
+    async untilEnded(run, waitMs) {
+      const found = await unscoped.untilEnded(run, waitMs);
+      if (found !== undefined) mustBelong(found.job.job, `run ${found.run.id}`);
+      return found;
+    },
+    async members() {
+      const page = await unscoped.members();
+      // A worker's executors include one per job, which would reveal job names.
+      const names = await namesInScope(unscoped, own.fits, [...new Set(page.items.flatMap(jobsOfWorker))]);
+      const items = page.items.map((node) => {
+        const jobs = jobsOfWorker(node).filter((name) => names.has(name));
+        return { ...node, executors: [...selectableExecutors(node), ...jobs.map(workerExecutorName)] };
+      });
+      return { ...page, items };
+    },
+    // Handlers read the run first, which checks the scope.
+    output: (execution, bytesMax, search) => unscoped.output(execution, bytesMax, search),
+    outputPart: (node, wanted) => unscoped.outputPart(node, wanted),
+    // These reveal nothing about jobs.
+    settings: () => unscoped.settings(),
+    storedLimits: () => unscoped.storedLimits(),
+    limits: () => unscoped.limits(),
+    schedules: unscoped.schedules,
+    calendars: () => unscoped.calendars(),
+    servers: () => unscoped.servers(),
+    staleness: () => unscoped.staleness(),
+    catchUp: () => unscoped.catchUp(),
+    health: () => unscoped.health(),
+    metrics: () => unscoped.metrics(),
+    facts: () => unscoped.facts(),
+  };
+
+  async function putOwn(
+    submission: Submission,
+    jobs: Parameters<typeof authorizeJobList>[1],
+  ): Promise<Submitted | Awaited<ReturnType<Backend['submit']>>> {
+    const { left, refusals } = await authorizeJobList({ backend, limits, refuse }, jobs);
+    const answer =
+      left.length === 0
+        ? ({ type: 'jobs', jobs: [] } as const)
+        : await unscoped.submit({ ...submission, intent: { type: 'put-jobs', jobs: left } });
+    if (answer.type !== 'jobs') return answer;
+    const put = answer.jobs.values();
+    return { ...answer, jobs: jobs.map((_, position) => refusals.get(position) ?? (put.next().value as JobResult)) };
+  }
+
+  return backend;
+}
+
+const MESSAGES_MAX = 1_000;
+
+/** The current job, or its last version if it was deleted. Once the versions are pruned, only the name remains. */
+async function lastVersion(unscoped: Backend, name: string): Promise<JobScopeFields> {
+  const found = (await unscoped.job(name))?.job ?? (await unscoped.versions(name)).versions[0];
+  return found?.job ?? { name, metadata: null, tags: null };
+}
+
+/** Filters the names to existing jobs in the token's scope. */
+async function namesInScope(
+  unscoped: Backend,
+  isOwn: (job: JobScopeFields) => boolean,
+  names: readonly string[],
+): Promise<ReadonlySet<string>> {
+  const found = await Promise.all(names.map((name) => unscoped.job(name)));
+  return new Set(found.flatMap((one) => (one !== undefined && isOwn(one.job.job) ? [one.job.job.name] : [])));
+}
+
+/** Filters one batch of changes at a time; changes that arrive meanwhile form the next batch. */
+function listenInScope(unscoped: Backend, limits: TokenLimits, listener: ChangeListener): () => void {
+  let pending = NOTHING_CHANGED;
+  let index = 0;
+  let [isOver, isNotifying] = [false, false];
+  const notify = async (): Promise<void> => {
+    isNotifying = true;
+    while (!isOver && !hasNoChanges(pending)) {
+      const changes = pending;
+      pending = NOTHING_CHANGED;
+      const own: Changes = { ...changes, jobs: await ownChanges(unscoped, limits, changes.jobs) };
+      if (!isOver && !hasNoChanges(own)) listener(own, index);
+    }
+    isNotifying = false;
+  };
+  const end = unscoped.listen((changes, shownIndex) => {
+    pending = joinChanges(pending, changes);
+    index = shownIndex;
+    if (!isNotifying) void notify();
+  });
+  return () => {
+    isOver = true;
+    end();
+  };
+}
+
+async function ownChanges(unscoped: Backend, limits: TokenLimits, jobs: Changes['jobs']): Promise<Changes['jobs']> {
+  if (jobs === 'all') return jobs;
+  const found = await Promise.all(jobs.map((name) => unscoped.job(name).catch(() => undefined)));
+  // A deleted job's scope is unknown, so make the client reload everything.
+  if (found.includes(undefined)) return 'all';
+  return found.flatMap((one) => (one !== undefined && coversJob(limits, one.job.job) ? [one.job.job.name] : []));
+}

@@ -1,0 +1,175 @@
+/**
+ * Authorizes writes by scoped tokens. A job must be in scope both before and after the change, so that it cannot be
+ * moved from one team's scope to another's.
+ */
+import { type CodedError, unreachable } from '../../base/errors.ts';
+import { sha256Hex } from '../../base/hash.ts';
+import { fullJob, type Job } from '../../jobs/job.ts';
+import { type RunOverrides, withRunOverrides } from '../../jobs/run.ts';
+import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/referenced-secrets.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
+import { asVariables, readInputs } from '../../jobs/values/inputs.ts';
+import { readVariables } from '../../jobs/values/variables.ts';
+import type { DesiredJob, Intent, JobResult } from '../../scheduler/state/model/intent.ts';
+import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { JobScopeFields } from '../reads/list-jobs.ts';
+import { coversJob, coversLabel, coversNode, coversSecret, mayRunAs } from './scope.ts';
+
+interface ScopeCheck {
+  readonly backend: Backend;
+  readonly limits: TokenLimits;
+  /** `what` is the target, such as `job x`. `why` replaces the default description of the scope. */
+  readonly refuse: (what: string, why?: string) => CodedError;
+}
+
+const SCOPE_LENGTH = 32;
+
+/** Returns the intent, possibly with added preconditions, or throws `forbidden`. */
+export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, intent: Wanted): Promise<Wanted> {
+  const { backend, limits, refuse } = check;
+  switch (intent.type) {
+    case 'put-job':
+      return { ...intent, ...(await authorizePut(check, intent)) };
+    case 'delete-job':
+    case 'toggle-job': {
+      const stored = await ownJob(check, intent.name);
+      return stored === undefined ? intent : { expectedIndex: stored.modifiedIndex, ...intent };
+    }
+    case 'run-job': {
+      const stored = await ownJob(check, intent.name);
+      const { change } = intent;
+      if (stored === undefined) return intent;
+      authorizeRun(check, stored.job, change);
+      if (change === undefined || !changesCode(stored.job, change)) return intent;
+      // A later update by key must not hand this command the secrets or nodes of another caller.
+      const scope = sha256Hex(JSON.stringify([limits.secrets, limits.nodes])).slice(0, SCOPE_LENGTH);
+      return { ...intent, change: { ...change, supplied: { scope } } };
+    }
+    case 'run-jobs': {
+      const stored = await ownJob(check, intent.name);
+      if (stored !== undefined) for (const { change } of intent.runs) authorizeRun(check, stored.job, change);
+      return intent;
+    }
+    case 'stop-run':
+      // Throws if the run is out of scope.
+      await check.backend.run(intent.run);
+      return intent;
+    case 'drain-node':
+    case 'undrain-node': {
+      const { items } = await backend.members();
+      const named = items.filter(({ name, node }) => name === intent.name || node.startsWith(intent.name));
+      if (!named.every((node) => coversNode(limits, node))) throw refuse(`node ${intent.name}`);
+      return intent;
+    }
+    case 'set-pause': {
+      const { of } = intent;
+      if (of.type === 'job') await ownJob(check, of.name);
+      else if (of.type === 'all' || !coversLabel(limits, of.label))
+        throw refuse(of.type === 'all' ? 'all jobs' : `all jobs with ${of.label.join('=')}`);
+      return intent;
+    }
+    case 'take-job':
+    case 'unquarantine-job':
+    case 'forget-runs':
+      await ownJob(check, intent.name);
+      return intent;
+    case 'note-results':
+    case 'restore':
+    case 'put-jobs':
+    case 'set-limit':
+    case 'set-record':
+    case 'note':
+    case 'set-settings':
+      throw refuse('cluster-wide resources');
+    default:
+      return unreachable(intent);
+  }
+}
+
+/** Only the overrides need checking: without them, the job runs as its owners defined it. */
+function authorizeRun(check: ScopeCheck, own: Job, change: RunOverrides = {}): void {
+  const { limits, refuse } = check;
+  const { tags } = change;
+  const job = tags === undefined ? own : { ...own, tags };
+  if (!coversJob(limits, job)) throw refuse(`job ${job.name} on other nodes`);
+  requireSecretsInScope(check, job, secretsOfCaller(change));
+  if (!changesCode(job, change)) return;
+  if (!mayRunAs(limits, job)) throw refuse(`another command in job ${job.name}`, suWhy(limits));
+  // A different command could leak the job's secrets.
+  requireSecretsInScope(check, job, secretsOfJob(withRunOverrides(job, change)));
+}
+
+/** Whether the overrides control what runs: a command, or environment variables other than valid job inputs. */
+function changesCode({ inputs }: Job, { executorConfig }: RunOverrides): boolean {
+  const { command, env = '' } = executorConfig ?? {};
+  const variables = readVariables(String(env));
+  if (command !== undefined || typeof variables === 'string') return true;
+  const valid = asVariables(readInputs(inputs, variables, []));
+  return Object.entries(variables).some(([name, value]) => valid[name] !== value);
+}
+
+/** Authorizes each job separately. Returns the allowed jobs in `left`, and the refusals by index. */
+export async function authorizeJobList(check: ScopeCheck, jobs: readonly DesiredJob[]) {
+  const wanted = new Map(jobs.map(({ job }) => [job.name, fullJob(job)]));
+  const refusals = new Map<number, JobResult>();
+  const left: DesiredJob[] = [];
+  const names = new Set<string>();
+  for (const [index, one] of jobs.entries()) {
+    try {
+      const own = await authorizePut(check, one, wanted);
+      // A later put of the same name must not expect the version that the earlier one replaces.
+      left.push(names.has(one.job.name) ? one : own);
+      names.add(one.job.name);
+    } catch (error) {
+      const { code, message } = error as CodedError;
+      if (code !== 'forbidden') throw error;
+      refusals.set(index, { type: 'refused', code, message });
+    }
+  }
+  return { left, refusals };
+}
+
+/** `beside` holds the other jobs of the same list, which may be parents. */
+async function authorizePut(
+  check: ScopeCheck,
+  wanted: DesiredJob,
+  beside: ReadonlyMap<string, JobScopeFields> = new Map(),
+): Promise<DesiredJob> {
+  const { backend, limits, refuse } = check;
+  const job = fullJob(wanted.job);
+  if (!coversJob(limits, job)) throw refuse(`job ${job.name} as submitted`);
+  if (!mayRunAs(limits, job)) throw refuse(`job ${job.name} as submitted`, suWhy(limits));
+  requireSecretsInScope(check, job, secretsOfJob(job));
+  const stored = await ownJob(check, job.name);
+  const storedSubjects = stored === undefined ? [] : triggersOf(stored.job).subjects;
+  const subject = triggersOf(job).subjects.find((one) => !storedSubjects.includes(one));
+  if (subject !== undefined) throw refuse(`subject ${subject} of NATS`, 'its messages may be intended for other jobs');
+  const known = stored === undefined ? [] : triggersOf(stored.job).parents;
+  for (const name of triggersOf(job).parents.filter((parent) => !known.includes(parent))) {
+    const parent = beside.get(name);
+    if (parent !== undefined && !coversJob(limits, parent)) throw refuse(`job ${name} as a parent`);
+    // Check the stored parent too, since its own update may be denied.
+    await backend.job(name);
+  }
+  // Pin the version: a concurrent change could move the job out of scope.
+  return { expectedIndex: stored?.modifiedIndex ?? null, ...wanted };
+}
+
+/** Throws if the job is out of scope. */
+async function ownJob({ backend }: ScopeCheck, name: string): Promise<JobView | undefined> {
+  return (await backend.job(name))?.job;
+}
+
+function requireSecretsInScope({ limits, refuse }: ScopeCheck, job: Job, named: readonly string[]): void {
+  const foreign = named.find((name) => !coversSecret(limits, name));
+  if (foreign === undefined) return;
+  const { secrets = [] } = limits;
+  const why = secrets.length === 0 ? 'its jobs may not use secrets' : `its jobs may name ${secrets.join(', ')}`;
+  throw refuse(`secret ${foreign} in job ${job.name}`, why);
+}
+
+function suWhy({ su = [] }: TokenLimits): string {
+  return su.length === 0 ? 'its jobs may not use su' : `su of its jobs may be ${su.join(', ')} or missing`;
+}

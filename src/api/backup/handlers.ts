@@ -1,0 +1,91 @@
+/**
+ * Backup and restore handlers. A backup is streamed as it is generated. `carillon restore` sends a restore in
+ * idempotent steps, each of which returns the progress so far.
+ */
+import { backupName } from '../../backup/backup-store.ts';
+import { packBackup } from '../../backup/pack-backup.ts';
+import { sha256Hex } from '../../base/hash.ts';
+import type { Json } from '../../jobs/job.ts';
+import { isJsonMap } from '../../jobs/values/field-types.ts';
+import { isKnownKind } from '../../scheduler/state/cluster/restore.ts';
+import type { WrittenRow } from '../../scheduler/state/model/feature-level.ts';
+import type { RestoredRow, RestoreStep } from '../../scheduler/state/model/restore-types.ts';
+import { readRow } from '../../scheduler/state/model/row-bytes.ts';
+import { checkJson, parseBody } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { invalidField, readFields } from '../query.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { expectResult, submit, writeAuditNote } from '../submit.ts';
+
+export const BACKUP_HANDLERS = { backup: getBackup, restore: applyRestoreStep };
+
+const STALE_WARNING = 'no leader could confirm that this server is up to date: the backup may lack recent changes';
+
+async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { jobs_only: jobsOnly, outputs } = readFields(OPERATIONS.backup.query, request.query);
+  const { backend, clock } = context;
+  // Continue without a leader: a cluster that has lost quorum needs a backup most.
+  const isNewest = await backend.catchUp().then(
+    () => true,
+    () => false,
+  );
+  const isAudited =
+    isNewest && (await writeAuditNote(context, request, { operation: 'backup', about: '' })) === undefined;
+  const warnings = isAudited ? [] : [STALE_WARNING];
+  const items = await backend.backup({ isJobsOnly: jobsOnly === 'true', hasOutputs: outputs === 'true' });
+  const name = backupName(backend.facts().cluster, clock.now());
+  return {
+    status: 200,
+    headers: {
+      'Content-Type': 'application/gzip',
+      'Content-Disposition': `attachment; filename="${name}"`,
+      'Cache-Control': 'no-store',
+      ...warningHeader(warnings),
+    },
+    body: null,
+    file: packBackup(items),
+  };
+}
+
+async function applyRestoreStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const step = readStep(parseBody(request.body));
+  const result = await submit(context, request, { type: 'restore', ...step }, { body: sha256Hex(request.body) });
+  const { after, rows, isDone } = expectResult(result, 'restore').progress;
+  return { status: 200, headers: {}, body: { after, rows, done: isDone } };
+}
+
+function readStep(value: Json): RestoreStep {
+  const fields = isJsonMap(value) ? value : {};
+  const { backup, step, level, version, rows } = fields as Readonly<Record<string, Json | undefined>>;
+  if (typeof backup !== 'string' || backup === '' || backup.length > NAME_MAX)
+    throw invalidField('backup', backup, `the checksum of the file, at most ${NAME_MAX} characters`, 'is missing');
+  if (step === 'end') return { backup, step };
+  if (step === 'rows') return { backup, step, rows: readRows(rows) };
+  if (step !== 'begin') throw invalidField('step', step, 'begin, rows or end', 'is not a restore step');
+  if (typeof level !== 'number')
+    throw invalidField('level', level, 'the feature level of the backup', 'is not a number');
+  return { backup, step, level, version: typeof version === 'string' ? version.slice(0, NAME_MAX) : '' };
+}
+
+const NAME_MAX = 128;
+
+/** An unknown row would halt every server, so it must never reach the Raft log. */
+function readRows(rows: Json | undefined): readonly RestoredRow[] {
+  const allowed = 'backup rows, in key order';
+  if (!Array.isArray(rows)) throw invalidField('rows', rows, allowed, 'is not a list');
+  return rows.map((row, index) => {
+    const [key, written] = Array.isArray(row) ? row : [];
+    if (typeof key === 'string' && isRow(written)) return [key, written];
+    throw invalidField(`rows[${index}]`, row, allowed, 'is not a row that this server supports');
+  });
+}
+
+function isRow(written: Json | undefined): written is Json & WrittenRow {
+  try {
+    if (!Array.isArray(written)) return false;
+    checkJson(written);
+    return isKnownKind(readRow(written as unknown as WrittenRow));
+  } catch {
+    return false;
+  }
+}

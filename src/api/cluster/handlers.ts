@@ -1,0 +1,167 @@
+/** Handlers for nodes, health, shared limits and cluster settings. */
+
+import { CodedError } from '../../base/errors.ts';
+import type { LimitChange, SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
+import { writeRate } from '../../jobs/placement/rate-limit.ts';
+import { formatDuration } from '../../jobs/schedule/time/duration.ts';
+import { ZONE_SYNTAX, zoneError } from '../../jobs/schedule/time/zone-names.ts';
+import { type ClusterSettings, DEFAULT_KEEP_AUDIT_MS } from '../../scheduler/state/model/settings.ts';
+import { whyNoLeader } from '../backend/state-checks.ts';
+import { checkText, warningsOf } from '../health-checks.ts';
+import type { JsonOut } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { problem } from '../problem.ts';
+import { invalidField, readFields, readLimitChange } from '../query.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  pageHeaders,
+  requireFeatureLevel,
+} from '../request.ts';
+import { tailOf } from '../runs/read-output.ts';
+import { expectResult, submit } from '../submit.ts';
+import { writeExecution, writeLeader, writeMember } from '../view-json.ts';
+
+const FIELDS = OPERATIONS['settings-set'].query;
+
+export const CLUSTER_HANDLERS = {
+  members: listMembers,
+  leader: getLeader,
+  isleader: getIsLeader,
+  health: getHealth,
+  'node-drain': (context: ApiContext, request: ApiRequest) => setDrained(context, request, 'drain-node'),
+  'node-undrain': (context: ApiContext, request: ApiRequest) => setDrained(context, request, 'undrain-node'),
+  limits: listLimits,
+  'limit-set': (context: ApiContext, request: ApiRequest) => setLimit(context, request, readLimitChange(request.query)),
+  'limit-delete': (context: ApiContext, request: ApiRequest) => setLimit(context, request, { units: null }),
+  settings: getSettings,
+  'settings-set': setSettings,
+};
+
+async function getSettings(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  return settingsResponse(context, await context.backend.settings());
+}
+
+/** Omitted settings are left unchanged. */
+async function setSettings(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const given = readFields(FIELDS, request.query);
+  const {
+    default_zone: defaultZone,
+    default_targets: defaultTargets,
+    keep_fires: keepFiresMs,
+    keep_audit: keepAuditMs,
+  } = given;
+  if (keepAuditMs !== undefined) await requireFeatureLevel(context, 'keep_audit', 8);
+  const zoneProblem = defaultZone === undefined ? undefined : zoneError(context.zones, defaultZone);
+  if (zoneProblem !== undefined) throw invalidField('default_zone', defaultZone, ZONE_SYNTAX, zoneProblem);
+  const settings = {
+    ...(defaultZone === undefined ? {} : { defaultZone }),
+    ...(defaultTargets === undefined ? {} : { defaultTargets }),
+    ...(keepFiresMs === undefined ? {} : { keepFiresMs }),
+    ...(keepAuditMs === undefined ? {} : { keepAuditMs }),
+  };
+  if (Object.keys(settings).length === 0)
+    throw invalidField('settings', null, `one or more of ${Object.keys(FIELDS).join(', ')}`, 'are missing');
+  const result = await submit(context, request, { type: 'set-settings', settings }, { body: JSON.stringify(settings) });
+  return settingsResponse(context, expectResult(result, 'settings').settings);
+}
+
+function settingsResponse({ backend }: ApiContext, settings: ClusterSettings): ApiResponse {
+  const { defaultZone, defaultTargets, keepFiresMs, keepAuditMs = DEFAULT_KEEP_AUDIT_MS } = settings;
+  const { cluster } = backend.facts();
+  const body: JsonOut = {
+    cluster,
+    default_zone: defaultZone,
+    default_targets: defaultTargets,
+    keep_fires: formatDuration(keepFiresMs),
+    keep_audit: formatDuration(keepAuditMs),
+  };
+  return { status: 200, headers: {}, body };
+}
+
+async function listMembers(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  const page = await context.backend.members();
+  return { status: 200, headers: pageHeaders(page), body: page.items.map(writeMember) };
+}
+
+async function getLeader(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  const page = await context.backend.members();
+  const leader = page.items.find((view) => view.isLeader);
+  if (leader === undefined) {
+    const { checks } = await context.backend.health();
+    return problem('no-leader', whyNoLeader(checks) ?? 'no server leads now: an election takes about a second');
+  }
+  return { status: 200, headers: indexHeader(page.index), body: writeLeader(leader) };
+}
+
+async function getIsLeader(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  const { isLeader } = await context.backend.health();
+  const body = isLeader ? 'I am a leader' : 'I am a follower';
+  return { status: isLeader ? 200 : 404, headers: {}, body };
+}
+
+async function getHealth(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  const health = await context.backend.health();
+  const issues = health.checks.filter((check) => !check.isOk).map(checkText);
+  const warnings = warningsOf(health.checks);
+  const isHealthy = issues.length === 0;
+  const body = {
+    status: isHealthy ? 'healthy' : 'unhealthy',
+    ...(isHealthy ? {} : { issues }),
+    ...(warnings.length === 0 ? {} : { warnings }),
+    leader: health.isLeader,
+    leader_name: health.leader?.name ?? null,
+    term: health.term,
+    applied_index: health.appliedIndex,
+    commit_index: health.commitIndex,
+    zone_data: context.zones.version,
+  };
+  return { status: isHealthy ? 200 : 503, headers: {}, body };
+}
+
+/** Returns the member with its running executions. */
+async function setDrained(
+  context: ApiContext,
+  request: ApiRequest,
+  type: 'drain-node' | 'undrain-node',
+): Promise<ApiResponse> {
+  const { backend } = context;
+  if (request.name === '') throw new CodedError('invalid', 'name is missing: specify a node, as listed by members');
+  const { node, name } = expectResult(await submit(context, request, { type, name: request.name }), 'node');
+  const [members, busy] = await Promise.all([backend.members(), backend.busy()]);
+  const member = members.items.find((view) => view.node === node);
+  if (member === undefined) throw new CodedError('not-found', `node '${name}' was removed concurrently`);
+  const running = busy.items.filter((view) => view.node === node);
+  const body = { ...writeMember(member), running: running.map((view) => writeExecution(view, tailOf(view))) };
+  return { status: 200, headers: {}, body };
+}
+
+async function listLimits({ backend }: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  const { limits, index } = await backend.limits();
+  return limitsResponse(limits, indexHeader(index));
+}
+
+async function setLimit(
+  context: ApiContext,
+  request: ApiRequest,
+  change: Omit<LimitChange, 'name'>,
+): Promise<ApiResponse> {
+  const { units, rate } = change;
+  if (rate !== undefined || units === undefined) await requireFeatureLevel(context, "'rate'", 9);
+  const intent = { type: 'set-limit', name: request.name, ...change } as const;
+  // Without a rate, the hash input stays as in older builds.
+  const body = JSON.stringify(rate === undefined ? units : [units, rate]);
+  const { limits } = expectResult(await submit(context, request, intent, { body }), 'limits');
+  return limitsResponse(limits);
+}
+
+function writeLimit({ name, units, used, rate }: SharedLimit) {
+  return { name, units, used, ...(rate === undefined ? {} : { rate: writeRate(rate) }) };
+}
+
+function limitsResponse(limits: readonly SharedLimit[], headers: ApiResponse['headers'] = {}): ApiResponse {
+  const sorted = limits.toSorted((left, right) => (left.name < right.name ? -1 : 1));
+  return { status: 200, headers, body: sorted.map(writeLimit) };
+}

@@ -1,0 +1,146 @@
+/** Response schemas for nodes, shared limits, settings and cluster membership. */
+import {
+  anything,
+  bool,
+  integer,
+  listOf,
+  mapOf,
+  object,
+  oneOf,
+  optional,
+  orNull,
+  text,
+  type ValueOf,
+  word,
+} from '../../base/json/shape.ts';
+import { EXECUTION } from '../runs/schemas.ts';
+
+const MEMBER_FIELDS = {
+  Name: text('the name of the node'),
+  Addr: text('the host of its address'),
+  Port: integer('the port of its address'),
+  Tags: mapOf(text(), 'its tags, with `server` and `version`'),
+  Status: integer('1 alive, 3 left, 4 failed'),
+  ...{ ProtocolMin: integer(), ProtocolMax: integer(), ProtocolCur: integer() },
+  ...{ DelegateMin: integer(), DelegateMax: integer(), DelegateCur: integer() },
+  node: text('the node ID'),
+  boot: integer('how many times it has started'),
+  is_server: bool('whether it is a server'),
+  is_leader: bool('whether it is the leader'),
+  is_alive: bool('whether the leader can reach it'),
+  is_drained: bool('whether it is drained and receives no new work'),
+  session: integer('its session number'),
+  slots: integer('how many attempts it can run at once'),
+  slots_used: integer('how many attempts are running'),
+  version: text('the version of its build'),
+  address: text('where it can be reached'),
+  executors: listOf(text(), 'the executors that it supports; it receives only jobs that use one of them'),
+  drained_by: optional(text('who drained it, if known')),
+};
+/** Compatible with Dkron's `/v1/leader`. */
+export const LEADER = object(MEMBER_FIELDS, 'Leader');
+const LISTED_MEMBER = { ...MEMBER_FIELDS, id: text('the node ID'), statusText: word(['alive', 'left', 'failed']) };
+export const MEMBER = object(LISTED_MEMBER, 'Member');
+export type Member = ValueOf<typeof MEMBER>;
+export const DRAINED_MEMBER = object({
+  ...LISTED_MEMBER,
+  running: listOf(EXECUTION, 'the attempts still running on the node'),
+});
+
+export const LIMIT = object(
+  {
+    name: text('the name of the shared limit'),
+    units: integer('capacity in units'),
+    used: integer('units in use'),
+    rate: optional(text('the rate limit in units per period, such as `100/minute`')),
+  },
+  'Limit',
+);
+export type Limit = ValueOf<typeof LIMIT>;
+
+export const RESTORE_STEP = object({
+  backup: text('the checksum of the file, the same in all steps'),
+  step: word(['begin', 'rows', 'end']),
+  level: optional(integer('for `begin`: the feature level of the backup')),
+  version: optional(text('for `begin`: the build that wrote the backup')),
+  rows: optional(listOf(anything(), 'for `rows`: key and row pairs, in key order')),
+});
+export const RESTORE_PROGRESS = object({
+  after: text('the key of the last restored row; the next step continues after it'),
+  rows: integer('the number of rows received'),
+  done: bool('whether the restore is complete and jobs are being scheduled'),
+});
+
+export const SETTINGS = object(
+  {
+    cluster: text('the name of the cluster'),
+    keep_fires: text('retention period for schedule outcomes'),
+    keep_audit: text('retention period for the audit log'),
+    default_zone: text('the default time zone of jobs'),
+    default_targets: oneOf(word(['all']), integer('the default number of nodes that a job runs on')),
+  },
+  'Settings',
+);
+
+export const HEALTH = object(
+  {
+    status: word(['healthy', 'unhealthy']),
+    issues: optional(listOf(text(), 'the failed health checks')),
+    warnings: optional(
+      listOf(text(), 'problems that do not stop this server from working, such as another server being unreachable'),
+    ),
+    zone_data: text('the version of the time zone database on this server'),
+    leader: bool('whether this server is the leader'),
+    leader_name: orNull(text('the name of the leader')),
+    term: integer('the Raft term'),
+    applied_index: integer('the last log index that this server has applied'),
+    commit_index: integer('the last log index that it knows to be committed'),
+  },
+  'Health',
+);
+export type Health = ValueOf<typeof HEALTH>;
+
+export const CLUSTER = object(
+  {
+    leader: orNull(text('the name of the leader')),
+    term: integer('the Raft term'),
+    commit_index: integer('the last committed log index'),
+    last_index: integer('the last log index'),
+    first_index: integer('the first retained log index'),
+    feature_level: integer('the feature level, which all servers support'),
+    settled: bool('whether no membership change is in progress'),
+    servers: listOf(
+      object(
+        {
+          name: text('the name of the server'),
+          node: text('the node ID'),
+          role: word(['voter', 'joining', 'leaving', 'learner'], 'its Raft membership role'),
+          replaces: orNull(text('the server that it is replacing')),
+          is_leader: bool('whether it is the leader'),
+          alive: orNull(bool('whether the leader can reach it; null if this server is not the leader')),
+          match_index: integer('the last log index replicated to it'),
+          replication: text('its replication state'),
+          wounded: bool(
+            'whether it lost part of its log or state, and does not count towards quorum until it recovers',
+          ),
+        },
+        'Server',
+      ),
+    ),
+    waiting: listOf(object({ name: text(), node: text() }), 'servers waiting to be added'),
+    issues: optional(listOf(text(), 'why there is no leader')),
+  },
+  'Cluster',
+);
+export type Cluster = ValueOf<typeof CLUSTER>;
+
+export const CHANGE_EVENT = object(
+  {
+    type: word(['change']),
+    jobs: oneOf(listOf(text()), word(['all'])),
+    nodes: bool('whether nodes joined, left or were drained'),
+    cluster: bool('whether limits, pauses, settings, the leader or the servers changed'),
+  },
+  'ChangeEvent',
+);
+export type ChangeEvent = ValueOf<typeof CHANGE_EVENT>;

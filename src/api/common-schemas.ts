@@ -1,0 +1,96 @@
+/**
+ * Response schemas shared by several resources. The web UI's and the client's types, the OpenAPI document and the
+ * reference are derived from the schemas, and tests validate real responses against them.
+ */
+import { ERROR_REASONS } from '../base/errors.ts';
+import {
+  anything,
+  bool,
+  integer,
+  listOf,
+  object,
+  optional,
+  orNull,
+  type Shape,
+  text,
+  time,
+  type ValueOf,
+  word,
+} from '../base/json/shape.ts';
+
+/** A page of items with a cursor. */
+export function pageOf<Item>(items: Shape<Item>) {
+  return object({
+    items: listOf(items),
+    next: orNull(text('the `cursor` for the next page; null on the last page')),
+  });
+}
+
+export const PROBLEM = object(
+  {
+    type: text('`urn:carillon:problem:` followed by the code'),
+    title: text('a short summary of the code'),
+    status: integer('the HTTP status'),
+    code: text('the machine-readable error code'),
+    reason: optional(word(ERROR_REASONS, 'a more specific cause, for some `conflict` and `unauthorized` errors')),
+    detail: text('a human-readable explanation'),
+    errors: optional(
+      listOf(
+        object({
+          field: text('the invalid field'),
+          value: anything('the submitted value'),
+          allowed: text('the allowed values'),
+          message: text('why the value is invalid'),
+        }),
+        'one validation error per invalid field',
+      ),
+    ),
+    job: optional(anything('for the code `changed`: the stored job, or null')),
+  },
+  'Problem',
+);
+export type Problem = ValueOf<typeof PROBLEM>;
+
+export const PAUSE = object(
+  {
+    reason: text('the reason given; may be empty'),
+    since: time('when the pause started'),
+    until: orNull(time('when the pause ends; null if it lasts until resumed')),
+    label: optional(
+      orNull(text('the `name=value` label of the paused jobs; null for all jobs; absent for a single job')),
+    ),
+    by: optional(text('who paused, if known')),
+  },
+  'Pause',
+);
+export type Pause = ValueOf<typeof PAUSE>;
+
+export const TAKEN = object(
+  {
+    since: time('when the problem was acknowledged'),
+    until: time('when the acknowledgement expires, unless the job succeeds first'),
+    by: optional(text('who acknowledged it, if known')),
+  },
+  'Taken',
+);
+export type Taken = ValueOf<typeof TAKEN>;
+
+export const QUARANTINE = object(
+  {
+    since: time('when the first internal error occurred'),
+    index: integer('the Raft log entry that failed, as in the server log'),
+    commands: listOf(text('a command type'), 'the internal commands that failed, for a bug report'),
+  },
+  'Quarantine',
+);
+
+export const CHANGE = object(
+  {
+    field: text('the field name; executor options appear as `executor_config.command`'),
+    before: anything('the old value; null if unset'),
+    after: anything('the new value'),
+    secret: optional(bool('the values are redacted because they may contain a secret')),
+  },
+  'FieldChange',
+);
+export type FieldChange = ValueOf<typeof CHANGE>;

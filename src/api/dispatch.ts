@@ -1,0 +1,173 @@
+/**
+ * Dispatches requests to their handlers, for all transports. Transports differ only in how they find the operation and
+ * write the response.
+ *
+ *   HTTP ─┐
+ *         ├─► ApiRequest ─► perform ─► authorize ─► handler ─► Backend
+ *   NATS ─┘                    └─ turns errors into problem responses and records metrics
+ */
+import { CodedError } from '../base/errors.ts';
+import { stalenessHeaders, stalenessWarning } from '../jobs/staleness.ts';
+import { authorizeRequest, whileValid } from './access/authorize.ts';
+import { ACCESS_HANDLERS } from './access/handlers.ts';
+import { redactSecrets } from './access/redact-secrets.ts';
+import { AUDIT_HANDLERS } from './audit/handlers.ts';
+import { BACKUP_HANDLERS } from './backup/handlers.ts';
+import { CALENDAR_HANDLERS } from './calendars/handlers.ts';
+import { getEvents } from './cluster/change-stream.ts';
+import { CLUSTER_HANDLERS } from './cluster/handlers.ts';
+import { MEMBERSHIP_HANDLERS } from './cluster/membership-handlers.ts';
+import { DKRON_HANDLERS } from './dkron/handlers.ts';
+import { ignoredWarnings } from './ignored-input.ts';
+import { explainTime } from './jobs/explain-time.ts';
+import { readFailures, readMissedTimes } from './jobs/failures.ts';
+import { JOB_HANDLERS } from './jobs/handlers.ts';
+import { planJobs } from './jobs/plan-jobs.ts';
+import { previewSchedule } from './jobs/preview-schedule.ts';
+import { checkDocument, putJob } from './jobs/put-job.ts';
+import { applyList, putList } from './jobs/put-list.ts';
+import { readStarts, readTimeline } from './jobs/timeline.ts';
+import { NOTIFICATION_HANDLERS } from './notifications/handlers.ts';
+import { openApiDocument } from './openapi.ts';
+import { COMMON_QUERY, OPERATION_ENTRIES, type OperationName } from './operation-table.ts';
+import { problemOf } from './problem.ts';
+import { isConsistent } from './query.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  type ApiTransport,
+  type Operation,
+  requireFeatureLevel,
+  withWarnings,
+} from './request.ts';
+import { rejectExpired } from './request-deadline.ts';
+import { BULK_RUN_HANDLERS } from './runs/bulk-handlers.ts';
+import { getLogs } from './runs/follow-run.ts';
+import { RUN_READ_HANDLERS } from './runs/read-handlers.ts';
+import { WEBHOOK_HANDLERS } from './runs/start-by-event.ts';
+import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
+import { SECRET_HANDLERS } from './secrets/handlers.ts';
+import { handleWorkerPoll } from './workers/handlers.ts';
+
+/** Never rejects: errors become problem responses. */
+export async function dispatchRequest(
+  context: ApiContext,
+  transport: ApiTransport,
+  operation: Operation,
+  request: ApiRequest,
+): Promise<ApiResponse> {
+  const { name } = operation;
+  const startedMs = context.clock.monotonic();
+  const answer = withWarnings(
+    await attempt(context, transport, operation, request),
+    ignoredWarnings(transport, operation, request),
+  );
+  context.metrics.count('carillon_requests_total', { door: transport, operation: name, status: String(answer.status) });
+  context.metrics.observe('carillon_request_seconds', (context.clock.monotonic() - startedMs) / 1_000, {
+    door: transport,
+    operation: name,
+  });
+  return answer;
+}
+
+async function describeApi({ operations, version }: ApiContext): Promise<ApiResponse> {
+  return { status: 200, headers: {}, body: openApiDocument(operations, COMMON_QUERY, version), isPlain: true };
+}
+
+const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
+  ...RUN_READ_HANDLERS,
+  ...JOB_HANDLERS,
+  ...RUN_START_HANDLERS,
+  ...BULK_RUN_HANDLERS,
+  ...WEBHOOK_HANDLERS,
+  ...MEMBERSHIP_HANDLERS,
+  ...CLUSTER_HANDLERS,
+  ...DKRON_HANDLERS,
+  ...BACKUP_HANDLERS,
+  ...NOTIFICATION_HANDLERS,
+  ...ACCESS_HANDLERS,
+  ...AUDIT_HANDLERS,
+  ...SECRET_HANDLERS,
+  ...CALENDAR_HANDLERS,
+  logs: getLogs,
+  events: getEvents,
+  put: putJob,
+  'put-list': putList,
+  plan: planJobs,
+  apply: applyList,
+  preview: previewSchedule,
+  why: explainTime,
+  failures: readFailures,
+  missed: readMissedTimes,
+  score: readTimeline,
+  starts: readStarts,
+  check: checkDocument,
+  openapi: describeApi,
+  work: handleWorkerPoll,
+};
+
+export const API: readonly Operation[] = OPERATION_ENTRIES.map(([name, row]) => ({
+  ...row,
+  name,
+  run: HANDLERS[name],
+}));
+
+async function attempt(
+  fullContext: ApiContext,
+  transport: ApiTransport,
+  operation: Operation,
+  given: ApiRequest,
+): Promise<ApiResponse> {
+  const { name, run, isRead, level = 1 } = operation;
+  try {
+    const { context, call: request } = await authorizeRequest(fullContext, transport, operation, given);
+    if (level > 1) await requireFeatureLevel(context, `'${name}'`, level);
+    const answer =
+      isRead === true
+        ? await read(context, operation, request)
+        : (rejectExpired(context, request) ?? (await run(context, request)));
+    return whileValid(context, request, redactSecrets(request.rights, answer));
+  } catch (error) {
+    return problemOf(error, fullContext.log, 'a request failed', { operation: name });
+  }
+}
+
+/** Marks the response of a server that has no leader or lags. Errors are marked too: "not found" may be out of date as well. */
+async function read(context: ApiContext, { name, run }: Operation, request: ApiRequest): Promise<ApiResponse> {
+  const { backend, log } = context;
+  if (isConsistent(request.query)) {
+    await backend.catchUp();
+    return run(context, request);
+  }
+  // Check staleness first, since the server may catch up during the read. A long poll is checked at its end instead.
+  const isLongPoll = request.query['wait'] !== undefined;
+  const before = isLongPoll ? null : await backend.staleness();
+  const answer = await readWithCatchUp(context, run, request).catch((error: unknown) =>
+    problemOf(error, log, 'a request failed', { operation: name }),
+  );
+  const staleness = isLongPoll ? await backend.staleness() : before;
+  if (staleness === null) return answer;
+  const headers = { ...answer.headers, ...stalenessHeaders(staleness) };
+  return withWarnings({ ...answer, headers }, [stalenessWarning(staleness)]);
+}
+
+/**
+ * Retries a "not found" after catching up with the leader: behind a load balancer, a client may ask for something that
+ * another server has just created. Without a leader, the local result stands.
+ */
+async function readWithCatchUp(context: ApiContext, run: Operation['run'], request: ApiRequest): Promise<ApiResponse> {
+  const { backend } = context;
+  try {
+    return await run(context, request);
+  } catch (error) {
+    const isNotFound = error instanceof CodedError && error.code === 'not-found';
+    if (!isNotFound) throw error;
+    const isNewest = await backend.catchUp().then(
+      () => true,
+      () => false,
+    );
+    if (!isNewest) throw error;
+    return run(context, request);
+  }
+}

@@ -1,0 +1,161 @@
+/** Handlers for Dkron compatibility: job import, result counters, daily statistics and server shutdown. */
+import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { sortParentsFirst } from '../../jobs/dependencies.ts';
+import type { Json } from '../../jobs/job.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { choice, count, time } from '../../jobs/values/field-types.ts';
+import type { ImportedResults } from '../../scheduler/state/model/intent.ts';
+import { isPlainJob, writeJob } from '../job-json.ts';
+import { putList } from '../jobs/put-list.ts';
+import { unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
+import { checkJson, parseBody, shorten } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { invalid, problem, VALIDATION_ERRORS_MAX } from '../problem.ts';
+import { readFields } from '../query.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { expectResult, requestIdOf, submit } from '../submit.ts';
+
+export const DKRON_HANDLERS = {
+  'restore-jobs': restoreJobs,
+  'note-results': importResults,
+  'delete-executions': deleteExecutions,
+  stats: readStats,
+  leave,
+};
+
+type Document = Readonly<Record<string, Json>>;
+
+/** Jobs per batch of an import. */
+const IMPORT_BATCH_SIZE = 100;
+
+async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const file = fileInForm(request.body, 'file');
+  if (file === undefined)
+    throw new CodedError('invalid', 'the form has no field named file: send it with curl -F file=@jobs.json');
+  const jobs = sortParentsFirst(readDocuments(parseBody(file))).map((document) => ({
+    document,
+    earlier: readImportedResults(document),
+  }));
+  const requestId = shorten(requestIdOf(context, request), 200);
+  const results: string[] = [];
+  for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
+    const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
+    const body = Buffer.from(JSON.stringify(some.map(({ document }) => document)));
+    const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
+    const outcomes = list.body as readonly { readonly problem?: { readonly detail: string } }[];
+    const reasons = outcomes.map(({ problem }) => problem?.detail);
+    const earlier = some.flatMap((job, index) =>
+      reasons[index] === undefined && hasRun(job.earlier) ? [job.earlier] : [],
+    );
+    await submitResults(context, { ...request, requestId: `${requestId} ${start} results` }, earlier);
+    results.push(...some.map(({ earlier: { name } }, index) => outcomeText(name, reasons[index])));
+  }
+  const headers = warningHeader(unknownFieldWarnings(Object.assign({}, ...jobs.map(({ document }) => document))));
+  // Dkron also returns the list encoded as a string.
+  return { status: 200, headers, body: JSON.stringify(results) };
+}
+
+function outcomeText(name: string, reason: string | undefined): string {
+  if (reason === undefined) return `success create ${name}`;
+  return `fail create ${name}: ${reason.replace(`job ${name}: `, '')}`;
+}
+
+function readDocuments(value: Json): readonly Document[] {
+  if (!Array.isArray(value))
+    throw new CodedError('invalid', 'the file must contain a list of jobs, as returned by GET /v1/jobs');
+  return value.map((item, index) => {
+    checkJson(item);
+    if (item !== null && typeof item === 'object' && !Array.isArray(item)) return withFieldNames(item as Document);
+    throw new CodedError('invalid', `item ${index + 1} of the list is not a job`);
+  });
+}
+
+async function importResults(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const documents = readDocuments(parseBody(request.body));
+  const jobs = await submitResults(context, request, documents.map(readImportedResults));
+  const nowMs = context.clock.now();
+  const body = jobs.map((result, index) => {
+    const name = String(documents[index]?.['name']);
+    if (result.type === 'job') return { name, outcome: result.change, job: writeJob(result.job, nowMs) };
+    const message = result.type === 'refused' ? result.message : `job '${name}' was modified concurrently`;
+    return { name, outcome: 'refused', problem: problem('not-found', message).body };
+  });
+  return { status: 200, headers: {}, body };
+}
+
+async function submitResults(context: ApiContext, request: ApiRequest, results: readonly ImportedResults[]) {
+  if (results.length === 0) return [];
+  const intent = { type: 'note-results', results } as const;
+  return expectResult(await submit(context, request, intent, { body: JSON.stringify(results) }), 'jobs').jobs;
+}
+
+const COUNT = count(0, Number.MAX_SAFE_INTEGER);
+const STATUS = choice('success', 'failed', 'partially_failed', '');
+
+function readImportedResults(document: Document): ImportedResults {
+  const faults: ValidationError[] = [];
+  const read = <Value>(
+    kind: { read(value: Json, field: string, faults: ValidationError[]): Value | undefined },
+    field: string,
+  ) =>
+    document[field] === undefined || document[field] === null ? undefined : kind.read(document[field], field, faults);
+  const results = {
+    name: String(document['name']),
+    successCount: read(COUNT, 'success_count') ?? 0,
+    errorCount: read(COUNT, 'error_count') ?? 0,
+    lastSuccessMs: read(time, 'last_success') ?? null,
+    lastErrorMs: read(time, 'last_error') ?? null,
+    status: read(STATUS, 'status') ?? '',
+  };
+  if (faults.length > 0) throw invalid(`job ${shorten(results.name, 60)}`, faults.slice(0, VALIDATION_ERRORS_MAX));
+  return results;
+}
+
+function hasRun({ successCount, errorCount, status }: ImportedResults): boolean {
+  return successCount > 0 || errorCount > 0 || status !== '';
+}
+
+async function deleteExecutions(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { job } = expectResult(await submit(context, request, { type: 'forget-runs', name: request.name }), 'job');
+  return { status: 200, headers: {}, body: writeJob(job, context.clock.now()), isPlain: isPlainJob(job) };
+}
+
+const DAY_MS = 86_400_000;
+
+async function readStats({ backend, clock }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
+  const { days = 30 } = readFields(OPERATIONS.stats.query, query);
+  const fromMs = (Math.floor(clock.now() / DAY_MS) - days + 1) * DAY_MS;
+  const counts = await backend.ended({ fromMs, stepMs: DAY_MS, steps: days });
+  const stats = counts.map(({ succeeded, failed }, day) => ({
+    date: writeInstant(fromMs + day * DAY_MS).slice(0, 10),
+    success_count: succeeded,
+    failed_count: failed,
+  }));
+  return { status: 200, headers: {}, body: { stats } };
+}
+
+async function leave(context: ApiContext): Promise<ApiResponse> {
+  context.leave();
+  return { status: 200, headers: {}, body: { leaving: true } };
+}
+
+/**
+ * Extracts a field from a multipart form. Returns undefined if the field is missing, or the whole body if it is not a
+ * form. The boundary is read from the first line, so the content type is not needed.
+ */
+export function fileInForm(body: Uint8Array, field: string): Uint8Array | undefined {
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+  const boundary = /^--[^\r\n]{1,70}(?=\r\n)/.exec(bytes.toString('latin1', 0, 80))?.[0];
+  if (boundary === undefined) return body;
+  const end = `\r\n${boundary}`;
+  for (let start = boundary.length + 2; start < bytes.length; ) {
+    const head = bytes.indexOf('\r\n\r\n', start);
+    const next = bytes.indexOf(end, head);
+    if (head < 0 || next < 0) return undefined;
+    const [, name] =
+      /^content-disposition:[^\r\n]*;\s*name="?([^"\r\n;]*)"?/im.exec(bytes.toString('utf8', start, head)) ?? [];
+    if (name === field) return bytes.subarray(head + 4, next);
+    start = next + end.length + 2;
+  }
+  return undefined;
+}

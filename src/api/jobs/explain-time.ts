@@ -1,0 +1,293 @@
+/** The `why` operation: explains what happened at one scheduled time of a job, or why the job did not run. */
+import { byCallerSuffix } from '../../jobs/caller.ts';
+import { BLACKOUT } from '../../jobs/execution.ts';
+import type { Job } from '../../jobs/job.ts';
+import { hasPauseEnded, type Pause, pausedThroughMs } from '../../jobs/pause.ts';
+import { CAUSE, isFinished, isRequestedCause } from '../../jobs/run.ts';
+import {
+  describeOutputHolder,
+  FIRE_WORDS,
+  hasLostNode,
+  PARENT_STATUS_SUFFIXES,
+} from '../../jobs/runs/describe-outcome.ts';
+import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
+import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { formatDuration } from '../../jobs/schedule/time/duration.ts';
+import { type WallClock, writeInstant, writeInstantIn } from '../../jobs/schedule/time/instant.ts';
+import { describeParents, triggersOf } from '../../jobs/triggers.ts';
+import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
+import type { ExecutionView, JobView } from '../../scheduler/state/model/views.ts';
+import type { JsonOut } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { unknownJob } from '../problem.ts';
+import { readFields } from '../query.ts';
+import type { ScheduledTime } from '../reads/scheduled-time.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
+import { fetchLiveStatus } from '../runs/live-status.ts';
+import { RunExplainer } from '../runs/run-explainer.ts';
+import { inParentheses, stepsOf } from '../runs/run-steps.ts';
+import { isOpen } from '../view-json.ts';
+
+export async function explainTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { backend } = context;
+  const view = (await backend.job(request.name))?.job;
+  if (view === undefined) throw unknownJob(request.name);
+  const clock = wallClockIn(context, view.zone);
+  const subject = { view, clock };
+  const askedMs = readFields(OPERATIONS.why.query, request.query).time?.(clock) ?? null;
+  // Scheduled times are displayed and queried in whole seconds.
+  const time = await backend.nominalTime(request.name, askedMs && Math.floor(askedMs / 1_000) * 1_000);
+  if (time === undefined) throw unknownJob(request.name);
+  const { atMs, outcome, reason, previousMs, nextMs, isMadeUp = false } = time;
+  const run = time.run ?? (hasTimes(view.job) || askedMs !== null ? null : await newestRun(context, request.name));
+  const overlapping = reason === 'overlap' && atMs !== null ? await overlappingRunText(context, subject, atMs) : '';
+  const explainer = new RunExplainer(context, [view]);
+  const lacking = await explainer.lacking(run?.run ?? { job: request.name, state: 'missed', reason });
+  const steps = run === null ? [] : stepsOf(run, lacking);
+  const body: JsonOut = {
+    job: request.name,
+    time: atMs === null ? null : writeInstant(atMs),
+    zone: view.zone,
+    outcome,
+    reason,
+    ...(isMadeUp ? { made_up: true } : {}),
+    answer: [
+      describeOutcome(subject, { ...time, run }, lacking),
+      await retryText(context, subject, run, explainer),
+      overlapping,
+      isMadeUp ? '; it has since been backfilled' : '',
+      askedMs === null ? stateNow(subject, time) : '',
+      quarantineText(subject),
+      await stuckRunText(context, request.name),
+      await waitingRunText(context, { job: request.name, words: explainer, told: run?.run.id }),
+    ].join(''),
+    steps: steps.map((step) => ({
+      at: writeInstant(step.atMs),
+      text: step.text,
+      ...(step.isWait ? { is_wait: true } : {}),
+    })),
+    run: run?.run.id ?? null,
+    previous: previousMs === null ? null : writeInstant(previousMs),
+    next: nextMs === null ? null : writeInstant(nextMs),
+  };
+  return { status: 200, headers: indexHeader(time.index), body };
+}
+
+const UNTIMED_SCHEDULES: ReadonlySet<string> = new Set(['@manually', '@reboot']);
+
+function quarantineText(subject: ExplainContext): string {
+  const { quarantine } = subject.view;
+  if (quarantine === undefined) return '';
+  return `; the job has been quarantined since an internal error at ${formatInJobZone(subject, quarantine.sinceMs)}, and starts no runs until carillon job unquarantine releases it`;
+}
+
+function hasTimes(job: Job): boolean {
+  return triggersOf(job).isScheduled && !UNTIMED_SCHEDULES.has(job.schedule);
+}
+
+/** Used for jobs without scheduled times. Returns null if no run is retained. */
+async function newestRun({ backend }: ApiContext, job: string): Promise<FinishedRun | null> {
+  const [newest] = (await backend.runs(job))?.items ?? [];
+  return (newest && (await backend.run(newest.id))) ?? null;
+}
+
+const OPEN_RUNS_MAX = 10;
+
+/** Describes a run that is stuck because a process keeps its output open. It may be blocking other runs. */
+async function stuckRunText(context: ApiContext, job: string): Promise<string> {
+  const { backend } = context;
+  const open = ((await backend.runs(job))?.items ?? []).filter(({ state }) => state === 'running');
+  const runs = await Promise.all(open.slice(0, OPEN_RUNS_MAX).map(({ id }) => backend.run(id)));
+  const executions = runs.flatMap((run) => run?.executions ?? []);
+  const said = [...(await fetchLiveStatus(context, executions))];
+  const [id, { waitsFor: holder } = {}] = said.find(([, { waitsFor }]) => waitsFor !== undefined) ?? [];
+  const held = executions.find((execution) => execution.id === id);
+  return holder && held ? `; run ${held.run} goes on at ${held.nodeName}: ${describeOutputHolder(holder)}` : '';
+}
+
+/** Describes the newest manual or enqueued run that is being held back, which the schedule does not account for. */
+async function waitingRunText(
+  { backend }: ApiContext,
+  {
+    job,
+    words: explainer,
+    told,
+  }: { readonly job: string; readonly words: RunExplainer; readonly told: string | undefined },
+): Promise<string> {
+  const runs = (await backend.runs(job))?.items ?? [];
+  const run = runs.find(({ id, state, cause }) => state === 'pending' && isRequestedCause(cause) && id !== told);
+  const lacking = run && (await explainer.lacking(run));
+  return lacking?.heldBy === undefined ? '' : `; run ${run?.id} waits ${describeWait('', lacking)}`;
+}
+
+/** Describes the run that caused a scheduled time to be skipped for overlap. */
+async function overlappingRunText({ backend }: ApiContext, subject: ExplainContext, atMs: number): Promise<string> {
+  const runs = (await backend.runs(subject.view.job.name))?.items ?? [];
+  const open = runs.find(
+    ({ cause, createdMs, finishedMs }) => cause !== CAUSE.backfill && createdMs <= atMs && (finishedMs ?? atMs) >= atMs,
+  );
+  if (open === undefined) return '';
+  const { id, createdMs, finishedMs } = open;
+  return `: run ${id}, from ${formatInJobZone(subject, createdMs)} ${finishedMs === null ? 'on' : `to ${formatInJobZone(subject, finishedMs)}`}`;
+}
+
+interface ExplainContext {
+  readonly view: JobView;
+  /** In the job's time zone. */
+  readonly clock: WallClock;
+}
+
+/** Formats a time in the job's zone, so that it can be compared with the schedule. */
+function formatInJobZone({ clock: { zone } }: Pick<ExplainContext, 'clock'>, instantMs: number): string {
+  return zone.zone === 'UTC' ? writeInstant(instantMs) : writeInstantIn(instantMs, zone);
+}
+
+function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: WaitContext): string {
+  const { atMs, outcome, reason, run } = time;
+  const { job, createdMs, paused } = subject.view;
+  const { nowMs } = subject.clock;
+  if (!triggersOf(job).isScheduled) {
+    const rule = `it has no schedule of its own: it runs after ${describeParents(job)}`;
+    return `${rule}${arrivedText(subject)}${whyNoChild(subject)}${triggersWithoutRun(subject)}${newestText(subject, run, lacking)}`;
+  }
+  if (UNTIMED_SCHEDULES.has(job.schedule))
+    return `it has no scheduled times: its schedule is ${job.schedule}${newestText(subject, run, lacking)}`;
+  if (atMs === null) return `it has not been due yet${blockedText(subject)}${nearest(subject, time)}`;
+  switch (outcome) {
+    case 'not-due': {
+      const put = atMs < createdMs ? `: it was created at ${formatInJobZone(subject, createdMs)}` : '';
+      const is = atMs > nowMs ? 'will not be' : 'was not';
+      return `it ${is} due then${put}${movedText(job)}${nearest(subject, time)}`;
+    }
+    case 'undecided':
+      if (reason !== '') return `it ${atMs > nowMs ? 'will' : 'does'} not run: ${FIRE_WORDS[reason]}`;
+      return `${atMs > nowMs ? `it is due in ${formatDuration(Math.ceil((atMs - nowMs) / 1_000) * 1_000)}` : 'it is due'}${blockedText(subject)}`;
+    case 'skipped':
+    case 'missed':
+      if (reason === 'paused' && paused && paused.sinceMs <= atMs && !hasPauseEnded(paused, atMs))
+        return `it did not run: ${pauseText(subject, paused)}`;
+      return `it did not run: ${describeMiss(reason, lacking)}`;
+    case 'open':
+    case 'ran':
+      if (run === null) return 'it ran, but the result is unknown because its run is no longer retained (keep_runs)';
+      return runText(job, run, lacking);
+  }
+}
+
+/** A time that a calendar has moved no longer counts as a scheduled time. */
+function movedText({ calendars, onClosed }: Job): string {
+  if (!calendars || onClosed === 'skip') return '';
+  return `; times of days that are closed by ${calendars.join(', ')} move to the ${onClosed} business day`;
+}
+
+function runText(job: Job, found: FinishedRun, lacking: WaitContext): string {
+  const { run, executions } = found;
+  if (run.state === 'missed') return `it did not run: ${describeMiss(run.reason, lacking)}`;
+  if (run.state === 'cancelled' && executions.length === 0) return 'it did not run: it was cancelled before it started';
+  if (isFinished(run.state)) return `it ran: ${run.state}${blackoutText(found) || lostText(job, found)}`;
+  if (run.state === 'running') return runningText(executions);
+  if (run.state === 'delayed' && run.beginsMs !== undefined) return `it waits until ${writeInstant(run.beginsMs)}`;
+  return `it waits ${describeWait(run.reason, lacking)}`;
+}
+
+function newestText(subject: ExplainContext, run: FinishedRun | null, lacking: WaitContext): string {
+  if (run === null) return '';
+  return `; the latest run is from ${formatInJobZone(subject, run.run.createdMs)}: ${runText(subject.view.job, run, lacking)}`;
+}
+
+function blackoutText({ run, executions }: FinishedRun): string {
+  const isEnded = run.state !== 'succeeded' && executions.some(({ reason }) => reason === BLACKOUT);
+  return isEnded ? ', since a blackout began, in which it must not run' : '';
+}
+
+function lostText(job: Job, { run, executions }: FinishedRun): string {
+  const wordsOf = ({ state, attempt }: ExecutionView): string => describeLostRetry(job, { outcome: state, attempt });
+  const lost = executions.find((execution) => wordsOf(execution) !== '');
+  if (lost === undefined || run.state === 'cancelled') return '';
+  return `, since ${hasLostNode(lost.reason) ? 'a node died' : lost.reason}${wordsOf(lost)}`;
+}
+
+/** A run stays `running` between attempts, although nothing is executing. */
+function runningText(executions: readonly ExecutionView[]): string {
+  const last = executions.toSorted((left, right) => left.assignedMs - right.assignedMs).at(-1);
+  if (last === undefined || executions.some(({ state }) => isOpen(state))) return 'it is running now';
+  return `attempt ${last.attempt} ended as ${last.state}, and will be retried`;
+}
+
+/** Describes the pending retry: when it is due or, if it is overdue, what it is waiting for. */
+async function retryText(
+  { backend }: ApiContext,
+  subject: ExplainContext,
+  found: FinishedRun | null,
+  explainer: RunExplainer,
+) {
+  if (found?.run.state !== 'running' || found.executions.some(({ state }) => isOpen(state))) return '';
+  const nextMs = (await backend.run(found.run.id))?.nextTryMs ?? null;
+  if (nextMs === null) return '';
+  if (nextMs > subject.clock.nowMs) return ` at ${formatInJobZone(subject, nextMs)}`;
+  const { needsSinceMs: _, ...run } = found.run;
+  return `; it waits ${describeWait('', await explainer.lacking({ ...run, state: 'pending' }))}`;
+}
+
+/** For a job with several parents, lists those that its next run is still waiting for. */
+function arrivedText(subject: ExplainContext): string {
+  const { job, arrived = [] } = subject.view;
+  const { parents, isOneEnough } = triggersOf(job);
+  const left = parents.filter((parent) => !arrived.some((arrival) => arrival.job === parent));
+  if (isOneEnough || left.length === parents.length) return '';
+  const there = arrived.map((arrival) => `${arrival.job} (${formatInJobZone(subject, arrival.atMs)})`);
+  return `; ${there.join(' and ')} ${there.length === 1 ? 'has' : 'have'} ended so since its last run, and it waits for ${left.join(' and ')}`;
+}
+
+/** Describes what currently prevents a dependent job from running. */
+function whyNoChild(subject: ExplainContext): string {
+  const { job, parentStatus = '' } = subject.view;
+  return job.disabled ? '; the job is disabled' : pausedNow(subject) || (PARENT_STATUS_SUFFIXES[parentStatus] ?? '');
+}
+
+/** Describes the latest parent completions, if they started no run. */
+function triggersWithoutRun(subject: ExplainContext): string {
+  const { triggered } = subject.view;
+  if (triggered?.outcome !== 'skipped' && triggered?.outcome !== 'missed') return '';
+  const { firstMs, lastMs, count, reason } = triggered;
+  const [first, last] = [formatInJobZone(subject, firstMs), formatInJobZone(subject, lastMs)];
+  const which = count === 1 ? `the last one, at ${last},` : `the last ${count}, from ${first} to ${last},`;
+  return `; ${which} started no run: ${FIRE_WORDS[reason]}`;
+}
+
+/** Notes that the job is now disabled or paused, which may be why its latest time is so old. */
+function stateNow(subject: ExplainContext, { atMs, outcome, reason }: ScheduledTime): string {
+  const { job } = subject.view;
+  if (!triggersOf(job).isScheduled || atMs === null || reason === 'paused') return '';
+  if (outcome === 'undecided' || outcome === 'not-due') return '';
+  return job.disabled ? '; the job is disabled now' : pausedNow(subject);
+}
+
+function blockedText(subject: ExplainContext): string {
+  return subject.view.job.disabled
+    ? '; the job is disabled: this time is skipped unless the job is enabled first'
+    : pausedNow(subject);
+}
+
+function pausedNow(subject: ExplainContext): string {
+  const { paused } = subject.view;
+  return !paused || hasPauseEnded(paused, subject.clock.nowMs) ? '' : `; ${pauseText(subject, paused)}`;
+}
+
+function pauseText(subject: ExplainContext, pause: Pause): string {
+  const end = pause.untilMs === null ? 'somebody resumes it' : formatInJobZone(subject, pause.untilMs);
+  const is = hasPauseEnded(pause, subject.clock.nowMs) ? 'was' : 'is';
+  return `the job ${is} paused${byCallerSuffix(pause.by)} until ${end}${inParentheses(pause.reason)}`;
+}
+
+function nearest(subject: ExplainContext, { previousMs, nextMs }: ScheduledTime): string {
+  const { paused } = subject.view;
+  const isPaused = nextMs !== null && nextMs > subject.clock.nowMs && nextMs <= pausedThroughMs(paused ? [paused] : []);
+  const times = [
+    ...(previousMs === null ? [] : [`the previous time is ${formatInJobZone(subject, previousMs)}`]),
+    ...(nextMs === null
+      ? []
+      : [`the next one is ${formatInJobZone(subject, nextMs)}${isPaused ? ', which the pause skips' : ''}`]),
+  ];
+  return times.length === 0 ? '' : `; ${times.join(', ')}`;
+}

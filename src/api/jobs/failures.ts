@@ -1,0 +1,171 @@
+/** Handlers that report recent failed runs and missed scheduled times, grouped by job. */
+import { pluralize } from '../../base/text/pluralize.ts';
+import { hasPauseEnded } from '../../jobs/pause.ts';
+import { describeMiss } from '../../jobs/runs/describe-wait.ts';
+import { type WallClock, writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
+import { runView } from '../../scheduler/state/model/reader.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import { writeJob, writePause } from '../job-json.ts';
+import type { JsonOut } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { unknownJob } from '../problem.ts';
+import { invalidField, readFields, readJobsQuery, readMetadata } from '../query.ts';
+import type { FailureFilter, JobFailures } from '../reads/list-failures.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  type Query,
+  wallClockIn,
+  warningHeader,
+  withWarnings,
+} from '../request.ts';
+import { lastLine } from '../runs/output-text.ts';
+import { RunExplainer } from '../runs/run-explainer.ts';
+import { writeInstantOrNull } from '../view-json.ts';
+
+const DAY_MS = 86_400_000;
+
+export async function readFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const filter = readFailuresQuery(request.query, wallClockIn(context));
+  const { items, isCut, index } = await context.backend.failures(filter);
+  const warnings = isCut
+    ? [`the list ends after ${pluralize(items.length, 'job')}: there may be more with failures`]
+    : [];
+  const words = new RunExplainer(
+    context,
+    items.map(({ view }) => view),
+  );
+  const reasons = await Promise.all(items.map((item) => reasonOf(context, words, item)));
+  const body = {
+    since: writeInstant(filter.sinceMs),
+    items: items.map((item, position) => writeFailures(item, reasons[position] ?? '', filter.nowMs)),
+    is_cut: isCut,
+  };
+  return { status: 200, headers: { ...indexHeader(index), ...warningHeader(warnings) }, body };
+}
+
+function readFailuresQuery(query: Query, clock: WallClock): FailureFilter {
+  const { since, limit = 100 } = readFields(OPERATIONS.failures.query, query);
+  const { nowMs } = clock;
+  return { sinceMs: since?.(clock) ?? nowMs - DAY_MS, nowMs, metadata: readMetadata(query), limit };
+}
+
+function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOut {
+  const { view, run, execution, failed, missed, isLasting, lastMs, missReason, countedFromMs, intervalMs } = item;
+  const {
+    displayname = '',
+    next = null,
+    paused = null,
+    disabled = false,
+    zone = '',
+    taken,
+    quarantine,
+  } = writeJob(view, nowMs);
+  return {
+    job: view.job.name,
+    ...{ displayname, zone, failed, missed },
+    is_lasting: isLasting,
+    last_at: writeInstant(lastMs),
+    reason,
+    last_line: execution === null ? '' : lastLine(execution.outputTail),
+    run: run?.id ?? null,
+    node_name: execution?.nodeName ?? null,
+    outcome: missReason === '' ? (run?.state ?? 'failed') : 'missed',
+    counted_from: writeInstantOrNull(countedFromMs),
+    interval_ms: Math.round(intervalMs),
+    ...{ next, paused, disabled },
+    ...(taken === undefined ? {} : { taken }),
+    ...(quarantine === undefined ? {} : { quarantine }),
+  };
+}
+
+async function reasonOf({ backend }: ApiContext, words: RunExplainer, item: JobFailures): Promise<string> {
+  const { view, run, execution, missReason, lastMs } = item;
+  const name = view.job.name;
+  if (missReason === '') {
+    if (run === null) return 'an attempt failed, and its run is no longer kept';
+    return words.why({ run: runView(run), telling: execution ?? undefined });
+  }
+  // The run of a missed time records which nodes were available.
+  const missed = run ?? (missReason === 'no-target' ? (await backend.nominalTime(name, lastMs))?.run?.run : undefined);
+  return describeMiss(missReason, await words.lacking({ ...missed, job: name, state: 'missed', reason: missReason }));
+}
+
+const RANGES_DEFAULT = 100;
+const JOBS_MAX = 1_000;
+/** Jobs read per batch before yielding to other requests. */
+const JOBS_PER_BATCH = 10;
+
+export async function readMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  if (request.name !== '') {
+    const found = await context.backend.job(request.name);
+    if (found === undefined) throw unknownJob(request.name);
+    return {
+      status: 200,
+      headers: indexHeader(found.index),
+      body: await missedTimesByJob(context, request, [found.job], found.job.zone),
+    };
+  }
+  const { filter, warnings } = readJobsQuery(request.query, context.clock.now());
+  const end = Math.min(filter.end ?? Number.POSITIVE_INFINITY, filter.start + JOBS_MAX);
+  const { items, total, index } = await context.backend.jobs({ ...filter, end });
+  const headers = { 'X-Total-Count': String(total), ...indexHeader(index) };
+  return withWarnings({ status: 200, headers, body: await missedTimesByJob(context, request, items) }, warnings);
+}
+
+async function missedTimesByJob(
+  context: ApiContext,
+  { query }: ApiRequest,
+  jobs: readonly JobView[],
+  zone?: string,
+): Promise<JsonOut[]> {
+  const clock = wallClockIn(context, zone);
+  const {
+    from,
+    to,
+    also = [],
+    limit = RANGES_DEFAULT,
+    times: timesMax = 0,
+  } = readFields(OPERATIONS.missed.query, query);
+  const toMs = to?.(clock) ?? clock.nowMs;
+  const fromMs = from?.(clock) ?? toMs - DAY_MS;
+  if (fromMs > toMs) throw invalidField('from', query['from'], "a time before 'to'", "is later than 'to'");
+  const missedTimesOf = async ({ job, zone, paused }: JobView): Promise<readonly JsonOut[]> => {
+    const found = await context.backend.missed(job.name, { fromMs, toMs, also, timesMax });
+    if (found === undefined) return [];
+    const { stretches, times, others, lackingParents } = found;
+    const count = stretches.reduce((sum, range) => sum + range.count, 0);
+    if (count + others.paused + others.restored + others.skipped === 0) return [];
+    const shown = stretches.slice(0, limit).map(({ firstMs, lastMs, ...range }) => ({
+      first: writeInstant(firstMs),
+      last: writeInstant(lastMs),
+      ...range,
+    }));
+    const [newest, oldest] = [stretches[0], stretches.at(-1)];
+    return [
+      {
+        job: job.name,
+        zone,
+        parent_job: job.parentJob,
+        parents: [...triggersOf(job).parents],
+        lacking_parents: [...lackingParents],
+        paused: paused && !hasPauseEnded(paused, clock.nowMs) ? writePause(paused) : null,
+        count,
+        first: writeInstantOrNull(oldest?.firstMs ?? null),
+        last: writeInstantOrNull(newest?.lastMs ?? null),
+        stretches: shown,
+        times: times.map(writeInstant),
+        others: { ...others },
+      },
+    ];
+  };
+  const lines: JsonOut[] = [];
+  for (let at = 0; at < jobs.length; at += JOBS_PER_BATCH) {
+    const some = await Promise.all(jobs.slice(at, at + JOBS_PER_BATCH).map(missedTimesOf));
+    lines.push(...some.flat());
+  }
+  return lines;
+}

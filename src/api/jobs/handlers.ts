@@ -1,0 +1,204 @@
+/** Handlers that read, delete, enable, pause and acknowledge jobs. */
+import { nearestName } from '../../base/text/nearest-name.ts';
+import { hasPauseEnded, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
+import { isJsonMap } from '../../jobs/values/field-types.ts';
+import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import { jsonOf } from '../ignored-input.ts';
+import { isPlainJob, jobPath, jobResponse, writeBriefJob, writeJob, writePause, zoneWarning } from '../job-json.ts';
+import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
+import { unknownJob } from '../problem.ts';
+import { invalidField, readFields, readFiresQuery, readFutureTime, readJobsQuery, readMetadata } from '../query.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  jobWallClock,
+  pageHeaders,
+  wallClockIn,
+  withWarnings,
+} from '../request.ts';
+import { expectResult, submit } from '../submit.ts';
+import { writeFire } from '../view-json.ts';
+import { readExpected, withStoredJob } from './preconditions.ts';
+
+export const JOB_HANDLERS = {
+  get: getJob,
+  list: listJobs,
+  fires: listFires,
+  delete: deleteJob,
+  toggle: toggleJob,
+  enable: (context: ApiContext, request: ApiRequest) => setDisabled(context, request, false),
+  disable: (context: ApiContext, request: ApiRequest) => setDisabled(context, request, true),
+  pause: pauseJobs,
+  resume: (context: ApiContext, request: ApiRequest) =>
+    setPause(context, request, { of: readPauseQuery(request).of, pause: null }),
+  take: acknowledgeJob,
+  unquarantine: unquarantineJob,
+};
+
+function deleteJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
+  return withStoredJob(context, name, async () => {
+    const expected = await readExpected(context, request, name);
+    const intent = { type: 'delete-job', name, ...expected } as const;
+    const { job } = expectResult(await submit(context, request, intent, { body: bodyOf(expected) }), 'job');
+    return { status: 200, headers: {}, body: writeJob(job, context.clock.now()), isPlain: isPlainJob(job) };
+  });
+}
+
+function toggleJob(context: ApiContext, request: ApiRequest, disabled?: boolean): Promise<ApiResponse> {
+  const { name } = request;
+  return withStoredJob(context, name, async () => {
+    const expected = await readExpected(context, request, name);
+    const intent = { type: 'toggle-job', name, ...(disabled === undefined ? {} : { disabled }), ...expected } as const;
+    const result = await submit(context, request, intent, { body: bodyOf(expected) });
+    return changed(context, request, expectResult(result, 'job').job);
+  });
+}
+
+/** The input of the body hash. Without an expected version it stays empty, as in older builds. */
+function bodyOf({ expectedIndex }: VersionCondition): string {
+  return expectedIndex === undefined ? '' : `of ${expectedIndex}`;
+}
+
+/** Idempotent: a job already in the requested state is left unchanged. */
+async function setDisabled(context: ApiContext, request: ApiRequest, disabled: boolean): Promise<ApiResponse> {
+  const { backend } = context;
+  // An older leader would toggle the job regardless of its state.
+  await backend.catchUp();
+  const found = await backend.job(request.name);
+  const isUnchanged = found?.job.job.disabled === disabled && request.ifMatch === undefined;
+  return isUnchanged ? changed(context, request, found.job) : toggleJob(context, request, disabled);
+}
+
+function changed(context: ApiContext, request: ApiRequest, job: JobView): ApiResponse {
+  const headers = { Location: jobPath(request.name), ...zoneWarning(context, [job]) };
+  return jobResponse(job, writeJob(job, context.clock.now()), headers);
+}
+
+async function pauseJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  rejectMisplacedUntil(request);
+  const { of, reason, until } = readPauseQuery(request);
+  const untilMs = until === '' ? null : readFutureTime('until', until, await jobWallClock(context, request.name));
+  const answer = await setPause(context, request, { of, pause: { untilMs, reason } });
+  const isShared = of.type !== 'job' && untilMs !== null;
+  return withWarnings(answer, isShared ? await otherZones(context, request.query, until) : []);
+}
+
+/** Only this many jobs are checked for a different time zone. */
+const ZONES_OF_MAX = 500;
+
+/** Warns if `until` would be a different instant in the time zone of one of the paused jobs. */
+async function otherZones(context: ApiContext, query: ApiRequest['query'], until: string): Promise<readonly string[]> {
+  const { nowMs, zone: taken } = wallClockIn(context);
+  const { filter } = readJobsQuery(query, nowMs);
+  const { items } = await context.backend.jobs({ ...filter, end: ZONES_OF_MAX });
+  // Parse again, so that all zones are compared at the same `nowMs`.
+  const untilMs = readUntil(until, nowMs, taken);
+  const zones = [...new Set(items.map(({ zone }) => zone))];
+  const other = zones.find((zone) => readUntil(until, nowMs, wallClockIn(context, zone).zone) !== untilMs);
+  if (other === undefined) return [];
+  return [`until ${until} is read in ${taken.zone}, the zone of the cluster; some of these jobs have ${other}`];
+}
+
+const ACKNOWLEDGEMENT_MS_MAX = 7 * 86_400_000;
+
+async function acknowledgeJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { until = '8h', release } = readFields(OPERATIONS.take.query, request.query);
+  const clock = await jobWallClock(context, request.name);
+  const untilMs = release === 'true' ? null : readFutureTime('until', until, clock);
+  if ((untilMs ?? 0) > clock.nowMs + ACKNOWLEDGEMENT_MS_MAX)
+    throw invalidField('until', until, `${UNTIL_SYNTAX}, at most a week ahead`, 'is not allowed');
+  // Hash the query, since a relative `until` resolves differently on a retry.
+  const intent = { type: 'take-job', name: request.name, untilMs } as const;
+  const { job } = expectResult(await submit(context, request, intent, { body: JSON.stringify(request.query) }), 'job');
+  return changed(context, request, job);
+}
+
+async function unquarantineJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { job } = expectResult(await submit(context, request, { type: 'unquarantine-job', name: request.name }), 'job');
+  return changed(context, request, job);
+}
+
+async function setPause(context: ApiContext, request: ApiRequest, change: PauseChange): Promise<ApiResponse> {
+  const result = await submit(
+    context,
+    request,
+    { type: 'set-pause', ...change },
+    { body: JSON.stringify(request.query) },
+  );
+  if (result.type === 'job') return changed(context, request, result.job);
+  const { pauses } = expectResult(result, 'pauses');
+  const nowMs = context.clock.now();
+  return { status: 200, headers: {}, body: pauses.filter((pause) => !hasPauseEnded(pause, nowMs)).map(writePause) };
+}
+
+/** Requires exactly one of a job name, a label and `all=true`. */
+function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
+  const { reason = '', until = '', all } = readFields(OPERATIONS.pause.query, query);
+  const labels = Object.entries(readMetadata(query));
+  const [label] = labels;
+  if (Number(name !== '') + labels.length + Number(all === 'true') !== 1)
+    throw invalidField(
+      'all',
+      query['all'],
+      'the name of a job, or one metadata[name]=value, or all=true',
+      'specify which jobs this applies to',
+    );
+  if (reason.length > REASON_MAX)
+    throw invalidField('reason', reason, `at most ${REASON_MAX} characters`, 'is too long');
+  const of: PauseChange['of'] =
+    label !== undefined ? { type: 'label', label } : name !== '' ? { type: 'job', name } : { type: 'all' };
+  return { of, reason, until };
+}
+
+const REASON_MAX = 500;
+
+const KNOWN = Object.keys({ ...OPERATIONS.pause.query, ...COMMON_QUERY });
+
+/** Rejects a misspelt or misplaced `until`. Ignoring it, as other operations would, makes the pause indefinite. */
+function rejectMisplacedUntil({ query, body }: Pick<ApiRequest, 'query' | 'body'>): void {
+  for (const [name, value] of Object.entries(query)) {
+    if (KNOWN.includes(name.replace(/\[.*$/s, ''))) continue;
+    const nearest = nearestName(name, KNOWN);
+    throw invalidField(
+      name,
+      value,
+      KNOWN.join(', '),
+      nearest === undefined ? 'is not a field of a pause' : `did you mean ${nearest}?`,
+    );
+  }
+  // Over NATS, these are the query fields checked above.
+  const sent = body.byteLength === 0 ? null : jsonOf({ body });
+  for (const [name, value] of isJsonMap(sent) ? Object.entries(sent) : [])
+    if (!Object.hasOwn(query, name) && nearestName(name, KNOWN) === 'until')
+      throw invalidField(name, value, `?until= in the address, with ${UNTIL_SYNTAX}`, 'is not read in the body');
+}
+
+async function getJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const found = await context.backend.job(request.name);
+  if (found === undefined) throw unknownJob(request.name);
+  const headers = { ...indexHeader(found.index), ...zoneWarning(context, [found.job]) };
+  const write = request.isCommandLine === true ? writeBriefJob : writeJob;
+  return jobResponse(found.job, write(found.job, context.clock.now()), headers);
+}
+
+async function listJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { filter, warnings } = readJobsQuery(request.query, context.clock.now());
+  const page = await context.backend.jobs(filter);
+  const headers = { ...pageHeaders(page), ...zoneWarning(context, page.items) };
+  const nowMs = context.clock.now();
+  const write = request.isCommandLine === true ? writeBriefJob : writeJob;
+  const body = page.items.map((view) => write(view, nowMs));
+  return withWarnings({ status: 200, headers, body, isPlain: page.items.every(isPlainJob) }, warnings);
+}
+
+async function listFires(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { backend } = context;
+  const range = readFiresQuery(request.query, await jobWallClock(context, request.name));
+  const page = await backend.fires(request.name, range);
+  if (page === undefined) throw unknownJob(request.name);
+  return { status: 200, headers: pageHeaders(page), body: { items: page.items.map(writeFire), next: page.next } };
+}

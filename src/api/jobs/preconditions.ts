@@ -1,0 +1,70 @@
+/** Optimistic concurrency for job writes, with `If-Match` and `If-None-Match`. */
+import { CodedError, noSuch } from '../../base/errors.ts';
+import type { VersionCondition } from '../../scheduler/state/model/intent.ts';
+import { writeJob } from '../job-json.ts';
+import { invalid, problem } from '../problem.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+
+/** Since this feature level, the state machine compares versions. */
+const LEVEL = 7;
+/** Compressing proxies mark the ETag as weak or append the encoding. */
+const TAG = /^(?:W\/)?"?([0-9]{1,15})(?:-[a-z]+)?"?$/;
+
+/** Returns the expected version to put in the intent. `mayBeNew` means that the request creates a missing job. */
+export async function readExpected(
+  context: ApiContext,
+  request: ApiRequest,
+  name: string,
+  { mayBeNew = false } = {},
+): Promise<VersionCondition> {
+  const expected = readHeaders(request);
+  if (expected === undefined) return {};
+  // The state machine rejects a missing job itself, and can still answer a retry, such as that of a delete.
+  if (expected === 'any' && !mayBeNew) return {};
+  const { backend } = context;
+  const isSupported = (await backend.servers()).level.featureLevel >= LEVEL;
+  if (isSupported && expected !== 'any') return { expectedIndex: expected };
+  // During a rolling upgrade, compare the version here. Only a concurrent change can be missed.
+  await backend.catchUp();
+  const index = (await backend.job(name))?.job.modifiedIndex ?? null;
+  if (expected === 'any' ? index !== null : index === expected) return {};
+  const known =
+    expected === null ? `there is a job '${name}' already` : `job '${name}' has been changed since it was read`;
+  throw new CodedError('changed', index === null ? noSuch('job', name) : known);
+}
+
+/** Null means the job must not exist, `any` that it must exist, and undefined that there is no precondition. */
+function readHeaders({ ifMatch, ifNoneMatch }: ApiRequest): number | null | 'any' | undefined {
+  if (ifMatch === undefined && ifNoneMatch === undefined) return undefined;
+  if (ifMatch !== undefined && ifNoneMatch !== undefined)
+    throw invalidHeader('If-None-Match', ifNoneMatch, 'either If-Match or If-None-Match', 'contradicts If-Match');
+  if (ifNoneMatch !== undefined) {
+    if (ifNoneMatch.trim() === '*') return null;
+    throw invalidHeader('If-None-Match', ifNoneMatch, '*, for a job that is not there yet', 'is not allowed');
+  }
+  const text = String(ifMatch).trim();
+  if (text === '*') return 'any';
+  const index = TAG.exec(text)?.[1];
+  if (index !== undefined) return Number(index);
+  throw invalidHeader('If-Match', text, 'the modified_index of the job, such as "4711"', 'is not allowed');
+}
+
+/** Adds the current job to a `changed` error, so that the client can show both versions. */
+export async function withStoredJob(
+  context: ApiContext,
+  name: string,
+  change: () => Promise<ApiResponse>,
+): Promise<ApiResponse> {
+  try {
+    return await change();
+  } catch (error) {
+    if (!(error instanceof CodedError && error.code === 'changed')) throw error;
+    const found = await context.backend.job(name).catch(() => undefined);
+    const job = found === undefined ? null : writeJob(found.job, context.clock.now());
+    return problem(error.code, error.message, { job });
+  }
+}
+
+function invalidHeader(field: string, value: string, allowed: string, message: string): CodedError {
+  return invalid('the request', [{ field, value, allowed, message }]);
+}

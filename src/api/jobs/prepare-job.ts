@@ -1,0 +1,146 @@
+/** Prepares a job for saving: parses and validates its document, and collects warnings. */
+
+import type { CodedError } from '../../base/errors.ts';
+import { decodeText } from '../../base/text/decode.ts';
+import type { Field } from '../../jobs/fields/field.ts';
+import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
+import { JOB_FIELDS } from '../../jobs/job-fields.ts';
+import { limitWarnings } from '../../jobs/placement/concurrency-limit.ts';
+import { hasExecutor } from '../../jobs/placement/node-executors.ts';
+import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
+import { needsLevel9, parseSchedule } from '../../jobs/schedule/schedule.ts';
+import { pastTimeWarning } from '../../jobs/schedule/schedule-check.ts';
+import { parentField, triggersOf } from '../../jobs/triggers.ts';
+import type { JsonMap } from '../../jobs/values/field-types.ts';
+import { isJsonMap } from '../../jobs/values/field-types.ts';
+import { requiredInputs } from '../../jobs/values/inputs.ts';
+import type { DesiredJob, Refusal } from '../../scheduler/state/model/intent.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import { parseJson, shorten } from '../json.ts';
+import { channelWarnings } from '../notifications/handlers.ts';
+import { invalid, RefusalError } from '../problem.ts';
+import { withRawOptions } from '../raw-options.ts';
+import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel } from '../request.ts';
+import { secretWarnings } from '../secrets/handlers.ts';
+import { hasLocalTimes } from './document-times.ts';
+import { type DocumentContext, readJobDocument } from './job-document.ts';
+import { unknownFields, withFieldNames } from './unknown-fields.ts';
+
+export interface PreparedJob extends DesiredJob {
+  readonly full: Job;
+  readonly warnings: readonly string[];
+  readonly unknownFieldCount: number;
+}
+
+export async function readPreparedJob(context: ApiContext, request: ApiRequest): Promise<PreparedJob> {
+  const document = withRawOptions(parseJson(request.body), () => decodeText(request.body, 'the body'));
+  return prepareJob(context, request, document);
+}
+
+export async function prepareJob(context: ApiContext, request: ApiRequest, document: Json): Promise<PreparedJob> {
+  const { backend, zones, executors: own, programs, clock, messages } = context;
+  const { defaultZone, defaultTargets, nodes, executors: others, level } = backend.facts();
+  const executors = [...new Set([...own, ...others])];
+  const known = programs === undefined ? {} : { programs };
+  const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
+  const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
+  const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
+  if (level < 9 && needsLevel9(job.schedule)) {
+    await requireFeatureLevel(context, `the schedule '${shorten(job.schedule, 60)}'`, 9);
+  }
+  const isRunAsked = isPresent(request.query, 'runoncreate');
+  const whyNot = isRunAsked ? whyNotRun(job) : undefined;
+  const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];
+  return {
+    job: shortJob(job),
+    full: job,
+    unknownFieldCount: isJsonMap(document) ? unknownFields(withFieldNames(document)).length : 0,
+    runOnCreate: isRunAsked && whyNot === undefined,
+    warnings: [
+      ...warnings,
+      ...earlyWarnings(job, level),
+      ...recentTimeWarnings(job, level, checking.nowMs),
+      ...(job.limits === null ? [] : limitWarnings(backend.storedLimits(), job.limits)),
+      ...channelWarnings(job, messages),
+      ...secretWarnings(context, job),
+      ...notRun,
+    ],
+  };
+}
+
+/** Returns why a manual run would be rejected. */
+function whyNotRun(job: Job): string | undefined {
+  if (job.disabled && triggersOf(job).isScheduled) return 'the job is disabled';
+  const [missing] = requiredInputs(job.inputs);
+  return missing === undefined ? undefined : `the job needs a value for its input ${missing}`;
+}
+
+async function storedTimes(
+  { backend }: ApiContext,
+  request: ApiRequest,
+  document: Json,
+): Promise<Pick<DocumentContext, 'stored'>> {
+  const { name } = withFieldNames({ name: request.name, ...(document as JsonMap) });
+  const view = typeof name === 'string' ? (await backend.job(name))?.job : undefined;
+  return view === undefined ? {} : { stored: { ...view.job, zone: view.zone } };
+}
+
+/** An older leader would assign the runs to nodes without the executor. */
+function earlyWarnings(job: Job, level: number): readonly string[] {
+  if (level >= 7 || hasExecutor({}, job)) return [];
+  return [`not every server knows the executor ${job.executor} yet: its runs may fail until all are upgraded`];
+}
+
+/** Below level 9 an `@at` time within the last minute does not run. Older times always get a warning from the job check. */
+function recentTimeWarnings(job: Job, level: number, nowMs: number): readonly string[] {
+  const parsed = level < 9 && triggersOf(job).isScheduled ? parseSchedule(job.schedule) : undefined;
+  if (parsed?.type !== 'schedule' || parsed.schedule.type !== 'at') return [];
+  const ageMs = nowMs - parsed.schedule.atMs;
+  return ageMs >= 0 && ageMs < CATCH_UP_WINDOW_MS ? [pastTimeWarning(job.schedule)] : [];
+}
+
+/** Adds warnings for fields that the stored job lacks. */
+export function warningsOf({ full, warnings }: PreparedJob, { job }: JobView): readonly string[] {
+  const stored = fullJob(job);
+  const notKept = LATER_FIELDS.filter(([key]) => JSON.stringify(full[key]) !== JSON.stringify(stored[key])).map(
+    ([, { json }]) =>
+      `${json} was not stored: a server of the cluster runs a build that does not know it; put the job again later`,
+  );
+  return [...warnings, ...notKept];
+}
+
+/** Fields that older servers drop. */
+const LATER_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][]).filter(
+  ([, { level = 1, valueLevels }]) => level > 1 || valueLevels !== undefined,
+);
+
+/** The state machine does not say which parent is missing, so look it up. */
+export async function putError({ backend }: ApiContext, prepared: PreparedJob, refusal: Omit<Refusal, 'type'>) {
+  const missing: string[] = [];
+  if (refusal.code === 'invalid' && refusal.field === undefined)
+    for (const parent of triggersOf(prepared.full).parents)
+      if ((await backend.job(parent)) === undefined) missing.push(parent);
+  return jobError(prepared, refusal, missing.length === 0 ? undefined : missing);
+}
+
+/** Converts a state machine refusal, such as a missing parent or limit, into a validation error. */
+export function jobError(
+  { full }: PreparedJob,
+  { code, message, field }: Omit<Refusal, 'type'>,
+  parents = triggersOf(full).parents,
+): CodedError {
+  if (code !== 'invalid') return new RefusalError(code, message);
+  const fault =
+    field !== undefined
+      ? {
+          field,
+          value: Array.isArray(full[field]) ? full[field].join(', ') : full[field],
+          allowed: `${field} that are there`,
+        }
+      : {
+          field: parentField(full),
+          value: parents.join(', '),
+          allowed: 'the name of another job that is stored and does not descend from this one',
+        };
+  return invalid(`job ${shorten(full.name, 60)}`, [{ ...fault, message }]);
+}

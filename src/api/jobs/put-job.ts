@@ -1,0 +1,79 @@
+/** Handlers that save or validate a single job. */
+import { sha256Hex } from '../../base/hash.ts';
+import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
+import { jobPath, jobResponse, writeJob } from '../job-json.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { expectResult, submit } from '../submit.ts';
+import { readExpected, withStoredJob } from './preconditions.ts';
+import { jobError, type PreparedJob, putError, readPreparedJob, warningsOf } from './prepare-job.ts';
+import { writePreview } from './preview-schedule.ts';
+
+export async function putJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const prepared = await readPreparedJob(context, request);
+  return withStoredJob(context, prepared.full.name, () => putPrepared(context, request, prepared));
+}
+
+async function putPrepared(context: ApiContext, request: ApiRequest, read: PreparedJob): Promise<ApiResponse> {
+  const expected = await readExpected(context, request, read.full.name, { mayBeNew: true });
+  const prepared = { ...read, ...expected };
+  // A retry must have the same options, so they are part of the body hash.
+  const asked = [
+    ...(prepared.runOnCreate ? ['run on create'] : []),
+    ...Object.values(expected).map((index) => `of ${index}`),
+  ];
+  const body = asked.length === 0 ? request.body : `${asked.join(' ')} ${sha256Hex(request.body)}`;
+  const { job, isNew } = await putSingle(context, request, prepared, body);
+  const warnings = warningsOf(prepared, job);
+  const headers = {
+    Location: jobPath(job.job.name),
+    // The status is 201 either way, as in Dkron.
+    ...(isNew ? {} : { 'Carillon-Replaced': 'true' }),
+    ...(prepared.unknownFieldCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(prepared.unknownFieldCount) }),
+    ...warningHeader(warnings),
+  };
+  // Repeat the warnings in the body, for clients that do not show headers.
+  const stored = { ...writeJob(job, context.clock.now()), ...(warnings.length === 0 ? {} : { warnings }) };
+  return { ...jobResponse(job, stored, headers), status: 201 };
+}
+
+export async function putSingle(
+  context: ApiContext,
+  request: ApiRequest,
+  prepared: PreparedJob,
+  body: Uint8Array | string,
+) {
+  const { job, runOnCreate, expectedIndex } = prepared;
+  const expected = expectedIndex === undefined ? {} : { expectedIndex };
+  const result = await submit(context, request, { type: 'put-job', job, runOnCreate, ...expected }, { body });
+  if (result.type === 'refused') throw await putError(context, prepared, result);
+  return expectResult(result, 'job');
+}
+
+const CHECKED_TIMES = 5;
+
+/** The `check` operation: a dry run of a put, which fails with the same validation errors. */
+export async function checkDocument(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { backend, clock } = context;
+  const prepared = await readPreparedJob(context, request);
+  const { full: job, warnings } = prepared;
+  await context.mayPut?.(prepared);
+  const stored = await backend.job(job.name);
+  for (const parent of triggersOf(job).parents)
+    if ((await backend.job(parent)) === undefined)
+      throw jobError(prepared, { code: 'invalid', message: 'is not there' }, [parent]);
+  const missingLimit = job.limits && unknownLimit((await backend.limits()).limits, job.limits);
+  if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });
+  const calendar = backend.schedules.lackOf(job);
+  if (calendar) throw jobError(prepared, { code: 'invalid', message: calendar, field: 'calendars' });
+  const nowMs = clock.now();
+  const { defaultZone } = backend.facts();
+  const source = backend.schedules.preview(job, {
+    nowMs,
+    defaultZone,
+    anchorMs: stored?.job.anchorMs,
+    before: stored?.job,
+  });
+  const preview = writePreview(job, source, defaultZone, CHECKED_TIMES);
+  return { status: 200, headers: {}, body: { name: job.name, exists: stored !== undefined, warnings, ...preview } };
+}

@@ -1,0 +1,208 @@
+/**
+ * Handlers that save a list of jobs, with a separate outcome for each. Jobs are batched into Raft log entries. They are
+ * saved one by one if they changed concurrently, if the batch is too large, or if an older server does not support
+ * batches.
+ */
+import { CodedError, type ErrorCode } from '../../base/errors.ts';
+import { sha256Hex } from '../../base/hash.ts';
+import { decodeText } from '../../base/text/decode.ts';
+import type { Json } from '../../jobs/job.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
+import type { DesiredJob, JobChange, JobResult, VersionCondition } from '../../scheduler/state/model/intent.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import { writeJob } from '../job-json.ts';
+import { checkJson, JOBS_PER_ENTRY_MAX, type JsonOut, LIST_JOBS_MAX, parseBody, shorten } from '../json.ts';
+import { invalid, problem } from '../problem.ts';
+import { withRawTexts } from '../raw-options.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { type PreparedJob, prepareJob, putError, warningsOf } from './prepare-job.ts';
+import { putSingle } from './put-job.ts';
+
+/** The size limit of a log entry. */
+const LIST_BYTES_MAX = 512 * 1024;
+/** The feature levels that added job batches, and version checks within them. */
+const LIST_LEVEL = 3;
+const VERSIONS_LEVEL = 8;
+/** Concurrency for individual puts, each of which waits for a quorum to write to disk. */
+const CONCURRENCY = 32;
+
+/** An invalid job does not block the others. */
+export function putList(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return storeList(context, request, LIST_LEVEL, () => ({}));
+}
+
+/** Like `putList`, but rejects a job whose `modified_index` differs from the stored version. */
+export function applyList(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return storeList(context, request, VERSIONS_LEVEL, versionIn);
+}
+
+async function storeList(
+  context: ApiContext,
+  request: ApiRequest,
+  level: number,
+  expecting: (document: Json) => VersionCondition,
+): Promise<ApiResponse> {
+  const documents = readList(request);
+  const answers: JsonOut[] = documents.map(() => null);
+  const preparedJobs = new Map<number, PreparedJob>();
+  for (const [index, document] of documents.entries()) {
+    try {
+      preparedJobs.set(index, { ...(await prepareJob(context, request, checkJson(document))), ...expecting(document) });
+    } catch (error) {
+      answers[index] = writeRejectedJob(document, error);
+    }
+  }
+  const requestId = requestIdOf(context, request);
+  const isSupported = context.backend.facts().level >= level;
+  // Submit batches in order, since parents precede their children.
+  for (let from = 0; from < documents.length; from += JOBS_PER_ENTRY_MAX) {
+    const part = new Map([...preparedJobs].filter(([index]) => index >= from && index < from + JOBS_PER_ENTRY_MAX));
+    const list = { ...request, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
+    const left = isSupported ? await putBatch(context, list, part, answers) : part;
+    await putEach(context, { ...request, requestId }, left, answers);
+  }
+  return { status: 200, headers: {}, body: answers };
+}
+
+function versionIn(document: Json): VersionCondition {
+  const { name, modified_index: version = null } = document as Readonly<Record<string, Json>>;
+  if (version === null || (typeof version === 'number' && Number.isSafeInteger(version)))
+    return { expectedIndex: version };
+  const allowed = 'the modified_index returned by plan, or null for a new job';
+  const fault = { field: 'modified_index', value: version, allowed, message: 'is not a job version' };
+  throw invalid(`job ${shorten(String(name), 60)}`, [fault]);
+}
+
+/** Returns the list's documents, not yet validated. */
+export function readList({ body, ifMatch, ifNoneMatch }: ApiRequest): readonly Json[] {
+  if (ifMatch !== undefined || ifNoneMatch !== undefined)
+    throw new CodedError('invalid', 'If-Match and If-None-Match apply to a single job: put the jobs individually');
+  if (body.byteLength > LIST_BYTES_MAX) throw listTooLarge(`${body.byteLength} bytes`, LIST_BYTES_MAX);
+  const list = parseBody(body);
+  if (!Array.isArray(list)) {
+    const fault = { field: '', value: list, allowed: 'a JSON list of jobs', message: 'is not a list' };
+    throw invalid('the body', [fault]);
+  }
+  if (list.length > LIST_JOBS_MAX) throw listTooLarge(`${list.length} jobs`, LIST_JOBS_MAX);
+  return withRawTexts({ value: list, text: decodeText(body, 'the body') }) as readonly Json[];
+}
+
+function listTooLarge(size: string, most: number): CodedError {
+  return new CodedError(
+    'too-large',
+    `the list has ${size}, but the limit is ${most} per request: split it into several requests`,
+  );
+}
+
+/** Saves the jobs in one log entry. Returns those that must be saved individually. */
+async function putBatch(
+  context: ApiContext,
+  request: ApiRequest,
+  preparedJobs: ReadonlyMap<number, PreparedJob>,
+  answers: JsonOut[],
+): Promise<ReadonlyMap<number, PreparedJob>> {
+  if (preparedJobs.size === 0) return preparedJobs;
+  const jobs = [...preparedJobs.values()].map(wantedOf);
+  let results: readonly JobResult[];
+  try {
+    // Hash the parsed jobs, since a retry gets its results in their order.
+    const body = JSON.stringify(jobs);
+    results = expectResult(await submit(context, request, { type: 'put-jobs', jobs }, { body }), 'jobs').jobs;
+  } catch (error) {
+    // The batch is too large, but individual jobs may fit.
+    if (hasCode(error, ['too-large', 'storage-low'])) return preparedJobs;
+    throw error;
+  }
+  const left = new Map<number, PreparedJob>();
+  for (const [order, [index, prepared]] of [...preparedJobs].entries()) {
+    const put = results[order] as JobResult;
+    if (put.type === 'job') answers[index] = writePut(context, prepared, put);
+    else if (put.type === 'refused')
+      answers[index] = writeRejectedJob(prepared.job, await putError(context, prepared, put));
+    else left.set(index, prepared);
+  }
+  return left;
+}
+
+function wantedOf({ job, runOnCreate, expectedIndex }: PreparedJob): DesiredJob {
+  return { job, runOnCreate, ...(expectedIndex === undefined ? {} : { expectedIndex }) };
+}
+
+/** Throws on an error that is not specific to one job: the rest would fail too, and a retry is idempotent. */
+async function putEach(
+  context: ApiContext,
+  request: ApiRequest,
+  preparedJobs: ReadonlyMap<number, PreparedJob>,
+  answers: JsonOut[],
+): Promise<void> {
+  let isAborted = false;
+  const put = async (index: number, prepared: PreparedJob): Promise<void> => {
+    if (isAborted) return;
+    try {
+      const own = { ...request, requestId: sha256Hex(`${request.requestId} ${index}`) };
+      const { job, isNew } = await putSingle(context, own, prepared, bodyOf(prepared));
+      answers[index] = writePut(context, prepared, { job, change: isNew ? 'created' : 'changed' });
+    } catch (error) {
+      isAborted = !hasCode(error, PER_JOB_ERRORS);
+      if (isAborted) throw error;
+      answers[index] = writeRejectedJob(prepared.job, error);
+    }
+  };
+  /** The latest put for each job name. */
+  const newest = new Map<string | undefined, Promise<void>>();
+  const next = preparedJobs.entries();
+  const lane = async (): Promise<void> => {
+    for (const [index, prepared] of next) {
+      // Wait for the job's parents, and for an earlier put of the same name.
+      const before = Promise.all(
+        [...triggersOf(prepared.job).parents, prepared.job.name].map((name) => newest.get(name)),
+      );
+      const putting = before.then(() => put(index, prepared));
+      newest.set(prepared.job.name, putting);
+      await putting;
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENCY }, lane));
+}
+
+/** The input of the body hash. Without an expected version it must stay as older builds computed it. */
+function bodyOf({ job, runOnCreate, expectedIndex }: PreparedJob): string {
+  return JSON.stringify(expectedIndex === undefined ? [job, runOnCreate] : [job, runOnCreate, expectedIndex]);
+}
+
+const PER_JOB_ERRORS: readonly ErrorCode[] = [
+  'invalid',
+  'forbidden',
+  'not-found',
+  'conflict',
+  'changed',
+  'too-large',
+  'storage-low',
+];
+
+function hasCode(error: unknown, codes: readonly ErrorCode[]): boolean {
+  return error instanceof CodedError && codes.includes(error.code);
+}
+
+function writePut(
+  { clock }: ApiContext,
+  prepared: PreparedJob,
+  { job, change }: { readonly job: JobView; readonly change: JobChange },
+): JsonOut {
+  const warnings = warningsOf(prepared, job);
+  const stored = writeJob(job, clock.now());
+  return { name: job.job.name, outcome: change, ...(warnings.length === 0 ? {} : { warnings }), job: stored };
+}
+
+/** A rejected item, with the problem that a single put would return. */
+export function writeRejectedJob(document: unknown, error: unknown): JsonOut {
+  if (!(error instanceof CodedError)) throw error;
+  const { code, message, faults } = error;
+  const { name = null } = (document ?? {}) as { readonly name?: unknown };
+  return {
+    name: typeof name === 'string' ? shorten(name, 255) : null,
+    outcome: 'refused',
+    problem: problem(code, message, { faults }).body,
+  };
+}

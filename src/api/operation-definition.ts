@@ -1,0 +1,147 @@
+/** The types of operation definitions, and the request fields that several operations share. */
+import type { Shape } from '../base/json/shape.ts';
+import type { Role } from '../jobs/role.ts';
+import { ON_SAME_KEY, PRIORITY_MAX } from '../jobs/runs/enqueue-options.ts';
+import {
+  anyWord,
+  durationUpToDay,
+  numberUpTo,
+  oneOf,
+  plain,
+  type QueryParser,
+  runId,
+  runKey,
+  upToYears,
+  wholeNumber,
+  yesOrNo,
+} from './query-parsers.ts';
+
+/** A query or body field, with its description for the reference. */
+export interface Param<Value = unknown> extends QueryParser<Value>, Privilege {
+  readonly meaning: string;
+}
+
+interface Privilege {
+  /** The minimum role for setting this field, if higher than the operation's. */
+  readonly role?: Role;
+}
+
+/** A map field: `metadata[key]=value` in a URL, or an object over NATS. See `readMetadata`. */
+export interface MapParam extends Privilege {
+  readonly meaning: string;
+  readonly isMap: true;
+}
+
+export type Params = Readonly<Record<string, Param | MapParam>>;
+
+export interface OperationDefinition {
+  /** A one-line description for the reference, starting with a verb. */
+  readonly does: string;
+  readonly role: Role;
+  /** A higher minimum role for requests that omit the given query field. */
+  readonly roleWithout?: Readonly<Record<string, Role>>;
+  /** Methods and paths. Our client uses the first route for which it has all parameters. */
+  readonly http: readonly string[];
+  /** The subject below `carillon.<cluster>.api.`; null if HTTP only. */
+  readonly nats: string | null;
+  /** Query fields, in addition to `pretty` and `consistent`. */
+  readonly query?: Params;
+  /** Fields of the JSON body. Over NATS, they share one object with the name and query. */
+  readonly fields?: Params;
+  /** The schema of a body that is a whole document. Over NATS, it is the entire message. */
+  readonly body?: Shape;
+  readonly answer: Shape;
+  /** The success status. Default: 200. */
+  readonly status?: number;
+  /** The response is an event stream or streamed text. */
+  readonly isStream?: true;
+  /** The response is a file of this type. HTTP only. */
+  readonly file?: 'application/gzip';
+  /** What the operation modifies, if anything. */
+  readonly changes?: 'jobs' | 'runs' | 'nodes' | 'limits' | 'cluster';
+  /** The required feature level. Default: 1. */
+  readonly level?: number;
+  /** Needs no token; the handler authenticates the caller itself. */
+  readonly isOpen?: true;
+  /** Any server can answer from its local state; see `dispatch.ts`. */
+  readonly isRead?: true;
+}
+
+export function param<Value>(kind: QueryParser<Value>, meaning: string): Param<Value> {
+  return { ...kind, meaning };
+}
+
+export const LABELS: MapParam = { isMap: true, meaning: 'job labels to match' };
+
+export const PAGE = {
+  _order: param(plain, '`ASC` or `DESC`'),
+  _start: param(wholeNumber, 'index of the first item, from 0'),
+  _end: param(wholeNumber, 'index after the last item'),
+};
+
+export const JOB_FILTERS = {
+  metadata: LABELS,
+  q: param(plain, 'a case-insensitive substring of the name or display name'),
+  status: param(
+    anyWord,
+    'one or more of `success`, `failed`, `partially_failed`, `untriggered` and `missed`, comma-separated',
+  ),
+  disabled: param(anyWord, '`true` or `false`'),
+  paused: param(yesOrNo, '`true` or `false`'),
+  find: param(plain, 'case-insensitive search words for names, labels and owner; the best matches come first'),
+  _sort: param(
+    oneOf(
+      ...(['id', 'name', 'displayname', 'schedule', 'success_count', 'error_count'] as const),
+      ...(['last_success', 'last_error', 'next'] as const),
+    ),
+    'the sort field; default: the name',
+  ),
+  ...PAGE,
+};
+
+export const WAIT_PARAMS = {
+  wait: param(yesOrNo, '`false`: respond immediately with 202, as for a delayed run'),
+  timeout: param(durationUpToDay, 'how long to wait for the run before responding with 202; default: `60m`'),
+};
+
+/** Query fields of operations that start a run. */
+export const START_PARAMS = {
+  ...WAIT_PARAMS,
+  again: param(runId, 'the run that this request ID started; if it failed or was cancelled, the job runs again'),
+};
+
+/** Enqueue options: start time, deduplication, ordering and priority. */
+export const ENQUEUE_PARAMS = {
+  at: param(plain, 'a future start time, such as `2027-01-31T09:30:00Z`, `18:00` or `Monday 06:00`'),
+  delay: param(upToYears, 'how long to delay the run, such as `10m`. Default: the `delay` of the job, or none'),
+  key: param(runKey, 'deduplication key: a job has at most one active run per key. Default: the `key` of the job'),
+  concurrency_key: param(
+    runKey,
+    'runs of the job with the same concurrency key execute one at a time, in order (FIFO)',
+  ),
+  priority: param(
+    numberUpTo(PRIORITY_MAX, 0),
+    'priority among the waiting runs of the job; each level counts as one minute of waiting. Default: the `priority` of the job, or `0`',
+  ),
+  on_same_key: param(
+    oneOf(...ON_SAME_KEY),
+    'what to do if an active run has the key: `keep` it; `update` a delayed run with the payload, inputs and other overrides of this request, keeping the rest; `postpone`, which updates it and moves it to the new `at` or `delay`; or `replace` it with a new run. Default: `keep`',
+  ),
+  key_for: param(upToYears, 'the minimum time for which the key stays reserved, even after its run has finished'),
+} as const satisfies Params;
+
+export const OVERRIDE_PARAMS = {
+  command: { ...param(plain, 'overrides the command of a `shell` job; runs in a shell'), role: 'operator' },
+  env: { isMap: true, role: 'operator', meaning: 'additional environment variables for a `shell` job' },
+  payload: param(plain, 'standard input, the `input` of a function, or an HTTP request body: a string or any JSON'),
+  inputs: { isMap: true, meaning: 'values for the `inputs` of the job, by name' },
+  tags: { isMap: true, role: 'operator', meaning: 'replaces all tags of the job' },
+  node: param(plain, 'the name of the node to run on, which must match the tags'),
+} as const satisfies Params;
+
+/** Fields of each run in a batch. The runner role may set all of them. */
+export const BATCH_RUN_PARAMS = {
+  payload: OVERRIDE_PARAMS.payload,
+  inputs: OVERRIDE_PARAMS.inputs,
+  ...ENQUEUE_PARAMS,
+} as const satisfies Params;

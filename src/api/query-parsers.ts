@@ -1,0 +1,214 @@
+/** Parsers for query fields. Each takes a string, as found in a URL. */
+import type { Schema } from '../base/json/shape.ts';
+import { MISSED_KINDS, type MissedKind } from '../jobs/fire.ts';
+import { parseRunId } from '../jobs/ids.ts';
+import { parseRate, RATE_SYNTAX, type Rate } from '../jobs/placement/rate-limit.ts';
+import type { RunState } from '../jobs/run.ts';
+import { ENQUEUE_DELAY_MS_MAX, RUN_KEY_BYTES_MAX } from '../jobs/runs/enqueue-options.ts';
+import { previousInstant } from '../jobs/schedule/next.ts';
+import { parseSchedule } from '../jobs/schedule/schedule.ts';
+import { parseDuration } from '../jobs/schedule/time/duration.ts';
+import { readInstant, readInstantIn, readRelativeDate, type WallClock } from '../jobs/schedule/time/instant.ts';
+import type { AuditCursor } from './reads/list-audit.ts';
+import { RUN_LISTS, type RunCursor } from './reads/run-cursor.ts';
+import { RUN_STATES } from './runs/schemas.ts';
+
+export interface QueryParser<Value> {
+  /** Describes the valid values in error messages. */
+  readonly allowed: string;
+  /** Returns undefined if the value is invalid. */
+  readonly read: (text: string) => Value | undefined;
+  /** Defaults to any string. */
+  readonly schema?: Schema;
+}
+
+export const plain: QueryParser<string> = { allowed: 'text', read: (text) => text };
+/** Any string, lowercased. */
+export const anyWord: QueryParser<string> = { ...plain, read: (text) => text.toLowerCase() };
+
+export const wholeNumber: QueryParser<number> = {
+  allowed: 'a whole number, at least 0',
+  read: (text) => (/^[0-9]{1,15}$/.test(text) ? Number(text) : undefined),
+  schema: { type: 'integer', minimum: 0 },
+};
+
+/** A time without an offset is read in the zone of the given clock. */
+export const instant: QueryParser<(clock: WallClock) => number> = {
+  allowed: 'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, or ms since 1970',
+  read(text) {
+    const atMs = wholeNumber.read(text) ?? readInstant(text) ?? undefined;
+    return atMs === undefined ? undefined : ({ zone }) => wholeNumber.read(text) ?? readInstantIn(text, zone) ?? atMs;
+  },
+};
+
+/** An instant, or a relative past time such as `90m`, `03:00` or `yesterday`. */
+export const past: QueryParser<(clock: WallClock) => number> = {
+  allowed:
+    'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration ago such as 90m, the most recent ' +
+    'time of day such as 03:00, or today, yesterday or yesterday 22:00',
+  read(text) {
+    const at = instant.read(text);
+    if (at !== undefined) return at;
+    const agoMs = parseDuration(text);
+    if (agoMs !== undefined) return agoMs < 0 ? undefined : ({ nowMs }) => nowMs - agoMs;
+    const match = TIME_OF_DAY.exec(text);
+    if (match === null) return readRelativeDate(text);
+    const [, hour, minute, second = '0'] = match;
+    const daily = parseSchedule(`${second} ${minute} ${hour} * * *`);
+    if (daily.type === 'fault') return undefined;
+    return ({ nowMs, zone }) => previousInstant(daily.schedule, { zone, anchorMs: 0 }, nowMs) ?? nowMs;
+  },
+};
+
+const TIME_OF_DAY = /^(\d{1,2}):(\d\d)(?::(\d\d))?$/;
+
+export const yesOrNo = oneOf('true', 'false');
+
+export function numberUpTo(high: number, low = 1): QueryParser<number> {
+  const allowed = `a whole number from ${low} to ${high}`;
+  return {
+    allowed,
+    read: (text) =>
+      /^[0-9]{1,15}$/.test(text) && Number(text) >= low && Number(text) <= high ? Number(text) : undefined,
+    schema: { type: 'integer', minimum: low, maximum: high },
+  };
+}
+
+export function oneOf<Word extends string>(...words: readonly Word[]): QueryParser<Word> {
+  return {
+    allowed: words.join(', '),
+    read: (text) => wordIn(words, text),
+    schema: { type: 'string', enum: words },
+  };
+}
+
+/** Case-insensitive. */
+function wordIn<Word extends string>(words: readonly Word[], text: string): Word | undefined {
+  return words.find((word) => word === text.trim().toLowerCase());
+}
+
+const DAY_MS = 86_400_000;
+
+export const durationUpToDay: QueryParser<number> = {
+  allowed: 'a duration above 0s, at most 24h, such as 90s',
+  read: (text) => readWait(text, DAY_MS),
+};
+
+export function readWait(text: string, maxMs: number): number | undefined {
+  const ms = parseDuration(text);
+  return ms !== undefined && ms > 0 && ms <= maxMs ? ms : undefined;
+}
+
+/** Many proxies time out after a minute of silence. */
+const LONG_POLL_MAX_MS = 50_000;
+
+export const shortWait: QueryParser<number> = {
+  allowed: 'a duration above 0s, at most 50s; poll again to wait longer',
+  read: (text) => readWait(text, LONG_POLL_MAX_MS),
+};
+
+/** A flag that is set by being present, as in Dkron. See `isPresent`. */
+export const presence: QueryParser<string> = plain;
+
+export const fireCursor: QueryParser<string> = {
+  allowed: 'the `next` of an earlier response',
+  read: (text) => (wholeNumber.read(text) === undefined ? undefined : text),
+};
+
+export const missedKinds: QueryParser<readonly MissedKind[]> = {
+  allowed: `one or more of ${MISSED_KINDS.join(', ')}, separated by commas`,
+  read(text) {
+    const kinds = text.split(',').map((kind) => wordIn(MISSED_KINDS, kind));
+    return kinds.every((kind) => kind !== undefined) ? kinds : undefined;
+  },
+};
+
+export const runStates: QueryParser<readonly RunState[]> = {
+  allowed: `one or more of ${RUN_STATES.join(', ')}, separated by commas`,
+  read(text) {
+    const states = text.split(',').map((state) => wordIn(RUN_STATES, state));
+    return states.every((state) => state !== undefined) ? states : undefined;
+  },
+};
+
+export const runId: QueryParser<string> = {
+  allowed: 'the id of a run',
+  read: (text) => (parseRunId(text) === undefined ? undefined : text),
+};
+
+export const runCursor: QueryParser<RunCursor> = {
+  allowed: 'the `next` of an earlier response',
+  read(text) {
+    const [list, at = '', run = '', ...others] = text.split('.');
+    const known = RUN_LISTS.find((name) => name === list);
+    if (known === undefined || !/^[0-9]{15}$/.test(at) || others.length > 0) return undefined;
+    // Key and batch rows are stored among delayed runs, and a page can end on one.
+    const isValid = known === 'delayed' ? /^[0-9a-z-]{2,80}$/.test(run) : parseRunId(run) !== undefined;
+    return isValid ? { list: known, at, run } : undefined;
+  },
+};
+
+export const auditCursor: QueryParser<AuditCursor> = {
+  allowed: 'the `next` of an earlier response',
+  read(text) {
+    const [change, run, refusal, ...others] = text.split('.').map((number) => wholeNumber.read(number));
+    if (change === undefined || run === undefined || refusal === undefined || others.length > 0) return undefined;
+    return { change, run, refusal };
+  },
+};
+
+export function writeAuditCursor({ change, run, refusal }: AuditCursor): string {
+  return [change, run, refusal].join('.');
+}
+
+/** The ID of a run's final event. */
+export const LOGS_END = 'end';
+export type LogOffsets = ReadonlyMap<string, number | 'end'>;
+
+/** Offsets already read, by target and attempt: `0-1:512,1-1:end`. */
+export const logOffsets: QueryParser<LogOffsets | typeof LOGS_END> = {
+  allowed: 'the id of an event, such as 0-1:512',
+  read(text) {
+    if (text === LOGS_END) return LOGS_END;
+    const places = text.split(',').map((place) => /^([0-9]{1,10}-[0-9]{1,10}):([0-9]{1,15}|end)$/.exec(place));
+    if (places.includes(null)) return undefined;
+    return new Map(places.map((match) => [match?.[1] ?? '', match?.[2] === 'end' ? 'end' : Number(match?.[2])]));
+  },
+};
+
+const TARGETS_MAX = 1_000;
+const targets = numberUpTo(TARGETS_MAX);
+
+export const targetsOrAll: QueryParser<number | 'all'> = {
+  allowed: `all, or 1 to ${TARGETS_MAX}`,
+  read: (text) => (text.toLowerCase() === 'all' ? 'all' : targets.read(text)),
+};
+
+export const upToYears: QueryParser<number> = {
+  allowed: 'a duration of at most ten years, such as 10m or 30d',
+  read(text) {
+    const ms = parseDuration(text);
+    return ms !== undefined && ms <= ENQUEUE_DELAY_MS_MAX ? ms : undefined;
+  },
+};
+
+export const runKey: QueryParser<string> = {
+  allowed: `a string of at most ${RUN_KEY_BYTES_MAX} bytes`,
+  read: (text) => (Buffer.byteLength(text) <= RUN_KEY_BYTES_MAX ? text : undefined),
+};
+
+/** Null means no rate limit. */
+export const rate: QueryParser<Rate | null> = {
+  allowed: `${RATE_SYNTAX}, or none`,
+  read: (text) => (text.trim().toLowerCase() === 'none' ? null : parseRate(text)),
+};
+
+const HOUR_MS = 3_600_000;
+
+export const longDuration: QueryParser<number> = {
+  allowed: 'a duration such as 90d or 9600h, at least 1h',
+  read(text) {
+    const ms = parseDuration(text) ?? 0;
+    return ms < HOUR_MS ? undefined : ms;
+  },
+};

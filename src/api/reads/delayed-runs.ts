@@ -1,0 +1,96 @@
+/** Lists delayed runs, soonest first. */
+
+import { hashKey, partsOfRun } from '../../jobs/ids.ts';
+import { storedKey } from '../../jobs/runs/repeat-key.ts';
+import type { RunKeyRow } from '../../scheduler/state/model/queue-rows.ts';
+import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
+import type { NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { isBatch } from '../../scheduler/state/queue/batches.ts';
+import { isKey } from '../../scheduler/state/queue/run-keys.ts';
+import type { DiskReader } from './disk-reader.ts';
+import type { RunCursor } from './run-cursor.ts';
+
+/** Up to this many of a job's delayed runs are sorted in memory. Beyond that, the global index is scanned. */
+const SORTED_MAX = 1_000;
+const ROWS_PER_SCAN = 1_000;
+
+export interface FoundDelayed {
+  readonly place: RunCursor;
+  /** Non-matching rows skipped before this one. */
+  readonly skipped?: number;
+  /** This row does not match either; it only provides the next page's cursor. */
+  readonly isPassed?: true;
+}
+
+/** `uid` selects one job; null means all jobs. */
+export async function* delayedRuns(
+  reader: DiskReader,
+  uid: string | null,
+  after: RunCursor | null,
+): AsyncIterable<FoundDelayed> {
+  const status = uid === null ? undefined : reader.get<StatusRow>(keys.status(uid));
+  if (uid !== null && status !== undefined && status.delayedRuns <= SORTED_MAX) {
+    yield* inOrder(cursorsOfJob(reader, uid, status), after);
+    return;
+  }
+  const from = after === null ? 'later/' : `${keyOf(after)}\0`;
+  for await (const rows of reader.pages(from, 'later0', ROWS_PER_SCAN)) {
+    const last = rows.at(-1);
+    let skipped = 0;
+    for (const row of rows) {
+      const [, at = '', run = ''] = row.key.split('/');
+      const place = { list: 'delayed', at, run } as const;
+      const isWanted = !isKey(run) && !isBatch(run) && (uid === null || partsOfRun(run)[0] === uid);
+      if (isWanted) yield { place, skipped };
+      else if (row === last) yield { place, skipped, isPassed: true };
+      skipped = isWanted ? 0 : skipped + 1;
+    }
+  }
+}
+
+/** Uses the deduplication key index, so it finds at most one run per job. */
+export async function* delayedRunsWithKey(
+  reader: DiskReader,
+  uid: string | null,
+  key: string,
+  after: RunCursor | null,
+): AsyncIterable<FoundDelayed> {
+  const cursors: RunCursor[] = [];
+  const hashes = [...new Set([key, storedKey(key)])].map(hashKey);
+  const lookUp = (own: string) => {
+    for (const hash of hashes) {
+      const row = reader.get<RunKeyRow>(keys.key(own, hash));
+      const run = row && reader.get<RunRow>(keys.run(own, row.run));
+      if (run?.state === 'delayed') cursors.push(cursorOf(run));
+    }
+  };
+  if (uid === null) await reader.each<NameRow>('name/', 'name0', (row) => lookUp(row.uid));
+  else lookUp(uid);
+  yield* inOrder(cursors, after);
+}
+
+function* inOrder(cursors: readonly RunCursor[], after: RunCursor | null): Iterable<FoundDelayed> {
+  const afterKey = after === null ? '' : keyOf(after);
+  const sorted = cursors.toSorted((left, right) => (keyOf(left) < keyOf(right) ? -1 : 1));
+  for (const place of sorted) if (keyOf(place) > afterKey) yield { place };
+}
+
+function cursorOf({ beginsMs = 0, id }: RunRow): RunCursor {
+  return { list: 'delayed', at: padded(beginsMs, 15), run: id };
+}
+
+function cursorsOfJob(reader: DiskReader, uid: string, { delayedHead }: StatusRow): RunCursor[] {
+  const cursors: RunCursor[] = [];
+  for (let key = delayedHead; key !== null && cursors.length <= SORTED_MAX; ) {
+    const run: RunRow | undefined = reader.get<RunRow>(keys.run(uid, key));
+    if (run?.state !== 'delayed') break;
+    cursors.push(cursorOf(run));
+    key = run.older;
+  }
+  return cursors;
+}
+
+function keyOf({ at, run }: RunCursor): string {
+  return keys.later(Number(at), run);
+}

@@ -1,0 +1,68 @@
+/** Read-only access to the state on disk, through a handle separate from the state machine's. */
+
+import type { SharedPause } from '../../jobs/pause.ts';
+import type { RowSource } from '../../scheduler/state/model/reader.ts';
+import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { MetaRow, StateRow } from '../../scheduler/state/model/rows.ts';
+import type { Row, Storage, StorageSnapshot } from '../../store/storage.ts';
+
+const PAGE_ROWS = 1_000;
+
+export class DiskReader {
+  readonly #storage: () => Storage;
+
+  constructor(storage: () => Storage) {
+    this.#storage = storage;
+  }
+
+  get<RowType extends StateRow>(key: string): RowType | undefined {
+    const bytes = this.#storage().get(key);
+    return bytes === undefined ? undefined : decodeRow<RowType>(bytes);
+  }
+
+  /** The caller must close it. */
+  snapshot(): StorageSnapshot {
+    return this.#storage().snapshot();
+  }
+
+  get pauses(): readonly SharedPause[] {
+    return this.get<MetaRow>(keys.meta)?.pauses ?? [];
+  }
+
+  /** A source for building many job views, which reads the shared pauses only once. */
+  asSource(): RowSource {
+    return { get: (key) => this.get(key), pauses: this.pauses };
+  }
+
+  /** At most `limit` rows of [from, to). */
+  page(from: string, to: string, limit: number, reverse = false): Promise<readonly Row[]> {
+    return new Promise((resolve, reject) => {
+      this.#storage().scan({ from, to, limit, reverse }, (error, rows) => {
+        if (error === null) resolve(rows);
+        else reject(error);
+      });
+    });
+  }
+
+  /** Iterates over [from, to) a page at a time. */
+  async *pages(from: string, to: string, limit: number, reverse = false): AsyncGenerator<readonly Row[], undefined> {
+    for (let [first, end] = [from, to]; ; ) {
+      const rows = await this.page(first, end, limit, reverse);
+      yield rows;
+      const last = rows.at(-1);
+      if (last === undefined || rows.length < limit) return undefined;
+      if (reverse) end = last.key;
+      else first = `${last.key}\0`;
+    }
+  }
+
+  async each<RowType extends StateRow>(
+    from: string,
+    to: string,
+    visit: (row: RowType, key: string) => void,
+  ): Promise<void> {
+    for await (const rows of this.pages(from, to, PAGE_ROWS))
+      for (const { key, value } of rows) visit(decodeRow<RowType>(value), key);
+  }
+}

@@ -1,0 +1,126 @@
+/** The job index's entry for each job. Equal schedules and labels are interned to save memory. */
+import type { Job } from '../../jobs/job.ts';
+import type { Pause } from '../../jobs/pause.ts';
+import { dependsOnName } from '../../jobs/schedule/schedule.ts';
+import { type ScheduledJob, scheduleSettingsOf } from '../../jobs/schedule/schedule-settings.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
+import { runsLeft } from '../../scheduler/state/limits/max-runs.ts';
+import { newestMiss } from '../../scheduler/state/model/reader.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { DiskReader } from './disk-reader.ts';
+
+export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' | 'metadata' | 'tags' | 'owner'> {
+  readonly uid: string;
+  readonly timing: ScheduledJob;
+  readonly successCount: number;
+  readonly errorCount: number;
+  readonly lastSuccessMs: number | null;
+  readonly lastErrorMs: number | null;
+  readonly nextMs: number | null;
+  readonly status: StatusRow['status'];
+  readonly paused: Pause | null;
+  readonly isMissed: boolean;
+  /** The latest range of scheduled times with the same outcome, if any. */
+  readonly newest: NewestFire | null;
+  /** Scheduled runs left under `max_runs`; absent if unlimited. */
+  readonly runsLeft?: number;
+  /** NATS subjects that trigger the job. */
+  readonly subjects?: readonly string[];
+  /** Absent unless the job is quarantined. */
+  readonly quarantinedMs?: number;
+}
+
+interface NewestFire {
+  readonly firstMs: number;
+  readonly lastMs: number;
+  /** Whether runs started or still may. */
+  readonly hasRun: boolean;
+  /** The range belongs to the job's current schedule. */
+  readonly isCurrent: boolean;
+}
+
+/** Size limit of each intern table. Further values are not shared. */
+const SHARED_MAX = 100_000;
+
+export class JobEntries {
+  readonly all = new Map<string, JobEntry>();
+  readonly #reader: DiskReader;
+  readonly #timings = new Map<string, ScheduledJob>();
+  /** Interns both labels and tags. */
+  readonly #labels = new Map<string, Job['metadata']>();
+
+  constructor(reader: DiskReader) {
+    this.#reader = reader;
+  }
+
+  /** Reloads the entry from disk, or removes it if the job is gone. */
+  read(uid: string): void {
+    const row = this.#reader.get<JobRow>(keys.job(uid));
+    const status = this.#reader.get<StatusRow>(keys.status(uid));
+    if (row === undefined || status === undefined) this.all.delete(uid);
+    else this.take(row, status);
+  }
+
+  take(row: JobRow, status: StatusRow): void {
+    const { uid, job } = row;
+    const { fireHead } = status;
+    const fire = fireHead === null ? undefined : this.#reader.get<FireRow>(keys.fire(uid, fireHead));
+    this.all.set(uid, {
+      uid,
+      name: job.name,
+      displayName: job.displayName,
+      disabled: job.disabled,
+      owner: job.owner,
+      metadata: shared(this.#labels, JSON.stringify(job.metadata), () => job.metadata),
+      tags: shared(this.#labels, JSON.stringify(job.tags), () => job.tags),
+      timing: this.#timingOf(row),
+      successCount: status.successCount,
+      errorCount: status.errorCount,
+      lastSuccessMs: status.lastSuccessMs,
+      lastErrorMs: status.lastErrorMs,
+      nextMs: status.nextMs,
+      status: status.status,
+      paused: status.paused,
+      // An open fire has no outcome yet, so look at the ones before it.
+      isMissed:
+        fire?.outcome === 'open'
+          ? newestMiss(this.#reader, uid, fireHead) !== null
+          : fire?.outcome === 'missed' && fire.isMadeUp !== true,
+      newest: fire === undefined ? null : newestOf(fire, row),
+      ...(job.maxRuns === null ? {} : { runsLeft: runsLeft({ job, startedRuns: status.startedRuns }) }),
+      ...(job.natsSubjects === null ? {} : { subjects: triggersOf(job).subjects }),
+      ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
+    });
+  }
+
+  #timingOf(row: JobRow): ScheduledJob {
+    const timing = timedIn(row);
+    return shared(this.#timings, JSON.stringify(timing), () => timing);
+  }
+}
+
+function newestOf({ firstMs, lastMs, outcome, generation }: FireRow, row: JobRow): NewestFire {
+  const hasRun = outcome === 'ran' || outcome === 'open';
+  return { firstMs, lastMs, hasRun, isCurrent: generation === row.generation };
+}
+
+function shared<Value>(known: Map<string, Value>, key: string, make: () => Value): Value {
+  const one = known.get(key);
+  if (one !== undefined) return one;
+  const made = make();
+  if (known.size < SHARED_MAX) known.set(key, made);
+  return made;
+}
+
+/** Drops whatever does not affect the schedule, so that jobs with the same times can share the result. */
+function timedIn({ job, ...row }: ScheduledJob): ScheduledJob {
+  const { disabled, startsAtMs, expiresAtMs } = job;
+  const schedule = triggersOf(job).isScheduled ? job.schedule : '@manually';
+  const name = dependsOnName(schedule) ? job.name : '';
+  const reading = scheduleSettingsOf(row);
+  // Only interval schedules use the anchor.
+  const anchorMs = /every/i.test(schedule) ? reading.anchorMs : 0;
+  return { job: { name, schedule, disabled, startsAtMs, expiresAtMs }, ...reading, anchorMs };
+}

@@ -1,0 +1,169 @@
+/** Summarises one job's recent failures: failed runs and missed times. */
+
+import { fireTimeOf } from '../../scheduler/state/history/triggers.ts';
+import { historyOf } from '../../scheduler/state/model/reader.ts';
+import type { FireRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { DiskReader } from './disk-reader.ts';
+import type { JobEntry } from './job-entry.ts';
+import { finishedRuns } from './job-runs.ts';
+import { newestFires } from './read-fires.ts';
+
+export interface JobFailureSummary {
+  readonly job: string;
+  /** Runs that failed on at least one node. */
+  readonly failed: number;
+  /** Scheduled times, manual runs and dependent runs that could not start. */
+  readonly missed: number;
+  /** The job's last run failed or its last time was missed. Among overlapping runs, the last to start decides. */
+  readonly isLasting: boolean;
+  /** When the latest failed run finished, or the latest missed time. */
+  readonly lastMs: number;
+  /** Null if the latest failure is a missed time, or its run is no longer retained. */
+  readonly run: RunRow | null;
+  /** '' unless the latest failure is a miss. */
+  readonly missReason: string;
+  /** Where counting starts if older runs were pruned; null if the whole requested period is covered. */
+  readonly countedFromMs: number | null;
+  /** Approximate interval between the job's runs. */
+  readonly intervalMs: number;
+}
+
+/** Runs read per job; older ones are not counted. */
+const RUNS_MAX = 250;
+/** Fire rows read per job. A job with overlapping runs has two rows per run. */
+const FIRES_MAX = 5_000;
+
+interface Wanted {
+  readonly sinceMs: number;
+  readonly nowMs: number;
+  /** Null skips the runs, when none can have failed. */
+  readonly status: StatusRow | null;
+}
+
+/** `failures` is undefined if there were none. `looks` is the number of rows read. */
+export async function summarizeFailures(
+  reader: DiskReader,
+  job: JobEntry,
+  { sinceMs, nowMs, status }: Wanted,
+): Promise<{ readonly failures: JobFailureSummary | undefined; readonly looks: number }> {
+  const [isRunFailing, isTimeMissed] = [isFailing(job) && !job.isMissed, isFailing(job) && job.isMissed];
+  const runs =
+    status === null ? NO_RUNS : await failedRuns(reader, job.uid, status, { sinceMs, isWanted: isRunFailing });
+  const times = await missedTimes(reader, job.uid, { sinceMs, isWanted: isTimeMissed });
+  return { failures: sumOf(job, { runs, times }, { sinceMs, nowMs }), looks: runs.looks + times.looks };
+}
+
+export function isLasting(job: JobEntry): boolean {
+  return isFailing(job) || job.quarantinedMs !== undefined;
+}
+
+/** A disabled job does not count as failing. */
+function isFailing({ disabled, status, isMissed }: JobEntry): boolean {
+  return !disabled && (status === 'failed' || status === 'partially_failed' || isMissed);
+}
+
+/** Null if the job has no schedule or no next time. */
+export function plannedIntervalMs({ nextMs, newest }: JobEntry): number | null {
+  return nextMs === null || newest === null || nextMs <= newest.lastMs ? null : nextMs - newest.lastMs;
+}
+
+function sumOf(
+  job: JobEntry,
+  { runs, times }: { readonly runs: FailedRuns; readonly times: MissedTimes },
+  { sinceMs, nowMs }: Pick<Wanted, 'sinceMs' | 'nowMs'>,
+): JobFailureSummary | undefined {
+  const { name, lastErrorMs, quarantinedMs } = job;
+  const { newest } = runs;
+  // The time of a failed attempt whose run has been pruned.
+  const forgottenMs = runs.countedFromMs === null || (lastErrorMs ?? 0) >= runs.countedFromMs ? 0 : (lastErrorMs ?? 0);
+  const runMs = newest?.finishedMs ?? (forgottenMs >= sinceMs ? forgottenMs : 0);
+  if (runMs === 0 && times.lastMs === 0 && quarantinedMs === undefined) return undefined;
+  const isRun = runMs >= times.lastMs;
+  const run = isRun && newest !== undefined ? newest : null;
+  const failures = {
+    job: name,
+    failed: runs.failed,
+    missed: times.missed + runs.missed,
+    isLasting: isLasting(job) || (!job.disabled && runs.isLasting),
+    lastMs: Math.max(runMs, times.lastMs),
+    run,
+    missReason: isRun ? (run?.state === 'missed' ? run.reason : '') : times.reason,
+    countedFromMs: runs.countedFromMs,
+    intervalMs: plannedIntervalMs(job) ?? (nowMs - (runs.countedFromMs ?? sinceMs)) / Math.max(1, runs.looks),
+  };
+  if (quarantinedMs === undefined) return failures;
+  return { ...failures, lastMs: quarantinedMs, run: null, missReason: 'quarantined' };
+}
+
+interface Since {
+  readonly sinceMs: number;
+  /** Find the latest failure even if it is older than `sinceMs`. */
+  readonly isWanted: boolean;
+}
+
+interface FailedRuns extends Pick<JobFailureSummary, 'failed' | 'missed' | 'countedFromMs' | 'isLasting'> {
+  readonly looks: number;
+  readonly newest: RunRow | undefined;
+}
+
+const NO_RUNS: FailedRuns = {
+  ...{ failed: 0, missed: 0, countedFromMs: null, looks: 0 },
+  ...{ newest: undefined, isLasting: false },
+};
+
+async function failedRuns(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+  { sinceMs, isWanted }: Since,
+): Promise<FailedRuns> {
+  const sum = { failed: 0, missed: 0, looks: 0, newest: undefined as RunRow | undefined, isLasting: false };
+  let newestBeganMs = 0;
+  let oldestMs = Number.POSITIVE_INFINITY;
+  for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {
+    const isOld = (run.finishedMs ?? 0) < sinceMs;
+    if (isOld && !(isWanted && sum.newest === undefined)) return { ...sum, countedFromMs: null };
+    if (sum.looks === RUNS_MAX) return { ...sum, countedFromMs: oldestMs };
+    sum.looks += 1;
+    oldestMs = run.finishedMs ?? oldestMs;
+    const hasFailed = run.state === 'failed' || run.state === 'partially-failed';
+    // A run with overrides says nothing about the job's health.
+    if ((hasFailed || run.state === 'succeeded') && run.change === undefined && run.createdMs > newestBeganMs) {
+      newestBeganMs = run.createdMs;
+      sum.isLasting = hasFailed && run.isStopped !== true;
+    }
+    // Missed scheduled runs are counted by `missedTimes`.
+    const isMissed = run.state === 'missed' && fireTimeOf(run) === null;
+    if (!hasFailed && !isMissed) continue;
+    sum.newest ??= run;
+    if (hasFailed) sum.failed += 1;
+    else sum.missed += 1;
+  }
+  const { failuresMs } = historyOf(reader, uid, status);
+  return { ...sum, countedFromMs: failuresMs !== null && failuresMs >= sinceMs ? failuresMs : null };
+}
+
+interface MissedTimes extends Pick<JobFailureSummary, 'missed' | 'lastMs'> {
+  readonly looks: number;
+  readonly reason: string;
+}
+
+async function missedTimes(reader: DiskReader, uid: string, { sinceMs, isWanted }: Since): Promise<MissedTimes> {
+  const sum = { missed: 0, lastMs: 0, reason: '', looks: 0 };
+  for await (const fire of newestFires(reader, uid, Number.POSITIVE_INFINITY)) {
+    const isOld = fire.lastMs < sinceMs;
+    if ((isOld && !(isWanted && sum.lastMs === 0)) || sum.looks === FIRES_MAX) break;
+    sum.looks += 1;
+    if (fire.outcome !== 'missed' || fire.isMadeUp === true) continue;
+    if (sum.lastMs === 0) Object.assign(sum, { lastMs: fire.lastMs, reason: fire.reason });
+    sum.missed += countSince(fire, isOld ? fire.lastMs : sinceMs);
+  }
+  return sum;
+}
+
+/** Prorates a range that started before `sinceMs`. */
+function countSince({ firstMs, lastMs, count }: FireRow, sinceMs: number): number {
+  if (firstMs >= sinceMs || count === 1) return count;
+  return 1 + Math.floor(((lastMs - sinceMs) / (lastMs - firstMs)) * (count - 1));
+}

@@ -1,0 +1,179 @@
+/**
+ * An in-memory index of all jobs, a few hundred bytes each, for filtering, sorting and counting starts. It is loaded at
+ * start-up or on first use; after that, only changed jobs are re-read.
+ *
+ *   query ──► entries(index) ──► wait for the change feed to reach the index ──► re-read changed jobs
+ */
+import { CodedError } from '../../base/errors.ts';
+import { pause, pauseFor } from '../../base/system-clock.ts';
+import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { Changes } from '../../scheduler/storage/changes.ts';
+import type { ChangeFeed } from './change-feed.ts';
+import type { DiskReader } from './disk-reader.ts';
+import { JobEntries, type JobEntry } from './job-entry.ts';
+
+interface JobIndexOptions {
+  readonly reader: DiskReader;
+  readonly changes: ChangeFeed;
+  /** The log index up to which `changes` has reported. */
+  readonly toldIndex: () => number;
+}
+
+/** With more jobs than this, nothing is cached and every query reads them all. */
+const CACHED_MAX = 2_000_000;
+/**
+ * Refresh in the background once this many jobs have changed, so that a query waits at most half a second. A lower
+ * threshold would waste CPU on every server during a burst of runs.
+ */
+const CHANGED_MAX = 20_000;
+const JOBS_PER_TURN = 200;
+const JOBS_PER_PAGE = 1_000;
+const FEED_WAIT_MS_MAX = 5_000;
+
+export class JobIndex {
+  readonly #options: JobIndexOptions;
+  #entries: JobEntries;
+  readonly #changed = new Set<string>();
+  #isStale = true;
+  /** Null while not subscribed to the change feed. */
+  #stopListening: (() => void) | null = null;
+  #running: Promise<unknown> = Promise.resolve();
+  #isRunning = false;
+  #next: Promise<JobEntries> | null = null;
+  #isClosed = false;
+
+  constructor(options: JobIndexOptions) {
+    this.#options = options;
+    this.#entries = new JobEntries(options.reader);
+  }
+
+  /** Returns all jobs as of the given applied index or later. */
+  async entries(index: number): Promise<Iterable<JobEntry>> {
+    await this.#awaitFeed(index);
+    const isFresh = !this.#isStale && !this.#isRunning && this.#changed.size === 0;
+    const { all } = isFresh ? this.#entries : await this.#refreshed();
+    if (all.size > CACHED_MAX) this.#evict();
+    return all.values();
+  }
+
+  /** Stops reading; call before closing the storage. */
+  close(): void {
+    this.#isClosed = true;
+    this.#stopListening?.();
+  }
+
+  async #yield(): Promise<void> {
+    await pause();
+    this.#assertOpen();
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new CodedError('stopped', 'the node stops');
+  }
+
+  async #awaitFeed(index: number): Promise<void> {
+    const { changes, toldIndex } = this.#options;
+    let isNotified = this.#stopListening !== null;
+    this.#stopListening ??= changes.listen((change) => {
+      isNotified = true;
+      this.#onChanges(change);
+    });
+    for (let waitedMs = 0; !isNotified || toldIndex() < index; waitedMs += 1) {
+      if (waitedMs >= FEED_WAIT_MS_MAX)
+        throw new CodedError('deadline', 'timed out waiting for the change feed: try again');
+      await pauseFor(1);
+    }
+  }
+
+  #onChanges({ jobs }: Changes): void {
+    if (jobs === 'all') this.#isStale = true;
+    else if (!this.#isStale) for (const uid of jobs) this.#changed.add(uid);
+    // On failure, the next query retries and reports the error.
+    if (this.#changed.size >= CHANGED_MAX && !this.#isRunning) this.#refreshed().catch(() => {});
+  }
+
+  #evict(): void {
+    this.#stopListening?.();
+    this.#stopListening = null;
+    this.#isStale = true;
+    this.#changed.clear();
+    this.#entries = new JobEntries(this.#options.reader);
+  }
+
+  /** A refresh in flight may have missed changes, so all waiters share the next one. */
+  #refreshed(): Promise<JobEntries> {
+    this.#next ??= this.#running.then(() => {
+      this.#next = null;
+      const refresh = this.#refresh();
+      this.#running = refresh.catch(() => {
+        this.#isStale = true;
+      });
+      return refresh;
+    });
+    return this.#next;
+  }
+
+  async #refresh(): Promise<JobEntries> {
+    this.#isRunning = true;
+    try {
+      await this.#awaitReader();
+      const changed = [...this.#changed];
+      this.#changed.clear();
+      if (this.#isStale) await this.#readAll();
+      else await this.#readAgain(changed);
+      return this.#entries;
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  /** After a snapshot, changes may be reported just before the reader sees the new state. */
+  async #awaitReader(): Promise<void> {
+    const { reader, toldIndex } = this.#options;
+    const index = toldIndex();
+    for (let waitedMs = 0; ; waitedMs += 1) {
+      this.#assertOpen();
+      if ((reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0) >= index) return;
+      if (waitedMs >= FEED_WAIT_MS_MAX)
+        throw new CodedError('deadline', 'the new state is not readable yet: try again');
+      await pauseFor(1);
+    }
+  }
+
+  async #readAgain(uids: readonly string[]): Promise<void> {
+    for (const [at, uid] of uids.entries()) {
+      this.#entries.read(uid);
+      if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await this.#yield();
+    }
+  }
+
+  async #readAll(): Promise<void> {
+    const { reader } = this.#options;
+    this.#isStale = false;
+    const entries = new JobEntries(reader);
+    for (let from = ''; ; ) {
+      // Both ranges are ordered by UID, and paging is several times faster than point reads.
+      const [jobs, statuses] = await Promise.all([
+        reader.page(`job/${from}`, 'job0', JOBS_PER_PAGE),
+        reader.page(`status/${from}`, 'status0', JOBS_PER_PAGE),
+      ]);
+      this.#assertOpen();
+      const statusOf = new Map(statuses.map(({ key, value }) => [key.slice('status/'.length), value]));
+      for (const [at, { key, value }] of jobs.entries()) {
+        from = key.slice('job/'.length);
+        const status = statusOf.get(from);
+        const row = decodeRow<JobRow>(value);
+        // A job created between the two scans shifted the end of the status page.
+        if (status === undefined) entries.read(row.uid);
+        else entries.take(row, decodeRow<StatusRow>(status));
+        if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await this.#yield();
+      }
+      if (jobs.length < JOBS_PER_PAGE) break;
+      from += '\0';
+    }
+    this.#entries = entries;
+  }
+}

@@ -1,0 +1,257 @@
+/**
+ * Lists runs across jobs: active runs, then finished ones, each newest first. Finished runs come from the index by
+ * finish time or, for a single job, from that job's own list, which has the same order.
+ */
+
+import { pause } from '../../base/system-clock.ts';
+import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
+import { isFinished, type RunState } from '../../jobs/run.ts';
+import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
+import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
+import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
+import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
+import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
+import type { EndedRow, JobRow, NameRow, OpenRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { ListedRun } from '../../scheduler/state/model/views.ts';
+import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
+import type { DiskReader } from './disk-reader.ts';
+import { finishedRuns, nextTryMs } from './job-runs.ts';
+import { hasMetadata, hasText, type JobScope } from './list-jobs.ts';
+import { RUN_LISTS, type RunCursor } from './run-cursor.ts';
+
+export interface RunFilter extends JobScope {
+  /** Null matches any state. */
+  readonly states: readonly RunState[] | null;
+  /** Selects runs that are active or finished since this time. */
+  readonly sinceMs: number | null;
+  /** Selects runs that finished by this time, which excludes active runs. */
+  readonly untilMs: number | null;
+  readonly job: string | null;
+  /** Case-insensitive substring of the job's name or display name; '' matches all. */
+  readonly text: string;
+  /** Return only the newest run of each job. */
+  readonly isByJob: boolean;
+  /** Name of a node that the run was assigned to. */
+  readonly node: string | null;
+  /** Deduplication key. */
+  readonly key?: string;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly limit: number;
+  readonly cursor: RunCursor | null;
+}
+
+export interface RunsPage {
+  readonly items: readonly ListedRun[];
+  readonly next: RunCursor | null;
+  /** For a list without paging: there may be more runs. */
+  readonly isCut?: boolean;
+}
+
+interface Found {
+  readonly place: RunCursor;
+  /** The state from the index of finished runs, which saves reading runs that do not match. */
+  readonly state?: RunRow['state'];
+  /** Non-matching runs skipped before this one. */
+  readonly skipped?: number;
+  /** This row does not match either; it only provides a cursor. */
+  readonly isPassed?: true;
+}
+
+/** Rows scanned per page. A page that hits this limit is short, but has a cursor. */
+const ROWS_MAX = 20_000;
+const ROWS_PER_SCAN = 1_000;
+const ROWS_PER_TURN = 200;
+
+/** Also returns the number of rows read. Undefined if the filter names an unknown job. */
+export async function listRuns(
+  reader: DiskReader,
+  filter: RunFilter,
+): Promise<(RunsPage & { readonly rows: number }) | undefined> {
+  const { cursor, limit, untilMs, key } = filter;
+  const lists = filter.states ?? (key === undefined ? LISTED : [...LISTED, 'delayed']);
+  const uid = filter.job === null ? null : reader.get<NameRow>(keys.name(filter.job))?.uid;
+  if (uid === undefined) return undefined;
+  const items: ListedRun[] = [];
+  const isOfWantedJob = jobMatcher(reader, filter);
+  let rows = 0;
+  for (const list of RUN_LISTS.slice(cursor === null ? 0 : RUN_LISTS.indexOf(cursor.list))) {
+    if (list !== 'ended' && untilMs !== null) continue;
+    if (!lists.some((state) => listOf(state) === list)) continue;
+    const after = cursor?.list === list ? cursor : null;
+    for await (const { place, state, skipped = 0, isPassed } of runsFrom(reader, { ...filter, list, uid, after })) {
+      rows += 1 + skipped;
+      if (isPassed !== true && isWanted(state, filter.states) && isOfWantedJob(place.run)) {
+        const found = readListedRun(reader, place.run);
+        rows += found?.rows ?? 1;
+        if (found !== undefined && matches(found, filter)) items.push(await withNextTry(reader, found));
+        if (rows % ROWS_PER_TURN < (found?.rows ?? 1)) await pause();
+      }
+      if (items.length === limit || rows >= ROWS_MAX) return { items, next: place, rows };
+    }
+  }
+  return { items, next: null, rows };
+}
+
+/** Selects the active and finished lists. Delayed runs are omitted by default, since there may be a million. */
+const LISTED: readonly RunState[] = ['pending', 'succeeded'];
+
+function listOf(state: RunState): RunCursor['list'] {
+  if (state === 'delayed') return state;
+  return isFinished(state) ? 'ended' : 'open';
+}
+
+interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key'> {
+  readonly list: RunCursor['list'];
+  /** Null for all jobs. */
+  readonly uid: string | null;
+  readonly after: RunCursor | null;
+}
+
+function isWanted(state: RunRow['state'] | undefined, states: RunFilter['states']): boolean {
+  return state === undefined || states === null || states.includes(state);
+}
+
+function runsFrom(reader: DiskReader, wanted: Wanted): AsyncIterable<Found> {
+  const { list, uid, after, key } = wanted;
+  if (list === 'delayed')
+    return key === undefined ? delayedRuns(reader, uid, after) : delayedRunsWithKey(reader, uid, key, after);
+  if (list === 'open') return activeRuns(reader, uid, after);
+  return uid === null ? endedRuns(reader, wanted) : endedRunsOf(reader, uid, wanted);
+}
+
+/** Ordered by when each started waiting or running. Their number is bounded by slots and `pending-runs`. */
+async function* activeRuns(reader: DiskReader, uid: string | null, after: RunCursor | null): AsyncIterable<Found> {
+  const since = new Map<string, number>();
+  const note = (run: string, atMs: number) => since.set(run, Math.max(since.get(run) ?? 0, atMs));
+  // IDs start with the UID and `-`, and `.` is the next character in ASCII.
+  const [first, last] = uid === null ? ['', '~'] : [`${uid}-`, `${uid}.`];
+  await reader.each<OpenRow>(`open/${first}`, `open/${last}`, ({ assignedMs }, key) => {
+    const run = parseExecutionId(key.slice('open/'.length))?.run;
+    if (run !== undefined) note(run, assignedMs);
+  });
+  await reader.each<WaitRow>(`wait/${first}`, `wait/${last}`, ({ run, fromMs }) => note(run, fromMs));
+  // A run queued behind other runs of its job has neither an `open/` nor a `wait/` row.
+  let visited = 0;
+  for (const own of new Set([...since.keys()].map((run) => partsOfRun(run)[0]))) {
+    if (++visited % ROWS_PER_TURN === 0) await pause();
+    const queued = reader.get<StatusRow>(keys.status(own))?.queued ?? null;
+    const row = queued === null ? undefined : reader.get<RunRow>(keys.run(own, queued));
+    if (row !== undefined) note(row.id, row.createdMs);
+  }
+  const cursors = [...since].map(([run, atMs]): RunCursor => ({ list: 'open', at: padded(atMs, 15), run }));
+  cursors.sort((left, right) => (isBefore(left, right) ? -1 : 1));
+  for (const place of cursors) if (after === null || isBefore(after, place)) yield { place };
+}
+
+/** Newest first. */
+function isBefore(left: RunCursor, right: RunCursor): boolean {
+  return left.at === right.at ? left.run > right.run : left.at > right.at;
+}
+
+/** These rows hold only the state, so the few distinct values are decoded once and cached. */
+function endedState(value: Uint8Array): RunRow['state'] {
+  const text = Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1');
+  const state = endedStates.get(text) ?? decodeRow<EndedRow>(value).state;
+  if (endedStates.size < ENDED_TEXTS_MAX) endedStates.set(text, state);
+  return state;
+}
+
+const endedStates = new Map<string, RunRow['state']>();
+const ENDED_TEXTS_MAX = 100;
+
+/** Also yields the last row of each scan even if it does not match, to provide a cursor. */
+export async function* endedRuns(
+  reader: DiskReader,
+  { after, sinceMs, untilMs, states }: Omit<Wanted, 'list' | 'uid'>,
+): AsyncIterable<Found> {
+  const from = keys.ended(sinceMs ?? 0, '');
+  const end = untilMs === null ? 'ended0' : keys.ended(untilMs + 1, '');
+  const to = after === null ? end : keys.ended(Number(after.at), after.run);
+  if (to <= from) return;
+  for await (const rows of reader.pages(from, to, ROWS_PER_SCAN, true)) {
+    const last = rows.at(-1);
+    let skipped = 0;
+    for (const row of rows) {
+      const state = endedState(row.value);
+      if (!isWanted(state, states) && row !== last) {
+        skipped += 1;
+        continue;
+      }
+      const [, at = '', run = ''] = row.key.split('/');
+      yield { place: { list: 'ended', at, run }, state, skipped };
+      skipped = 0;
+    }
+  }
+}
+
+/** Here the cursor is a position in the job's own list. */
+async function* endedRunsOf(
+  reader: DiskReader,
+  uid: string,
+  { after, sinceMs, untilMs }: Wanted,
+): AsyncIterable<Found> {
+  const status = reader.get<StatusRow>(keys.status(uid));
+  if (status === undefined) return;
+  const before = Math.min(after === null ? status.finishedNext : Number(after.at), status.finishedNext);
+  for await (const { number, run } of finishedRuns(reader, uid, status, before)) {
+    const endedMs = run.finishedMs ?? 0;
+    if (endedMs < (sinceMs ?? 0)) return;
+    if (untilMs !== null && endedMs > untilMs) continue;
+    yield { place: { list: 'ended', at: padded(number, 15), run: run.id }, state: run.state };
+  }
+}
+
+/** Returns a predicate on run IDs that reads each job only once. */
+export function jobMatcher(
+  reader: DiskReader,
+  { metadata, text, fits }: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
+): (run: string) => boolean {
+  if (Object.keys(metadata).length === 0 && text === '' && fits === undefined) return () => true;
+  const known = new Map<string, boolean>();
+  return (run) => {
+    const [uid] = partsOfRun(run);
+    let isWanted = known.get(uid);
+    if (isWanted === undefined) {
+      const row = reader.get<JobRow>(keys.job(uid));
+      isWanted =
+        row !== undefined && hasMetadata(row.job, metadata) && hasText(row.job, text) && fits?.(row.job) !== false;
+      known.set(uid, isWanted);
+    }
+    return isWanted;
+  };
+}
+
+interface ReadRun {
+  readonly item: ListedRun;
+  readonly rows: number;
+  /** No attempt is active. */
+  readonly isIdle: boolean;
+}
+
+/** Undefined if the run was pruned or its job was deleted. */
+export function readListedRun(reader: DiskReader, run: string): ReadRun | undefined {
+  const [uid, key] = partsOfRun(run);
+  const row = reader.get<RunRow>(keys.run(uid, key));
+  if (row === undefined || reader.get(keys.status(uid)) === undefined) return undefined;
+  const executions = executionsOf(reader, uid, row);
+  const starts = executions.map(({ startedMs, assignedMs }) => startedMs ?? assignedMs);
+  const startedMs = starts.length === 0 ? null : Math.min(...starts);
+  const endedMs = isFinished(row.state) ? Math.max(...executions.map(({ finishedMs }) => finishedMs ?? 0)) : null;
+  const tookMs = startedMs === null || endedMs === null ? null : Math.max(0, endedMs - startedMs);
+  const nodes = [...new Set(executions.map(({ nodeName }) => nodeName))];
+  const isIdle = executions.every(({ state }) => state !== 'assigned');
+  const telling = decisiveAttempt(executions, ({ state }) => state);
+  return { item: { run: runView(row), nodes, startedMs, tookMs, telling }, rows: 2 + executions.length, isIdle };
+}
+
+/** Adds the retry time to a run that is between attempts, and so still `running`. */
+async function withNextTry(reader: DiskReader, { item, isIdle }: ReadRun): Promise<ListedRun> {
+  const nextMs = isIdle ? await nextTryMs(reader, item.run) : null;
+  return nextMs === null ? item : { ...item, nextTryMs: nextMs };
+}
+
+function matches({ item: { run, nodes } }: ReadRun, { states, node, key }: RunFilter): boolean {
+  const hasKey = key === undefined || (run.key !== undefined && unescapeKey(run.key) === key);
+  return (states === null || states.includes(run.state)) && (node === null || nodes.includes(node)) && hasKey;
+}

@@ -1,0 +1,133 @@
+/** Lists a job's schedule outcomes. Ranges that ran are expanded into single times; others stay ranges. */
+
+import { runIdOf } from '../../jobs/ids.ts';
+import { CAUSE, isFinished } from '../../jobs/run.ts';
+import { previousInstant } from '../../jobs/schedule/next.ts';
+import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
+import { runView } from '../../scheduler/state/model/reader.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { ExecutionRow, FireRow, JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { FireView, RunView } from '../../scheduler/state/model/views.ts';
+import type { DiskReader } from './disk-reader.ts';
+import { runsOfJob } from './job-runs.ts';
+
+export interface FireRange {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly limit: number;
+  /** The previous page's `next`, which is the first time of its last item. */
+  readonly cursor: string | null;
+  /** After `limit` items, adds up to `limit` more as collapsed ranges of equal outcome. */
+  readonly isFolding?: boolean;
+}
+
+/** Finds the manual, dependent and backfill runs among the job's newest `limit` runs. */
+export async function unplannedRuns(
+  reader: DiskReader,
+  { uid }: JobRow,
+  { fromMs, toMs, limit }: Pick<FireRange, 'fromMs' | 'toMs' | 'limit'>,
+): Promise<readonly RunView[]> {
+  const found: RunView[] = [];
+  let looks = 0;
+  for await (const run of runsOfJob(reader, uid)) {
+    if ((run.finishedMs ?? toMs) < fromMs || ++looks > limit) break;
+    if (run.cause !== CAUSE.schedule && run.createdMs <= toMs) found.push(runView(run));
+  }
+  return found;
+}
+
+export async function readFires(
+  reader: DiskReader,
+  schedules: Schedules,
+  row: JobRow,
+  range: FireRange,
+): Promise<{ readonly items: readonly FireView[]; readonly next: string | null }> {
+  const beforeMs = range.cursor === null ? Number.POSITIVE_INFINITY : Number(range.cursor);
+  const untilMs = Math.min(range.toMs, beforeMs - 1);
+  const items: FireView[] = [];
+  for await (const fire of newestFires(reader, row.uid, untilMs)) {
+    if (fire.lastMs < range.fromMs) break;
+    let shown = 0;
+    for (const item of itemsOf(reader, schedules, row, fire, range.fromMs, untilMs)) {
+      if (items.length >= range.limit) {
+        const isFull = range.isFolding !== true || items.length === 2 * range.limit;
+        if (isFull) return { items, next: String((items.at(-1) as FireView).firstMs) };
+        items.push(viewOf(fire, fire.firstMs, item.lastMs, fire.count - shown, NO_RUN));
+        break;
+      }
+      items.push(item);
+      shown += item.count;
+    }
+  }
+  return { items, next: null };
+}
+
+const ROWS_PER_PAGE = 100;
+const NO_RUN = { run: null, latenessMs: null };
+
+export async function* newestFires(reader: DiskReader, uid: string, untilMs: number): AsyncIterable<FireRow> {
+  const to = keys.fire(uid, Math.min(untilMs + 1, 999_999_999_999_999));
+  for await (const rows of reader.pages(keys.fire(uid, 0), to, ROWS_PER_PAGE, true)) {
+    for (const { key } of rows) {
+      const fire = reader.get<FireRow>(key);
+      if (fire !== undefined) yield fire;
+    }
+  }
+}
+
+function* itemsOf(
+  reader: DiskReader,
+  schedules: Schedules,
+  row: JobRow,
+  fire: FireRow,
+  fromMs: number,
+  untilMs: number,
+): Iterable<FireView> {
+  if (fire.outcome !== 'ran' && fire.outcome !== 'open') {
+    const run = fire.reason === 'no-target' ? reader.get<RunRow>(keys.run(row.uid, `s${fire.lastMs}`)) : undefined;
+    const view = viewOf(fire, fire.firstMs, fire.lastMs, fire.count, NO_RUN);
+    yield run?.lack === undefined ? view : { ...view, lack: run.lack };
+    return;
+  }
+  // Parent triggers have no scheduled times; their runs appear in the run list.
+  if (fire.isTrigger === true) return;
+  const reading = schedules.timesOf(reader, row, fire.generation);
+  let instantMs: number | null =
+    fire.count === 1
+      ? fire.firstMs
+      : previousInstant(reading.schedule, reading.context, Math.min(fire.lastMs, untilMs));
+  while (instantMs !== null && instantMs >= Math.max(fire.firstMs, fromMs)) {
+    yield viewOf(fire, instantMs, instantMs, 1, runAt(reader, row.uid, instantMs));
+    instantMs = fire.count === 1 ? null : previousInstant(reading.schedule, reading.context, instantMs - 1);
+  }
+}
+
+function viewOf(
+  fire: FireRow,
+  firstMs: number,
+  lastMs: number,
+  count: number,
+  run: Pick<FireView, 'run' | 'latenessMs' | 'ended'>,
+): FireView {
+  const { outcome, reason, lastIndex, isMadeUp } = fire;
+  const view = { firstMs, lastMs, count, outcome, reason, ...run, merged: 1, index: lastIndex };
+  return isMadeUp ? { ...view, isMadeUp } : view;
+}
+
+function runAt(reader: DiskReader, uid: string, nominalMs: number): Pick<FireView, 'run' | 'latenessMs' | 'ended'> {
+  const run = reader.get<RunRow>(keys.run(uid, `s${nominalMs}`));
+  const latenessMs = run === undefined ? null : latenessOf(reader, uid, run, nominalMs);
+  const ended = run === undefined ? {} : { ended: { state: run.state, finishedMs: run.finishedMs } };
+  return { run: runIdOf(uid, CAUSE.schedule, nominalMs), latenessMs, ...ended };
+}
+
+/** The delay from the scheduled time to the first attempt that started. */
+function latenessOf(reader: DiskReader, uid: string, run: RunRow, nominalMs: number): number | null {
+  const key = `s${nominalMs}`;
+  if (!(isFinished(run.state) || run.hasStarted)) return null;
+  for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
+    const startedMs = reader.get<ExecutionRow>(keys.execution(uid, key, 0, attempt))?.startedMs ?? null;
+    if (startedMs !== null) return Math.max(0, startedMs - nominalMs);
+  }
+  return null;
+}

@@ -1,0 +1,78 @@
+/** Looks up one scheduled time of a job: its outcome and run, or the nearest scheduled times if it is not one. */
+import { nextInstant, previousInstant } from '../../jobs/schedule/next.ts';
+import { verdictAt } from '../../jobs/schedule/timeline.ts';
+import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
+import { endMsOf } from '../../scheduler/state/limits/max-runs.ts';
+import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
+import { finishedRun } from '../../scheduler/state/model/reader.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { FireRow, JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { DiskReader } from './disk-reader.ts';
+
+export interface ScheduledTime {
+  /** Null if no time was requested and none has an outcome yet. */
+  readonly atMs: number | null;
+  /** `undecided` is a scheduled time without an outcome yet. If it will be skipped, `reason` says why. */
+  readonly outcome: FireRow['outcome'] | 'undecided' | 'not-due';
+  readonly reason: FireRow['reason'];
+  /** The time has been backfilled. */
+  readonly isMadeUp?: true;
+  readonly run: FinishedRun | null;
+  /** The adjacent scheduled times, if any. */
+  readonly previousMs: number | null;
+  readonly nextMs: number | null;
+}
+
+/** `askedMs` selects a whole second, since `@at` can fall within one. Null selects the latest time with an outcome. */
+export async function readScheduledTime(
+  reader: DiskReader,
+  schedules: Schedules,
+  row: JobRow,
+  askedMs: number | null,
+): Promise<ScheduledTime> {
+  const { uid } = row;
+  const fire = await fireBefore(reader, uid, askedMs === null ? Number.MAX_SAFE_INTEGER : askedMs + SECOND_MS - 1);
+  const present = schedules.timesOf(reader, row, row.generation);
+  const status = reader.get<StatusRow>(keys.status(uid)) as StatusRow;
+  const { cursorMs, nextMs: dueMs } = status;
+  const aboutMs = askedMs ?? fire?.lastMs ?? null;
+  if (aboutMs === null) return { ...NOT_DUE, atMs: null, nextMs: dueMs };
+
+  const isCovered = fire !== undefined && aboutMs <= fire.lastMs;
+  const { schedule, context } = isCovered ? schedules.timesOf(reader, row, fire.generation) : present;
+  const namedMs = nextInstant(schedule, context, aboutMs - 1);
+  const atMs = namedMs !== null && namedMs < aboutMs + SECOND_MS ? namedMs : aboutMs;
+  const nextMs = nextInstant(schedule, context, isCovered ? atMs : Math.max(atMs, row.openedMs));
+  const previousMs = previousInstant(schedule, context, atMs - 1);
+  const isScheduled = previousInstant(schedule, context, atMs) === atMs;
+  if (isCovered && (isScheduled || atMs === fire.firstMs || atMs === fire.lastMs)) {
+    const { outcome, reason, isMadeUp } = fire;
+    const found = { atMs, outcome, reason, run: runAt(reader, uid, atMs), previousMs, nextMs };
+    return isMadeUp ? { ...found, isMadeUp } : found;
+  }
+  // The current schedule applies only since it was set; earlier times had another schedule or none.
+  const isUndecided = isScheduled && atMs > Math.max(cursorMs, row.openedMs);
+  const lastMs = previousMs !== null && previousMs > row.openedMs ? previousMs : (fire?.lastMs ?? null);
+  if (!isUndecided) return { ...NOT_DUE, atMs, previousMs: lastMs, nextMs };
+  const timeline = { ...schedules.sourceOf(row, 0), disabled: false, expiresAtMs: endMsOf(row.job, status) };
+  const { verdict } = verdictAt(timeline, atMs);
+  const reason = verdict === 'runs' ? '' : verdict;
+  return { ...NOT_DUE, atMs, outcome: 'undecided', reason, previousMs: lastMs, nextMs };
+}
+
+const SECOND_MS = 1_000;
+const NOT_DUE = { outcome: 'not-due', reason: '', run: null, previousMs: null } as const;
+
+/** The latest fire row that starts at or before `atMs`. */
+async function fireBefore(reader: DiskReader, uid: string, atMs: number): Promise<FireRow | undefined> {
+  const to = keys.fire(uid, Math.min(atMs + 1, 999_999_999_999_999));
+  const [found] = await reader.page(keys.fire(uid, 0), to, 1, true);
+  return found && reader.get<FireRow>(found.key);
+}
+
+/** Null if there was no run or it has been pruned. */
+function runAt(reader: DiskReader, uid: string, atMs: number): FinishedRun | null {
+  const row = reader.get<RunRow>(keys.run(uid, `s${atMs}`));
+  return row === undefined ? null : finishedRun(reader, uid, row);
+}

@@ -1,0 +1,88 @@
+/**
+ * Computes how long runs have waited for a slot, a node or a shared limit. A retry waits from the end of its backoff.
+ */
+import type { Clock } from '../../base/clock.ts';
+import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
+import { CAUSE } from '../../jobs/run.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { MetaRow, WaitRow } from '../../scheduler/state/model/rows.ts';
+import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
+import { activePauses, deferringPause } from '../../scheduler/state/queue/paused-runs.ts';
+import type { DiskReader } from './disk-reader.ts';
+import { nextTryMs } from './job-runs.ts';
+
+/**
+ * One response may ask about many jobs, so the waits are cached per applied index. The cache also expires, because a
+ * retry starts waiting without a log entry. With many waits, it is reused for longer regardless of changes.
+ */
+const CACHE_MS = 1_000;
+const MANY_WAITS = 1_000;
+const MANY_CACHE_MS = 5_000;
+
+interface CachedWaits {
+  readonly oldest: Promise<ReadonlyMap<string, number>>;
+  readonly index: number;
+  readonly atMs: number;
+}
+
+export class WaitingRuns {
+  readonly #reader: DiskReader;
+  readonly #clock: Pick<Clock, 'now' | 'monotonic'>;
+  #cached: CachedWaits | null = null;
+
+  constructor(reader: DiskReader, clock: Pick<Clock, 'now' | 'monotonic'>) {
+    this.#reader = reader;
+    this.#clock = clock;
+  }
+
+  async withJobs<View extends JobView>(views: readonly View[]): Promise<readonly View[]> {
+    const oldest = await this.#oldestByJob();
+    return views.map((view) => ({ ...view, waitingSinceMs: oldest.get(view.uid) ?? null }));
+  }
+
+  async withRun<View extends RunView>(view: View): Promise<View> {
+    const sinceMs =
+      view.state === 'pending'
+        ? this.#reader.get<WaitRow>(keys.wait(view.id, null))?.fromMs
+        : await nextTryMs(this.#reader, view);
+    return { ...view, waitingSinceMs: sinceMs && sinceMs <= this.#clock.now() ? sinceMs : null };
+  }
+
+  /** Keyed by job UID. */
+  #oldestByJob(): Promise<ReadonlyMap<string, number>> {
+    const { waits = 0, appliedIndex: index = 0 } = this.#reader.get<MetaRow>(keys.meta) ?? {};
+    if (waits === 0) return Promise.resolve(new Map());
+    const atMs = this.#clock.monotonic();
+    const cacheMs = waits > MANY_WAITS ? MANY_CACHE_MS : index === this.#cached?.index ? CACHE_MS : 0;
+    if (this.#cached !== null && atMs - this.#cached.atMs < cacheMs) return this.#cached.oldest;
+    const oldest = oldestWaits(this.#reader, this.#clock.now());
+    this.#cached = { oldest, index, atMs };
+    return oldest;
+  }
+}
+
+/** The longest current wait, excluding backfills and runs held back by a pause. */
+export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<number> {
+  if ((reader.get<MetaRow>(keys.meta)?.waits ?? 0) === 0) return 0;
+  const source = reader.asSource();
+  const pauses = new Map<string, ReturnType<typeof activePauses>>();
+  let oldestMs = nowMs;
+  await reader.each<WaitRow>('wait/', 'wait0', ({ run, fromMs }) => {
+    if (fromMs === 0 || fromMs >= oldestMs || causeOfRun(run) === CAUSE.backfill) return;
+    const [uid] = partsOfRun(run);
+    const known = pauses.get(uid) ?? activePauses(source, uid, nowMs);
+    pauses.set(uid, known);
+    if (deferringPause(source, run, known) === null) oldestMs = fromMs;
+  });
+  return nowMs - oldestMs;
+}
+
+/** Keyed by job UID. Wait rows written below feature level 3 have no start time. */
+async function oldestWaits(reader: DiskReader, nowMs: number): Promise<ReadonlyMap<string, number>> {
+  const oldest = new Map<string, number>();
+  await reader.each<WaitRow>('wait/', 'wait0', ({ run, fromMs }) => {
+    const [uid] = partsOfRun(run);
+    if (fromMs > 0 && fromMs <= nowMs) oldest.set(uid, Math.min(fromMs, oldest.get(uid) ?? fromMs));
+  });
+  return oldest;
+}

@@ -1,0 +1,266 @@
+/**
+ * The transport-independent types of the API: the context that handlers use, requests, responses and streamed events.
+ */
+
+import type { Clock } from '../base/clock.ts';
+import { CodedError } from '../base/errors.ts';
+import type { Log, Metrics } from '../base/telemetry.ts';
+import type { SecretBox } from '../cluster/secret-box.ts';
+import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
+import type { Caller } from '../jobs/caller.ts';
+import type { ExecutorKind } from '../jobs/executor-kinds/executor-kind.ts';
+import type { Role } from '../jobs/role.ts';
+import type { WorkProgress } from '../jobs/runs/progress.ts';
+import type { WallClock } from '../jobs/schedule/time/instant.ts';
+import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
+import type { DesiredJob } from '../scheduler/state/model/intent.ts';
+import type { JobView } from '../scheduler/state/model/views.ts';
+import type { Changes } from '../scheduler/storage/changes.ts';
+import type { AuthPolicy, CallerPermissions } from './access/authenticate.ts';
+import type { Denial } from './access/denials.ts';
+import type { TokenCache } from './access/token-cache.ts';
+import type { Backend } from './backend/backend.ts';
+import type { JsonOut } from './json.ts';
+import type { Tested } from './notifications/schemas.ts';
+import type { OperationDefinition } from './operation-definition.ts';
+import type { Gap, OutputPiece } from './runs/output-text.ts';
+import type { writeRun } from './view-json.ts';
+
+/** An operation definition with its name and handler. */
+export interface Operation extends OperationDefinition {
+  readonly name: string;
+  readonly run: (context: ApiContext, call: ApiRequest) => Promise<ApiResponse>;
+}
+
+/** The dependencies of the handlers, shared by all transports of a node. */
+export interface ApiContext {
+  readonly operations: readonly Operation[];
+  readonly version: string;
+  readonly backend: Backend;
+  readonly clock: Clock;
+  readonly zones: Zones;
+  /** Known executors, for job validation. */
+  readonly executors: readonly string[];
+  /** External executor programs whose options this server can validate. */
+  readonly programs?: ReadonlyMap<string, ExecutorKind>;
+  readonly log: Log;
+  readonly metrics: Metrics;
+  readonly messages: NotificationPort;
+  /** The worker registry, or null if this server has none. */
+  readonly workers: WorkerPort | null;
+  readonly access: Access;
+  /** Called whenever a request with a known token is denied. */
+  readonly refused: (refusal: Denial) => void;
+  /** Throws `forbidden` if the job to be saved is outside the token's scope. Absent for unscoped tokens. */
+  readonly mayPut?: (wanted: DesiredJob) => Promise<unknown>;
+  /**
+   * Aborts a wait with `unauthorized` when the caller's token is revoked or expires. Absent if it cannot be revoked.
+   */
+  readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
+  /** Absent if this server has no encryption key. */
+  readonly secrets?: SecretKey;
+  /** Shuts this node down gracefully once in-flight requests have been answered. */
+  readonly leave: () => void;
+  /** For requests that carry no request ID. */
+  readonly makeRequestId: () => string;
+  /** Requests waiting for a run, across all transports. */
+  readonly waiting: { count: number; readonly countMax: number };
+  /** Open change streams, across all transports. */
+  readonly listening: { count: number; readonly countMax: number };
+}
+
+/** This server's authentication settings. */
+export interface Access {
+  readonly tokens: TokenCache;
+  /** Returns the current token from `--api-token-file`. Null if there is no file, which leaves HTTP open. */
+  readonly apiToken: (() => string) | null;
+  /** The role of NATS requests without a token; null denies them. */
+  readonly natsRole: Role | null;
+}
+
+export function authPolicyOf({ tokens, apiToken, natsRole }: Access, transport: ApiTransport): AuthPolicy {
+  return { tokens, apiToken, openTo: transport === 'nats' ? natsRole : apiToken === null ? 'admin' : null };
+}
+
+/** `warnings` are returned to callers who set a secret. */
+export interface SecretKey {
+  readonly box: SecretBox;
+  readonly warnings: readonly string[];
+}
+
+/** `call` rejects only if there are too many workers. */
+export interface WorkerPort {
+  readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
+}
+
+/** This server's notification dispatcher. */
+export interface NotificationPort {
+  /** Sends a test notification to the job's channels, or to all channels if `job` is null. */
+  readonly test: (job: JobView | null) => Promise<readonly Tested[]>;
+  /** Channel names that `notify` accepts in addition to email addresses. */
+  readonly receivers: () => readonly string[];
+  readonly hasMail: () => boolean;
+}
+
+export const WAITING_REQUESTS_MAX = 10_000;
+export const CHANGE_STREAMS_MAX = 1_000;
+
+export type ApiTransport = 'http' | 'nats';
+
+export interface HookHeaders {
+  /** The plain secret, as GitLab sends it, or a bearer token. */
+  readonly secret?: string | undefined;
+  /** `sha256=` and the HMAC of the body, as GitHub, Gitea and others send it. */
+  readonly signature?: string | undefined;
+  /** Delivery ID, which stays the same when the sender retries. */
+  readonly delivery?: string | undefined;
+}
+
+/** A request as parsed by a transport. */
+export interface ApiRequest {
+  readonly query: Query;
+  readonly body: Uint8Array;
+  /** Name of the job or other resource; '' if none. */
+  readonly name: string;
+  /** ID of the run or execution; '' if none. */
+  readonly id: string;
+  readonly requestId?: string | undefined;
+  readonly by?: Caller;
+  /** If absent, `perform` authenticates the request from `authorization`. */
+  readonly rights?: CallerPermissions;
+  readonly authorization?: string | undefined;
+  /** The raw `If-Match` and `If-None-Match` headers, on either transport. */
+  readonly ifMatch?: string | undefined;
+  readonly ifNoneMatch?: string | undefined;
+  readonly hook?: HookHeaders;
+  /** The raw `Carillon-Until` header. */
+  readonly until?: string | undefined;
+  /**
+   * The caller looks like the CLI of build a339be8 or b34cc85, which refuses to put a job with unknown fields. It is
+   * detected heuristically: over HTTP it sends Node's default headers, and over NATS its reads carry a request ID.
+   */
+  readonly isCommandLine?: boolean;
+}
+
+/** The wall clock for reading local times such as `03:00`. Defaults to the cluster's time zone. */
+export function wallClockIn({ backend, clock, zones }: ApiContext, zone = backend.facts().defaultZone): WallClock {
+  return { nowMs: clock.now(), zone: zones.table(zone) ?? UTC };
+}
+
+/** The wall clock in the job's time zone, or in the cluster's if there is no such job. */
+export async function jobWallClock(context: ApiContext, job: unknown): Promise<WallClock> {
+  const found = typeof job === 'string' && job !== '' ? await context.backend.job(job) : undefined;
+  return wallClockIn(context, found?.job.zone);
+}
+
+/** Throws `conflict` unless the cluster has reached the feature level. */
+export async function requireFeatureLevel({ backend }: ApiContext, what: string, level: number): Promise<void> {
+  // The level never decreases, so the cached value is safe.
+  if (backend.facts().level >= level) return;
+  const isKnown = async () => (await backend.servers()).level.featureLevel >= level;
+  if (await isKnown()) return;
+  // In a new cluster the level may have risen too recently to be on disk.
+  await backend.catchUp();
+  if (await isKnown()) return;
+  throw new CodedError('conflict', `not every server knows ${what} yet: upgrade the others first`, {
+    reason: 'upgrade-pending',
+  });
+}
+
+/** As in Dkron, a flag is set if it is present at all. Over NATS, `false` unsets it. */
+export function isPresent(query: Query, name: string): boolean {
+  const value = query[name];
+  return value !== undefined && value !== null && value !== false;
+}
+
+export interface ApiResponse {
+  /** HTTP status. Over NATS, 400 and above become a service error with that code. */
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: JsonOut;
+  readonly isProblem?: boolean;
+  /** Replaces the body with an event stream, pulled at the client's pace. */
+  readonly events?: AsyncGenerator<StreamEvent>;
+  /** Replaces the body with a streamed file. */
+  readonly file?: AsyncGenerator<Uint8Array>;
+  /** The stream ends only when the client disconnects. */
+  readonly isEndless?: boolean;
+  /** Clients that do not accept events get the stream as plain text. */
+  readonly hasText?: boolean;
+  /** The body has no `bigint` or raw JSON, so `JSON.stringify` can write it. */
+  readonly isPlain?: boolean;
+}
+
+/** `id` is the cursor for resuming after the event. Null is a heartbeat. */
+export type StreamEvent = {
+  readonly id: string;
+  readonly event: LogEvent | ChangeEvent;
+} | null;
+
+/** Builds the `Carillon-Warning` header, percent-encoding anything that is not printable ASCII. */
+export function warningHeader(warnings: readonly string[]): Record<string, string> {
+  if (warnings.length === 0) return {};
+  const text = warnings
+    .join('; ')
+    .replace(/[^\x20-\x7e]/gu, (char) => encodeURIComponent(Buffer.from(char).toString()));
+  return { 'Carillon-Warning': text };
+}
+
+/** Appends to the response's existing warnings. */
+export function withWarnings(answer: ApiResponse, warnings: readonly string[]): ApiResponse {
+  if (warnings.length === 0) return answer;
+  const known = answer.headers['Carillon-Warning'];
+  const all = known === undefined ? warnings : [known, ...warnings];
+  return { ...answer, headers: { ...answer.headers, ...warningHeader(all) } };
+}
+
+export type ChangeEvent = { readonly type: 'change' } & Changes;
+
+type AttemptRef = {
+  readonly execution: string;
+  readonly node_name: string;
+  readonly attempt: number;
+};
+
+/** An event of the `logs` stream. All transports send it as JSON. */
+export type LogEvent =
+  /** The first and last events, with the run's state at that time. */
+  | { readonly type: 'run' | 'end'; readonly run: ReturnType<typeof writeRun> }
+  | (AttemptRef & OutputPiece)
+  /** Bytes missing from `offset` on: they were not retained, or exist only on an unreachable node. */
+  | (AttemptRef & Gap)
+  | (AttemptRef & {
+      readonly type: 'execution-ended';
+      readonly outcome: string;
+      readonly reason: string;
+      readonly exit_code: number | null;
+      readonly signal: string | null;
+      readonly result: JsonOut;
+    })
+  | (AttemptRef & WorkProgress & { readonly type: 'progress' });
+
+/** Runs `wait`, enforcing the limit on waiting requests across all transports. */
+export async function whileWaiting<Value>(context: ApiContext, wait: () => Promise<Value>): Promise<Value> {
+  const { waiting, unlessRevoked } = context;
+  if (waiting.count >= waiting.countMax) {
+    const advice = 'try again, or send the request without waiting';
+    throw new CodedError('overloaded', `${waiting.countMax} requests are already waiting for runs: ${advice}`);
+  }
+  waiting.count += 1;
+  // A wait abandoned by a token revocation still counts until it ends.
+  const waited = wait().finally(() => {
+    waiting.count -= 1;
+  });
+  return unlessRevoked?.(waited) ?? waited;
+}
+
+export function indexHeader(index: number): Record<string, string> {
+  return { 'X-Carillon-Index': String(index) };
+}
+
+export function pageHeaders(page: { readonly total: number; readonly index: number }): Record<string, string> {
+  return { 'X-Total-Count': String(page.total), ...indexHeader(page.index) };
+}
+
+/** Keyed by HTTP parameter name. As in Dkron, only the first value of a repeated parameter is used. */
+export type Query = Readonly<Record<string, unknown>>;

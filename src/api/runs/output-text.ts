@@ -1,0 +1,153 @@
+/** Turns execution output into text: decodes chunks, prefixes lines with node names, and appends the failure reason. */
+
+import { stripVTControlCharacters } from 'node:util';
+import { continuationBytes, unfinishedBytes } from '../../base/text/decode.ts';
+import { readableText } from '../../base/text/readable-text.ts';
+import type { StreamName } from '../../executors/streams.ts';
+import { formatDuration } from '../../jobs/schedule/time/duration.ts';
+import { shorten } from '../json.ts';
+
+const NO_BYTES = new Uint8Array(0);
+
+/** Decodes output chunks without splitting a UTF-8 character. */
+export class OutputText {
+  /** Offset of the next byte to fetch. */
+  next: number;
+  /** The leading bytes of an incomplete character. */
+  #partial: Uint8Array = NO_BYTES;
+
+  constructor(from: number) {
+    this.next = from;
+  }
+
+  /** The offset at which a client resumes after reading everything emitted so far. */
+  get read(): number {
+    return this.next - this.#partial.length;
+  }
+
+  /** Skips bytes that were already seen. `isLast` flushes an incomplete character. */
+  take(from: number, bytes: Uint8Array, isLast = false, stream: StreamName = 'both'): readonly (Gap | OutputPiece)[] {
+    const pieces: (Gap | OutputPiece)[] = [];
+    let fresh = bytes.subarray(Math.max(0, this.next - from));
+    if (from > this.next) {
+      const cut = continuationBytes(fresh);
+      pieces.push({ type: 'gap', offset: this.read, bytes: from + cut - this.read });
+      this.#partial = NO_BYTES;
+      this.next = from + cut;
+      fresh = fresh.subarray(cut);
+    }
+    const all = this.#partial.length === 0 ? fresh : Buffer.concat([this.#partial, fresh]);
+    const offset = this.read;
+    const whole = isLast ? all.length : all.length - unfinishedBytes(all);
+    this.next += fresh.length;
+    this.#partial = all.slice(whole);
+    if (whole > 0) pieces.push({ type: 'output', stream, offset, text: readableText(all.subarray(0, whole)) });
+    return pieces;
+  }
+}
+
+interface Printed {
+  readonly execution: string;
+  readonly node_name: string;
+  readonly text: string;
+}
+
+/** An unterminated line is flushed once it exceeds this length. */
+const LINE_MAX = 64 * 1024;
+
+/** Formats a run's output for people. With several nodes, each line is prefixed with its node. */
+export class OutputLines {
+  readonly #isShared: boolean;
+  /** The unterminated line of each execution, if there are several nodes. */
+  readonly #partial = new Map<string, string>();
+  /** The execution that wrote last, and whether it ended with a newline. */
+  #last = { execution: '', isEnded: true };
+
+  constructor(isShared: boolean) {
+    this.#isShared = isShared;
+  }
+
+  /** Output from a single node is unchanged, except that each attempt starts on a new line. */
+  take({ execution, node_name: node, text }: Printed): string {
+    if (!this.#isShared) {
+      const isCut = execution !== this.#last.execution && !this.#last.isEnded;
+      this.#last = { execution, isEnded: text.endsWith('\n') };
+      return isCut ? `\n${text}` : text;
+    }
+    const lines = ((this.#partial.get(execution) ?? '') + text).split('\n');
+    const last = lines.pop() ?? '';
+    const isLong = last.length > LINE_MAX;
+    this.#partial.set(execution, isLong ? '' : last);
+    return [...lines, ...(isLong ? [last] : [])].map((line) => `${node} | ${line}\n`).join('');
+  }
+
+  /** Flushes the unterminated line of a finished execution. */
+  rest({ execution, node_name: node }: Omit<Printed, 'text'>): string {
+    const partial = this.#partial.get(execution) ?? '';
+    this.#partial.delete(execution);
+    return partial === '' ? '' : `${node} | ${partial}\n`;
+  }
+}
+
+export function gapText({ bytes }: { readonly bytes: number }): string {
+  return `${bytes} bytes of output are missing`;
+}
+
+/** Execution fields, as they appear in responses. */
+export interface Ended {
+  /** Null while the execution is active. */
+  readonly outcome?: unknown;
+  readonly reason?: unknown;
+}
+
+/**
+ * Appends the failure reason as a last line, because Dkron clients look only at the output. The line is not stored, and
+ * `output_bytes` does not include it.
+ */
+export function withEndingLine(output: string, ended: Ended): string {
+  const line = endingLine(ended);
+  const separator = line === '' || output === '' || output.endsWith('\n') ? '' : '\n';
+  return `${output}${separator}${line}`;
+}
+
+export function withoutEndingLine(output: string, ended: Ended): string {
+  const line = endingLine(ended);
+  return output.endsWith(line) ? output.slice(0, output.length - line.length) : output;
+}
+
+/** Returns '' for an active or successful execution. */
+export function endingLine({ outcome, reason }: Ended): string {
+  if (typeof outcome !== 'string' || outcome === 'succeeded') return '';
+  const why = typeof reason === 'string' ? reason : '';
+  const [, limitMs] = /^time limit of ([0-9]+) ms$/.exec(why) ?? [];
+  if (limitMs !== undefined) return `timed out after ${formatDuration(Number(limitMs))}\n`;
+  if (why === '') return `${outcome}\n`;
+  return outcome === 'failed' ? `${why}\n` : `${outcome}: ${why}\n`;
+}
+
+/**
+ * The last non-empty line, without colour codes. For a redrawn line such as a progress bar, returns its final state.
+ */
+export function lastLine(output: string): string {
+  // Scan backwards: run lists call this for many outputs.
+  for (let end = output.length; end > 0; ) {
+    const start = output.lastIndexOf('\n', end - 1) + 1;
+    const line = stripVTControlCharacters(output.slice(start, end)).trimEnd();
+    if (line !== '') return shorten(line.slice(line.lastIndexOf('\r') + 1).trim(), LAST_LINE_MAX);
+    end = start - 1;
+  }
+  return '';
+}
+
+const LAST_LINE_MAX = 300;
+
+export type OutputPiece = {
+  readonly type: 'output';
+  /** `out` or `err` for a job with `streams: split`. */
+  readonly stream: StreamName;
+  /** Byte offset within the attempt's whole output. */
+  readonly offset: number;
+  readonly text: string;
+};
+
+export type Gap = { readonly type: 'gap'; readonly offset: number; readonly bytes: number };

@@ -1,0 +1,194 @@
+/** Parses and validates per-run overrides of a job: command, environment, payload, inputs, tags and node. */
+import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { compactJson, membersOf } from '../../base/json/json-parts.ts';
+import { decodeText } from '../../base/text/decode.ts';
+import type { ExecutorKind } from '../../jobs/executor-kinds/executor-kind.ts';
+import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
+import type { Job, Json } from '../../jobs/job.ts';
+import { checkOptions } from '../../jobs/job-check.ts';
+import type { ExecutorConfig } from '../../jobs/options/option-reader.ts';
+import { parseTags, validateSelector } from '../../jobs/placement/placement.ts';
+import {
+  RUN_OVERRIDES_BYTES_MAX,
+  type RunOverrides,
+  type SuppliedOverrides,
+  withRunOverrides,
+} from '../../jobs/run.ts';
+import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
+import { asVariables, type InputValues, readInputs, withRunInputs } from '../../jobs/values/inputs.ts';
+import { WRITTEN_INPUT, withInput } from '../../jobs/values/raw-input.ts';
+import {
+  isObjectText,
+  joinVariables,
+  VARIABLE_NAME,
+  VARIABLE_NAME_SYNTAX,
+  type Variables,
+  writeVariables,
+} from '../../jobs/values/variables.ts';
+import { isJsonObject, parseJson, shortenValue } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
+import { type ApiContext, type ApiRequest, requireFeatureLevel } from '../request.ts';
+
+type RequestFields = Readonly<Record<string, Json>>;
+
+/** Dkron clients may send an arbitrary body with a run request. It is ignored. */
+export function hasForeignBody({ body }: Pick<ApiRequest, 'body'>): boolean {
+  return body.byteLength > 0 && !isJsonObject(body);
+}
+
+/** Reads overrides from the body only, never from the URL, which proxies log. Returns null if there are none. */
+export function readRequestedOverrides({ body }: Pick<ApiRequest, 'body'>): RequestFields | null {
+  const sent = body.byteLength === 0 ? {} : parseJson(body);
+  if (sent === null || typeof sent !== 'object' || Array.isArray(sent))
+    throw new CodedError('invalid', 'the body is not a JSON object: omit it, or send an object such as {"env": {…}}');
+  const all = sent as RequestFields;
+  // Null is a valid payload.
+  const given = Object.keys(OPERATIONS.run.fields).filter(
+    (field) => all[field] !== undefined && (all[field] !== null || field === 'payload'),
+  );
+  return given.length === 0 ? null : Object.fromEntries(given.map((field) => [field, all[field] as Json]));
+}
+
+/** The payload's original JSON text, since parsing may round numbers. */
+export function payloadText({ body }: Pick<ApiRequest, 'body'>): string | undefined {
+  return body.byteLength === 0 ? undefined : membersOf(decodeText(body, 'the body')).get('payload');
+}
+
+export function readBackfillTime(value: Json, { nowMs, zone }: WallClock): number {
+  const atMs = typeof value === 'string' ? readInstantIn(value, zone) : undefined;
+  if (typeof atMs === 'number' && atMs <= nowMs) return atMs;
+  const allowed = 'a past time in RFC 3339 format; use at or delay to start a run later';
+  const fault = { field: 'scheduled_at', value: shortenValue(value), allowed, message: 'is not allowed' };
+  throw invalid('the run', [fault]);
+}
+
+/** Throws `invalid` with all validation errors. `written` is the result of `payloadText`. */
+export function parseOverrides(
+  job: Job,
+  requested: RequestFields,
+  written = JSON.stringify(requested['payload']),
+): RunOverrides {
+  checkOverrideSize(job, requested);
+  const { command, env, payload, tags, node, inputs = {} } = requested;
+  const faults: ValidationError[] = [];
+  const fail = (field: string, value: Json, allowed: string, message: string): void => {
+    faults.push({ field, value: shortenValue(value), allowed, message });
+  };
+  const { executor } = job;
+  let config: ExecutorConfig = {};
+  if (command !== undefined) {
+    if (executor !== 'shell') fail('command', command, 'none', `is for shell jobs; this one is a ${executor} job`);
+    else if (typeof command !== 'string') fail('command', command, 'a string', 'is not a string');
+    else config = { ...config, command, shell: 'true' };
+  }
+  if (env !== undefined) {
+    if (executor !== 'shell') fail('env', env, 'none', `is for shell jobs; this one is a ${executor} job`);
+    else config = { ...config, ...variablesOf(env, fail) };
+  }
+  if (payload !== undefined && payload !== null && kindOf(executor)?.payload === null)
+    fail('payload', payload, 'none', `the ${executor} executor takes no payload`);
+  else if (payload !== undefined) config = { ...config, ...payloadOf(job, payload, written) };
+  const options = withInputs(job, config, readInputs(job.inputs, inputs, faults));
+  if (faults.length === 0 && options.executorConfig !== undefined) {
+    const { faults: found } = checkOptions(executor, withRunOverrides(job, options).executorConfig ?? {});
+    faults.push(...found);
+  }
+  const ownTags = tags === undefined ? null : readTags(tags, fail, faults);
+  if (node !== undefined && (typeof node !== 'string' || node === ''))
+    fail('node', node, 'a name', 'is not a valid name');
+  if (faults.length > 0) throw invalid(`the run of job ${job.name}`, faults.slice(0, VALIDATION_ERRORS_MAX));
+  return {
+    ...options,
+    ...(ownTags === null ? {} : { tags: ownTags }),
+    ...(typeof node === 'string' ? { node, targets: 1 } : {}),
+  };
+}
+
+/** Passes inputs as environment variables, or as input fields if the executor takes JSON. */
+function withInputs({ executor, executorConfig }: Job, config: ExecutorConfig, inputs: InputValues): SuppliedOverrides {
+  if (Object.keys(inputs).length === 0)
+    return Object.keys(config).length === 0 ? {} : { executor, executorConfig: config };
+  if (!takesJson(executor)) {
+    const env = joinVariables(String(config['env'] ?? ''), writeVariables(asVariables(inputs)));
+    return { executor, executorConfig: { ...config, env } };
+  }
+  if ('input' in config) return { executor, executorConfig: withRunInputs(config, inputs), supplied: { inputs } };
+  return {
+    executor,
+    executorConfig: withRunInputs(executorConfig ?? {}, inputs),
+    supplied: { inputs, isJobInput: true },
+  };
+}
+
+function checkOverrideSize({ name }: Job, requested: RequestFields): void {
+  const sizes = Object.entries(requested).map(([field, value]) => {
+    const text = typeof value === 'string' ? value : JSON.stringify(value);
+    return { field, bytes: Buffer.byteLength(text) };
+  });
+  const total = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
+  const [largest] = sizes.sort((left, right) => right.bytes - left.bytes);
+  if (largest === undefined || total <= RUN_OVERRIDES_BYTES_MAX) return;
+  const { field, bytes } = largest;
+  const message = `has ${bytes} bytes${bytes === total ? '' : `, with the other fields ${total}`}`;
+  const allowed = `${RUN_OVERRIDES_BYTES_MAX} bytes for all overrides of a run`;
+  throw invalid(`the run of job ${name}`, [{ field, value: null, allowed, message }]);
+}
+
+type Fail = (field: string, value: Json, allowed: string, message: string) => void;
+
+/** If a variable is set twice, the executor uses the last value. */
+function variablesOf(env: Json, fail: Fail): ExecutorConfig {
+  if (env === null || typeof env !== 'object' || Array.isArray(env)) {
+    fail('env', env, 'an object whose values are strings', 'is not an object');
+    return {};
+  }
+  const pairs = Object.entries(env);
+  for (const [name, value] of pairs) {
+    if (typeof value !== 'string') fail(`env.${name}`, value, 'a string', 'is not a string');
+    else if (!VARIABLE_NAME.test(name))
+      fail(`env.${name}`, name, VARIABLE_NAME_SYNTAX, 'is not a valid environment variable name');
+  }
+  return pairs.length === 0 ? {} : { env: writeVariables(env as Variables) };
+}
+
+/** Throws if an older server or node could not read the overrides. */
+export async function requireOverrideSupport(
+  context: ApiContext,
+  { executorConfig, node }: RunOverrides,
+): Promise<void> {
+  if (node !== undefined) await requireFeatureLevel(context, 'runs on a specific node', 9);
+  const env = executorConfig?.['env'];
+  if (typeof env === 'string' && isObjectText(env)) await requireFeatureLevel(context, 'variables with commas', 7);
+}
+
+/** Maps the payload to the executor's option for it: stdin, function input or request body. */
+function payloadOf({ executor, executorConfig }: Job, payload: Json, written: string): ExecutorConfig {
+  if (takesJson(executor)) {
+    // Clear the original JSON text of the job's own input.
+    const none = executorConfig?.[WRITTEN_INPUT] === undefined ? {} : { [WRITTEN_INPUT]: '' };
+    return { ...none, ...withInput({}, payload, written) };
+  }
+  // Every external executor program has a `payload` option.
+  const { payload: target }: Pick<ExecutorKind, 'payload'> = kindOf(executor) ?? { payload: { option: 'payload' } };
+  if (payload === null || target === null) return {};
+  const text = typeof payload === 'string' ? payload : compactJson(written);
+  const others = (target.replaces ?? []).filter((name) => executorConfig?.[name] !== undefined);
+  return {
+    ...Object.fromEntries(others.map((name) => [name, ''])),
+    [target.option]: target.isBase64 === true ? Buffer.from(text).toString('base64') : text,
+  };
+}
+
+function readTags(tags: Json, fail: Fail, faults: ValidationError[]): Job['tags'] {
+  const isMap = tags !== null && typeof tags === 'object' && !Array.isArray(tags);
+  if (!isMap || !Object.values(tags).every((value) => typeof value === 'string')) {
+    fail('tags', tags, 'an object whose values are strings', 'is not allowed');
+    return null;
+  }
+  const requested = tags as Readonly<Record<string, string>>;
+  const parsed = parseTags(requested);
+  if (parsed.type === 'fault') faults.push(parsed.fault);
+  else faults.push(...Object.entries(parsed.conditions).flatMap(([tag, value]) => validateSelector(tag, value) ?? []));
+  return requested;
+}

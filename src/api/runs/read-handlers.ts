@@ -1,0 +1,155 @@
+/** Handlers that read runs and executions. */
+
+import { CodedError } from '../../base/errors.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
+import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
+import type { WallClock } from '../../jobs/schedule/time/instant.ts';
+import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
+import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { JsonOut } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { quotedName, unknownJob } from '../problem.ts';
+import { invalidField, readExecutionsQuery, readFields, readMetadata } from '../query.ts';
+import { LIST_MAX } from '../reads/list-executions.ts';
+import type { RunFilter } from '../reads/list-runs.ts';
+import type { RunCursor } from '../reads/run-cursor.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  jobWallClock,
+  pageHeaders,
+  type Query,
+  warningHeader,
+  whileWaiting,
+} from '../request.ts';
+import { writeExecution, writeInstantOrNull, writeListedRun, writeOverrides, writeRun } from '../view-json.ts';
+import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
+import { RunExplainer } from './run-explainer.ts';
+
+export const RUN_READ_HANDLERS = {
+  'run-get': getRun,
+  runs: listRuns,
+  'run-list': listAllRuns,
+  executions: listExecutions,
+  execution: getExecution,
+  busy: listBusy,
+};
+
+/** With `wait`, first waits for the run to finish. */
+async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { backend } = context;
+  const waitMs = readRunWait(request.query);
+  const ended = waitMs === null ? undefined : await whileWaiting(context, () => backend.untilEnded(request.id, waitMs));
+  const found = ended ?? (await backend.run(request.id));
+  if (found === undefined || (request.name !== '' && found.run.job !== request.name)) {
+    const whose = request.name === '' ? 'there is' : `job ${quotedName(request.name)} has`;
+    throw new CodedError('not-found', `${whose} no run ${quotedName(request.id)}`);
+  }
+  const executions = await writeExecutions(context, found.executions, null, ended && ARRIVAL_MS);
+  const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
+  const telling = decisiveAttempt(found.executions, ({ state }) => state);
+  const explanation = await new RunExplainer(context).fields({ run: found.run, telling });
+  return {
+    status: 200,
+    headers: indexHeader(found.index),
+    body: {
+      ...writeRun(found.run),
+      ...explanation,
+      ...writeOverrides(found.run),
+      next_try_at,
+      executions,
+    },
+  };
+}
+
+async function listAllRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const filter = readRunsQuery(request.query, await jobWallClock(context, request.query['job']));
+  const page = await context.backend.allRuns(filter);
+  if (page === undefined) throw unknownJob(filter.job ?? '');
+  const next = page.next === null ? null : writeRunCursor(page.next);
+  const warnings =
+    page.isCut === true
+      ? [`the list ends after ${pluralize(page.items.length, 'job')}: more jobs may have matching runs`]
+      : [];
+  const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
+  const words = new RunExplainer(context);
+  const items = await Promise.all(page.items.map(async (item) => writeListedRun(item, await words.fields(item))));
+  return { status: 200, headers, body: { items, next } };
+}
+
+async function listRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { start, end } = readExecutionsQuery({ _start: request.query['_start'], _end: request.query['_end'] });
+  const page = await context.backend.runs(request.name);
+  if (page === undefined) throw unknownJob(request.name);
+  const headers = { ...pageHeaders(page), ...truncationWarning(page, 'runs') };
+  return { status: 200, headers, body: page.items.slice(start, end ?? undefined).map(writeRun) };
+}
+
+async function listExecutions(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { outputBytesMax, ...order } = readExecutionsQuery(request.query);
+  const page = await context.backend.executions(request.name, order);
+  if (page === undefined) throw unknownJob(request.name);
+  const outputs = await readOutputs(context, page.items, outputBytesMax);
+  const body = outputs.map(({ view, output }) => writeExecution(view, output, 'listed'));
+  const headers = { ...pageHeaders(page), ...truncationWarning(page, 'executions') };
+  return { status: 200, headers, body };
+}
+
+async function getExecution(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { outputBytesMax } = readExecutionsQuery(request.query);
+  const found = await context.backend.execution(request.name, request.id);
+  if (found === undefined)
+    throw new CodedError('not-found', `job ${quotedName(request.name)} has no execution ${quotedName(request.id)}`);
+  const [body = null] = await writeExecutions(context, [found], outputBytesMax);
+  return { status: 200, headers: indexHeader(found.index), body };
+}
+
+async function listBusy(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  const page = await context.backend.busy();
+  const outputs = await readActiveOutputs(context, page.items);
+  const body = outputs.map(({ view, output }) => writeExecution(view, output));
+  return { status: 200, headers: pageHeaders(page), body };
+}
+
+/** The run as returned to a caller that waited for it. */
+export async function writeFinishedRun(context: ApiContext, ended: FinishedRun): Promise<JsonOut> {
+  const executions = await writeExecutions(context, ended.executions, null, ARRIVAL_MS);
+  return { id: ended.run.id, state: ended.run.state, reason: ended.run.reason, executions };
+}
+
+async function writeExecutions(
+  context: ApiContext,
+  views: readonly ExecutionView[],
+  bytesMax: number | null,
+  waitMs?: number,
+): Promise<JsonOut[]> {
+  const outputs = await readOutputs(context, views, bytesMax, waitMs);
+  return outputs.map(({ view, output }) => writeExecution(view, output));
+}
+
+function truncationWarning(page: { readonly isCut?: boolean }, what: string): Record<string, string> {
+  return warningHeader(page.isCut === true ? [`only the newest ${LIST_MAX} ${what} are listed: there are more`] : []);
+}
+
+const RUNS_DEFAULT = 100;
+
+export function readRunsQuery(query: Query, clock: WallClock): RunFilter {
+  const { since, until, group, key, ...fields } = readFields(OPERATIONS['run-list'].query, query);
+  const { state: states = null, job = null, q: text = '', node = null, limit = RUNS_DEFAULT, cursor = null } = fields;
+  const [sinceMs, untilMs] = [since?.(clock) ?? null, until?.(clock) ?? null];
+  if (sinceMs !== null && untilMs !== null && sinceMs > untilMs)
+    throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
+  const isByJob = group === 'job';
+  const own = key === undefined ? {} : { key };
+  return { ...own, states, sinceMs, untilMs, job, text, node, metadata: readMetadata(query), isByJob, limit, cursor };
+}
+
+export function writeRunCursor({ list, at, run }: RunCursor): string {
+  return [list, at, run].join('.');
+}
+
+export function readRunWait(query: Query): number | null {
+  return readFields(OPERATIONS['run-get'].query, query).wait ?? null;
+}

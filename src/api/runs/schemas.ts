@@ -1,0 +1,268 @@
+/** Response schemas for runs and executions. */
+
+import {
+  anything,
+  as,
+  bool,
+  integer,
+  listOf,
+  mapOf,
+  object,
+  oneOf,
+  optional,
+  orNull,
+  text,
+  time,
+  type ValueOf,
+  word,
+} from '../../base/json/shape.ts';
+import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
+import { CAUSE_NAMES, type RunState } from '../../jobs/run.ts';
+import { BLOCKERS } from '../../jobs/runs/describe-outcome.ts';
+import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
+
+export const RUN_STATES = [
+  'delayed',
+  'pending',
+  'running',
+  'succeeded',
+  'partially-failed',
+  'failed',
+  'cancelled',
+  'missed',
+] as const satisfies readonly RunState[];
+
+export const ARRIVAL = object(
+  {
+    job: text('the parent job'),
+    run: text('its run'),
+    state: word(RUN_STATES, 'the final state of that run'),
+    at: time('when it finished'),
+  },
+  'ParentRun',
+);
+
+const RUN_FIELDS = {
+  id: text('the run ID'),
+  job: text('the name of its job'),
+  cause: word(CAUSE_NAMES, 'what triggered the run'),
+  state: word(RUN_STATES, 'the state of the run'),
+  reason: text('why the run is waiting or how it ended; may be empty'),
+  scheduled_at: orNull(time('the scheduled time of the run')),
+  created_at: time('when the run was created'),
+  finished_at: orNull(time('when the run finished')),
+  group: integer('the Dkron-compatible run number, which exceeds 2^53'),
+  targets: integer('the number of nodes that it runs on'),
+  waiting_since: orNull(time('when the run, or part of it, started waiting for a slot, a node or a shared limit')),
+  left_out: optional(
+    as(
+      object({ nodes: listOf(text()), count: integer(), reason: word(['overlap']) }),
+      'for a job on all nodes, the nodes skipped because an earlier run was still active: their count and the first names',
+    ),
+  ),
+  parents: optional(listOf(ARRIVAL, 'the parent runs that triggered it or that it waited for')),
+  begins_at: optional(time('the start time of a delayed run')),
+  key: optional(text('its deduplication key')),
+  concurrency_key: optional(text('runs of the job with the same concurrency key execute one at a time')),
+  priority: optional(integer('higher values go first among the waiting runs of the job')),
+  by: optional(text('who started the run manually, if known')),
+  stopped_by: optional(text('who cancelled it')),
+  updated_by: optional(text('who last updated or postponed it by its key')),
+};
+const BLOCKED_BY = optional(word(BLOCKERS, 'what a pending run is waiting for'));
+const WHY = optional(text('a human-readable reason why the run is waiting, failed or never started'));
+export const RUN = object(RUN_FIELDS, 'Run');
+export type Run = ValueOf<typeof RUN>;
+
+export const PROGRESS = object({
+  percent: orNull(integer('0 to 100; null if unknown')),
+  text: text('a status message; may be empty'),
+});
+
+export const EXECUTION = object(
+  {
+    id: text('the execution ID of the attempt'),
+    job_name: text('the name of the job'),
+    started_at: time('when the attempt started, or else when it was assigned to a node'),
+    finished_at: time('when it finished; `0001-01-01T00:00:00Z` while it is running'),
+    success: bool('whether it succeeded'),
+    output: optional(text('the tail of its output; absent if empty')),
+    node_name: text('the name of the node'),
+    group: integer('the Dkron-compatible run number, which exceeds 2^53'),
+    attempt: integer('the attempt number, from 1 on each node'),
+    output_truncated: optional(bool('whether the start of `output` was cut off')),
+    scheduled_at: orNull(time('the scheduled time of the run')),
+    outcome: orNull(word(EXECUTION_OUTCOMES, 'the outcome; null while it is running')),
+    reason: text('the reason for the outcome; may be empty'),
+    exit_code: orNull(integer('the exit code of its process, or the HTTP response status')),
+    signal: orNull(text('the signal that terminated its process')),
+    run: text('the run that it belongs to'),
+    result: anything('the returned result, or null'),
+    node: text('the id of the node'),
+    output_bytes: integer('the total output size in bytes'),
+    waits_for: optional(
+      as(
+        object({ name: text(), pid: orNull(integer()) }),
+        'the process that keeps the output open after the job has exited; `pid` is null if it cannot be found',
+      ),
+    ),
+    progress: optional(as(PROGRESS, 'the progress that it has reported, while it is running')),
+  },
+  'Execution',
+);
+export type Execution = ValueOf<typeof EXECUTION>;
+
+export const WHOLE_RUN = object(
+  {
+    ...RUN_FIELDS,
+    why: WHY,
+    blocked_by: BLOCKED_BY,
+    given: optional(mapOf(anything(), 'the per-run overrides')),
+    next_try_at: orNull(time('when the next attempt starts, if the run is waiting to retry')),
+    executions: listOf(EXECUTION, 'its attempts'),
+  },
+  'WholeRun',
+);
+export type WholeRun = ValueOf<typeof WHOLE_RUN>;
+
+export const LISTED_RUN = object(
+  {
+    ...RUN_FIELDS,
+    why: WHY,
+    blocked_by: BLOCKED_BY,
+    nodes: listOf(text(), 'the names of the nodes that it was assigned to'),
+    started_at: orNull(time('when its first attempt started')),
+    took_ms: orNull(integer('milliseconds from then to the end of its last attempt')),
+    next_try_at: optional(time('when the next attempt starts, if the run is waiting to retry')),
+    last_line: optional(text('the last line of output, if it failed')),
+  },
+  'ListedRun',
+);
+export type ListedRun = ValueOf<typeof LISTED_RUN>;
+
+/** Includes the executions only if the run has finished. */
+export const STARTED_RUN = object({
+  id: text('the run ID'),
+  state: word(RUN_STATES, 'its current status'),
+  begins_at: optional(time('the start time, if the run is delayed')),
+  reason: optional(text('the reason for the outcome; may be empty')),
+  executions: optional(listOf(EXECUTION, 'its attempts, once it has finished')),
+});
+export type StartedRun = ValueOf<typeof STARTED_RUN>;
+
+export const WEBHOOK_RESULT = object(
+  {
+    job: text('the name of the job'),
+    run: object({ id: text('the run ID'), state: word(RUN_STATES, 'its current status') }),
+    repeated: optional(bool('`true`: an earlier delivery of the same event started the run')),
+  },
+  'Hooked',
+);
+
+const ENQUEUED_RUN = {
+  id: optional(text('the run ID')),
+  state: optional(word(RUN_STATES, 'its current status')),
+  repeated: optional(bool('`true`: an existing run has the same key')),
+  problem: optional(anything('why no run was created')),
+};
+
+export const MANY_RUNS = object(
+  { batch: text('the batch ID of the new runs'), runs: listOf(object(ENQUEUED_RUN), 'in request order') },
+  'ManyRuns',
+);
+
+export const REPEATED_RUN = object(
+  { of: text('the original run'), job: text('the name of its job'), ...ENQUEUED_RUN },
+  'RepeatedRun',
+);
+
+export const BATCH = object(
+  {
+    id: text('the batch ID'),
+    job: text('the name of the job'),
+    runs: integer('how many runs it has'),
+    succeeded: integer('how many of them succeeded'),
+    failed: integer('how many failed on at least one node'),
+    cancelled: integer('how many were cancelled'),
+    missed: integer('how many were missed'),
+    created_at: time('creation time'),
+    ended_at: orNull(time('when the last run finished; null while any is active')),
+  },
+  'Batch',
+);
+
+export const FAILURES = object(
+  {
+    since: time('the start of the reporting period'),
+    items: listOf(
+      object(
+        {
+          job: text('the name of the job'),
+          displayname: text('its display name'),
+          zone: text('its time zone'),
+          failed: integer('runs that failed'),
+          missed: integer('missed scheduled times'),
+          is_lasting: bool('whether the job is enabled and its latest run failed or its latest time was missed'),
+          last_at: time('the time of the latest failure'),
+          reason: text('a human-readable reason'),
+          last_line: text('the last line of output'),
+          run: orNull(text('the latest failed run')),
+          node_name: orNull(text('where it ran')),
+          outcome: word(RUN_STATES, 'how it ended'),
+          counted_from: orNull(time('the start of the retained run history, if later than `since`')),
+          interval_ms: integer('the approximate interval between its runs'),
+          next: orNull(time('its next scheduled time')),
+          paused: orNull(PAUSE),
+          taken: optional(as(TAKEN, 'who has acknowledged the failure, if anyone')),
+          quarantine: optional(as(QUARANTINE, 'present while the job is quarantined after an internal error')),
+          disabled: bool('whether the job is disabled'),
+        },
+        'Failure',
+      ),
+      'one item per job, infrequent jobs first',
+    ),
+    is_cut: bool('whether there may be more jobs'),
+  },
+  'Failures',
+);
+export type Failures = ValueOf<typeof FAILURES>;
+
+const ATTEMPT_FIELDS = {
+  execution: text('the execution ID of the attempt'),
+  node_name: text('the name of its node'),
+  attempt: integer('the attempt number, from 1 on each node'),
+};
+
+export const LOG_EVENT = oneOf(
+  object({ type: word(['run', 'end'], 'the first and last events'), run: as(RUN, 'the run at that time') }),
+  object({
+    type: word(['output']),
+    stream: word(['both', 'out', 'err'], '`out` or `err` for a job with `streams: split`'),
+    offset: integer('the byte offset within the output of the attempt'),
+    text: text('the output text'),
+    ...ATTEMPT_FIELDS,
+  }),
+  object({
+    type: word(['gap'], 'a part of the output is missing'),
+    offset: integer('the byte offset of the gap'),
+    bytes: integer('the length of the gap'),
+    ...ATTEMPT_FIELDS,
+  }),
+  object({
+    type: word(['execution-ended']),
+    outcome: text('how the attempt ended'),
+    reason: text('the reason; may be empty'),
+    exit_code: orNull(integer('the exit code of its process')),
+    signal: orNull(text('the signal that terminated it')),
+    result: anything('the returned result'),
+    ...ATTEMPT_FIELDS,
+  }),
+  object({
+    type: word(['progress'], 'sent about once a second while progress changes'),
+    percent: orNull(integer('0 to 100; null if unknown')),
+    text: text('a status message; may be empty'),
+    ...ATTEMPT_FIELDS,
+  }),
+);
+
+export type LogEvent = ValueOf<typeof LOG_EVENT>;

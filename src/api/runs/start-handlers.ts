@@ -1,0 +1,191 @@
+/** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
+import { CodedError } from '../../base/errors.ts';
+import { sha256Hex } from '../../base/hash.ts';
+import { fullJob, shortJob } from '../../jobs/job.ts';
+import { parseTags } from '../../jobs/placement/placement.ts';
+import { isAtLeast } from '../../jobs/role.ts';
+import { type RunOverrides, withoutSupplied } from '../../jobs/run.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { secretsOfCaller } from '../../jobs/secrets/referenced-secrets.ts';
+import type { Intent } from '../../scheduler/state/model/intent.ts';
+import { insufficientRole } from '../access/authorize.ts';
+import type { Submitted } from '../backend/backend.ts';
+import { jobPath, writeJob } from '../job-json.ts';
+import { invalid, problem, unknownJob } from '../problem.ts';
+import { invalidField, readRunQuery } from '../query.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  requireFeatureLevel,
+  wallClockIn,
+  whileWaiting,
+} from '../request.ts';
+import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { rawEnqueueOptions, readEnqueueOptions } from './enqueue-options.ts';
+import {
+  hasForeignBody,
+  parseOverrides,
+  payloadText,
+  readBackfillTime,
+  readRequestedOverrides,
+  requireOverrideSupport,
+} from './overrides.ts';
+import { writeFinishedRun } from './read-handlers.ts';
+
+export const RUN_START_HANDLERS = {
+  run: runJob,
+  'run-stop': stopRun,
+  exec: execCommand,
+};
+
+async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { backend } = context;
+  const { name } = request;
+  const wanted = hasForeignBody(request) ? null : readRequestedOverrides(request);
+  if (wanted === null) return runWithoutOverrides(context, request);
+  await requireFeatureLevel(context, 'per-run overrides', 4);
+  const view = await backend.jobToRun(name, true);
+  if (view === undefined) throw unknownJob(name);
+  const { scheduled_at: scheduledAt, ...given } = wanted;
+  const clock = wallClockIn(context, view.zone);
+  const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
+  const written = rawEnqueueOptions(wanted);
+  const hasTerms = Object.keys(written).length > 0;
+  if (hasTerms) await requireFeatureLevel(context, 'delayed runs and run keys', 9);
+  if (hasTerms && scheduledAt !== undefined)
+    throw invalidField(
+      'scheduled_at',
+      scheduledAt,
+      'scheduled_at without enqueue options',
+      'cannot be used together with at, delay, priority or a key',
+    );
+  const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job) } : {};
+  const change = parseOverrides(fullJob(view.job), given, payloadText(request));
+  forbidSecretReferences(request, change);
+  await requireOverrideSupport(context, change);
+  const isChanged = Object.keys(change).length > 0;
+  return awaitRun(
+    context,
+    request,
+    { type: 'run-job', name, ...(isChanged ? { change } : {}), ...time, ...terms },
+    written,
+  );
+}
+
+/** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
+async function runWithoutOverrides(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
+  try {
+    return await awaitRun(context, request, { type: 'run-job', name });
+  } catch (error) {
+    if (!(error instanceof CodedError) || error.code !== 'invalid') throw error;
+    const view = (await context.backend.job(name))?.job;
+    if (view !== undefined) parseOverrides(fullJob(view.job), {});
+    throw error;
+  }
+}
+
+/** Below the operator role, a caller could otherwise put any secret in a payload and read it where the job sends it. */
+export function forbidSecretReferences({ rights }: ApiRequest, change: RunOverrides): void {
+  if (rights === undefined || isAtLeast(rights.role, 'operator')) return;
+  const [name] = secretsOfCaller(change);
+  if (name !== undefined) throw insufficientRole(rights, `'run' with secret:${name}`, 'operator');
+}
+
+/** If the run has already finished, returns its outcome. */
+function stopRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return awaitRun(context, request, { type: 'stop-run', run: request.id });
+}
+
+/**
+ * Submits the intent and, by default, waits for the run unless it is delayed. A client disconnect does not cancel the
+ * run. For `written`, see `enqueue-options.ts`.
+ */
+async function awaitRun(
+  context: ApiContext,
+  request: ApiRequest,
+  intent: Intent,
+  written: object = {},
+): Promise<ApiResponse> {
+  const { wait, timeoutMs, again } = readRunQuery(request.query);
+  const isWaiting = wait === undefined ? !(await isDelayed(context, intent)) : wait === 'true';
+  const { backend, clock } = context;
+  if (again !== undefined) await requireFeatureLevel(context, "'again'", 9);
+  // A retry must have the same overrides. Without any, the hash input stays empty, as in older builds.
+  const { change, scheduledAtMs } = intent.type === 'run-job' ? intent : {};
+  const terms = Object.keys(written).length === 0 ? [] : [written];
+  const isPlain = change === undefined && scheduledAtMs === undefined && terms.length === 0;
+  const body = isPlain ? '' : JSON.stringify([change && withoutSupplied(change), scheduledAtMs, ...terms]);
+  if (!isWaiting)
+    return runResponse(context, expectResult(await submit(context, request, intent, { body, again }), 'run'));
+  return whileWaiting(context, async () => {
+    const startedMs = clock.monotonic();
+    const result = expectResult(await submit(context, request, intent, { body, again, waitMs: timeoutMs }), 'run');
+    if (result.finished !== undefined || clock.monotonic() - startedMs < timeoutMs) return runResponse(context, result);
+    // The wait timed out. The run may have started since it was accepted, so try to refresh its state.
+    const newest = await backend.run(result.run.id).catch(() => undefined);
+    return runResponse(context, { ...result, run: newest?.run ?? result.run });
+  });
+}
+
+async function isDelayed({ backend }: ApiContext, intent: Intent): Promise<boolean> {
+  if (intent.type !== 'run-job' || intent.scheduledAtMs !== undefined) return false;
+  const { atMs, delayMs } = intent.terms ?? {};
+  if (atMs !== undefined) return true;
+  return (delayMs ?? (await backend.jobToRun(intent.name, false))?.job.delayMs ?? 0) > 0;
+}
+
+async function runResponse(
+  context: ApiContext,
+  accepted: Extract<Submitted, { readonly type: 'run' }>,
+): Promise<ApiResponse> {
+  const { finished, isRepeated } = accepted;
+  const { id, state, job: name, beginsMs } = accepted.run;
+  // `run` must come last in the body, where our client looks for it.
+  const job = {
+    ...writeJob(finished?.job ?? accepted.job, context.clock.now()),
+    ...(isRepeated === true ? { repeated: true } : {}),
+  };
+  if (finished === null) return problem('not-found', `run ${id} is no longer retained: its job was deleted`);
+  if (finished === undefined) {
+    // The run is still active; point the client to it.
+    const headers = { Location: `${jobPath(name)}/runs/${id}` };
+    const begins = state === 'delayed' && beginsMs !== undefined ? { begins_at: writeInstant(beginsMs) } : {};
+    return { status: 202, headers, body: { ...job, run: { id, state, ...begins } } };
+  }
+  const run = await writeFinishedRun(context, finished);
+  return { status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } };
+}
+
+/** The built-in job that owns and retains the runs of `exec`. */
+export const EXEC_JOB = fullJob({
+  name: '_exec',
+  displayName: 'lines run by carillon exec',
+  schedule: '@manually',
+  executor: 'shell',
+  executorConfig: { command: 'true', shell: 'true' },
+  targets: 1,
+  // Each run can hold 64 KiB of command and input.
+  keepRuns: 100,
+});
+
+async function execCommand(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { backend } = context;
+  const { command, ...rest } = readRequestedOverrides(request) ?? {};
+  if (command === undefined) {
+    const fault = { field: 'command', value: null, allowed: 'the command to run', message: 'is missing' };
+    throw invalid('exec', [fault]);
+  }
+  const change = parseOverrides(EXEC_JOB, { command, ...rest }, payloadText(request));
+  await requireOverrideSupport(context, change);
+  const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
+  if ((await backend.jobToRun(EXEC_JOB.name, true)) === undefined) {
+    const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };
+    expectResult(await submit(context, first, { type: 'put-job', job: shortJob(EXEC_JOB), runOnCreate: false }), 'job');
+  }
+  const tags = parseTags(change.tags ?? null);
+  // Without a count in the tags, run on one node rather than on all that match.
+  const targets = tags.type === 'tags' && tags.count !== null ? null : 1;
+  return awaitRun(context, own, { type: 'run-job', name: EXEC_JOB.name, change: { ...change, targets } });
+}

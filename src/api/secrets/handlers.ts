@@ -1,0 +1,164 @@
+/** Handlers for secrets. The receiving server encrypts them, so the Raft log and the state never hold plaintext. */
+import { CodedError } from '../../base/errors.ts';
+import { MASKED_CHARACTERS_MIN } from '../../base/text/mask.ts';
+import type { SecretBox } from '../../cluster/secret-box.ts';
+import { formatCaller } from '../../jobs/caller.ts';
+import { configWithFields } from '../../jobs/executor-kinds/shell-fields.ts';
+import type { Job } from '../../jobs/job.ts';
+import { RECORD_NAME_SYNTAX } from '../../jobs/names.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
+import {
+  mentionsSecrets,
+  SECRETS_MAX,
+  secretNames,
+  secretNamesIn,
+  unresolvedReferences,
+} from '../../jobs/secrets/references.ts';
+import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
+import { parseJson, shorten } from '../json.ts';
+import { invalid } from '../problem.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { expectResult, submit } from '../submit.ts';
+import type { Secret } from './definitions.ts';
+
+export const SECRET_HANDLERS = {
+  secrets: listSecrets,
+  'secret-set': setSecret,
+  'secret-delete': deleteSecret,
+  'secret-rekey': rekeySecrets,
+};
+
+/** See `SECRETS_MAX`. */
+const VALUE_BYTES_MAX = 16 * 1024;
+
+async function listSecrets({ backend, secrets }: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
+  const rows = await backend.secrets();
+  return { status: 200, headers: {}, body: rows.map((row) => writeSecret(row, secrets?.box)) };
+}
+
+async function setSecret(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
+  const value = readValue(request);
+  const { box, warnings } = keyOf(context);
+  const intent = { type: 'set-record', kind: 'secret', name, value: { sealed: box.seal(name, value) } } as const;
+  expectResult(await submit(context, request, intent, { body: box.fingerprint(value) }), 'record');
+  const isShort = value.length < MASKED_CHARACTERS_MIN;
+  const short = `shorter than ${MASKED_CHARACTERS_MIN} characters: it is not masked in job output`;
+  const headers = warningHeader([...(isShort ? [short] : []), ...warnings]);
+  return { status: 200, headers, body: writeSecret(await find(context, name), box) };
+}
+
+async function deleteSecret(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const found = await find(context, request.name);
+  expectResult(
+    await submit(context, request, { type: 'set-record', kind: 'secret', name: request.name, value: null }),
+    'record',
+  );
+  return { status: 200, headers: {}, body: writeSecret(found, context.secrets?.box) };
+}
+
+/** Re-encrypts secrets one at a time, so that a retry continues where this request stopped. */
+async function rekeySecrets(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { box } = keyOf(context);
+  const old = (await context.backend.secrets()).filter(({ value }) => !box.isCurrent(value.sealed));
+  const opened = old.map(({ name, value: { sealed } }) => ({ name, sealed, value: box.open(name, sealed) }));
+  const closed = opened.filter(({ value }) => value === undefined).map(({ name }) => name);
+  if (closed.length > 0) {
+    const names = `${closed.slice(0, 10).join(', ')}${closed.length > 10 ? ` and ${closed.length - 10} more` : ''}`;
+    const remedy = 'start this server with the previous key in --other-cluster-key-file, or set the secrets again';
+    throw new CodedError('conflict', `this server lacks the key that encrypts ${names}: ${remedy}`);
+  }
+  for (const { name, sealed, value = '' } of opened) {
+    const change = { kind: 'secret', name, value: { sealed: box.seal(name, value) }, instead: sealed } as const;
+    // A refusal means that the secret was set meanwhile: with the current key, or else the next rekey covers it.
+    await submit(context, { ...request, requestId: undefined }, { type: 'set-record', ...change });
+  }
+  return { status: 200, headers: {}, body: { rekeyed: opened.length } };
+}
+
+/** Warns about a job's missing secrets, malformed secret references and plaintext secrets. */
+export function secretWarnings(
+  { backend, secrets }: Pick<ApiContext, 'backend' | 'secrets'>,
+  job: Job,
+): readonly string[] {
+  const config = configWithFields(job);
+  if (backend.facts().level < SECRETS_LEVEL) return secretNames(job.executor, config).length === 0 ? [] : [TOO_EARLY];
+  const named = secretNames(job.executor, config);
+  const missing = named.filter((name) => !backend.hasSecret(name));
+  const missingForWebhook = secretNamesIn(job.webhookSecret).filter((name) => !backend.hasSecret(name));
+  const plain = secrets === undefined ? [] : plainSecretsOf(job);
+  return [
+    ...(named.length > SECRETS_MAX ? [`uses ${named.length} secrets: runs fail with more than ${SECRETS_MAX}`] : []),
+    ...missing.map((name) => `there is no secret ${name} yet: runs fail until carillon secret set ${name} makes it`),
+    ...missingForWebhook.map(
+      (name) =>
+        `there is no secret ${name} yet: the webhook rejects requests until you run carillon secret set ${name}`,
+    ),
+    ...unresolvedReferences(job.executor, config).map((text) => `${shorten(text, 80)} ${STAYS}`),
+    ...(mentionsSecrets(job.processors)
+      ? ['processors cannot use secrets: secret:NAME is treated as literal text there']
+      : []),
+    ...(plain.length === 0
+      ? []
+      : [`${plain.join(', ')} ${plain.length === 1 ? 'holds a secret' : 'hold secrets'} in plain text: ${ADVICE}`]),
+  ];
+}
+
+/** Since this feature level, jobs can refer to secrets. */
+export const SECRETS_LEVEL = 8;
+const TOO_EARLY =
+  'secret:NAME stays text, since not every server knows secrets yet: put the job again after the upgrade';
+const STAYS = `stays text: the name of a secret has ${RECORD_NAME_SYNTAX}; and commands get secrets by env, since others can read a command line`;
+const ADVICE = 'store it with carillon secret set NAME and use secret:NAME instead; pass it to a command through env';
+
+function plainSecretsOf({ executorConfig, env }: Job): readonly string[] {
+  const parts = { executor_config: executorConfig, env };
+  return Object.entries(parts)
+    .flatMap(([path, value]) => plainSecrets(path, value))
+    .slice(0, SHOWN_MAX);
+}
+
+const SHOWN_MAX = 10;
+
+async function find({ backend }: ApiContext, name: string): Promise<RecordRow<'secret'>> {
+  const found = (await backend.secrets()).find((row) => row.name === name);
+  if (found === undefined) throw new CodedError('not-found', `there is no secret '${shorten(name, 80)}'`);
+  return found;
+}
+
+/** Errors never include the value. */
+function readValue({ body }: ApiRequest): string {
+  const sent: unknown = body.byteLength === 0 ? {} : parseJson(body);
+  const { value } = Object(sent) as { readonly value?: unknown };
+  const message =
+    typeof value !== 'string' || value === ''
+      ? 'is missing'
+      : value.includes('\0')
+        ? 'holds a NUL character'
+        : Buffer.byteLength(value) > VALUE_BYTES_MAX
+          ? `has ${Buffer.byteLength(value)} bytes`
+          : undefined;
+  if (message === undefined) return value as string;
+  const allowed = `a string of 1 to ${VALUE_BYTES_MAX} bytes in the value field of the body`;
+  throw invalid('the secret', [{ field: 'value', value: null, allowed, message }]);
+}
+
+function keyOf({ secrets }: ApiContext): { readonly box: SecretBox; readonly warnings: readonly string[] } {
+  if (secrets !== undefined) return secrets;
+  const message = 'secrets are encrypted with the cluster key, and this server has none';
+  throw new CodedError('conflict', `${message}: start all nodes with --cluster-key-file`);
+}
+
+function writeSecret(
+  { name, createdMs, modifiedMs, by, value }: RecordRow<'secret'>,
+  box: SecretBox | undefined,
+): Secret {
+  return {
+    name,
+    created_at: writeInstant(createdMs),
+    modified_at: writeInstant(modifiedMs),
+    ...(by === undefined ? {} : { by: formatCaller(by) }),
+    ...(box === undefined || box.isCurrent(value.sealed) ? {} : { is_old_key: true }),
+  };
+}

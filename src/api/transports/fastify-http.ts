@@ -1,0 +1,141 @@
+/**
+ * The HTTP transport: serves Dkron-compatible routes on Fastify, passes each request to `dispatch.ts`, and writes the
+ * response. Fastify is not used outside this folder.
+ */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { bearerToken } from '../access/token-format.ts';
+import { dispatchRequest } from '../dispatch.ts';
+import { ignoredWarnings } from '../ignored-input.ts';
+import { jobPath } from '../job-json.ts';
+import { OPERATION_ENTRIES } from '../operation-table.ts';
+import { type ApiContext, type ApiRequest, type HookHeaders, type Operation, warningHeader } from '../request.ts';
+import { UNTIL_HEADER } from '../request-deadline.ts';
+import { EXEC_JOB } from '../runs/start-handlers.ts';
+import {
+  createBaseServer,
+  type HttpServerOptions,
+  type HttpTransport,
+  JSON_TYPE,
+  notFound,
+  queryOf,
+  sendResponse,
+  textOf,
+} from './fastify-server.ts';
+import { addWebUi, WEB_UI_ROUTES } from './fastify-web-ui.ts';
+import { addStatusRoutes } from './http-status-routes.ts';
+import { asksForEvents, HttpEvents, SILENCE_MS, sendWhenReady, withinTime } from './http-streams.ts';
+import { readHttpCaller } from './read-caller.ts';
+
+interface HttpOptions extends HttpServerOptions {
+  readonly context: ApiContext;
+  readonly version: string;
+  /** The built web UI. Defaults to the one in this package. */
+  readonly pageFolder?: string;
+}
+
+export function createHttpTransport(options: HttpOptions): HttpTransport {
+  const { context } = options;
+  return createBaseServer(
+    { ...options, tokens: context.access.tokens, openRoutes: OPEN_ROUTES },
+    context,
+    (instance) => {
+      addOperations(instance, context);
+      addStatusRoutes(instance, options);
+      addWebUi(instance, notFound, options.pageFolder);
+    },
+  );
+}
+
+const OPEN_ROUTES: ReadonlySet<string> = new Set([
+  // The web UI's files contain no data, and the UI itself prompts for a token.
+  ...WEB_UI_ROUTES,
+  // Webhooks authenticate with their own secret, even when called from a web page.
+  ...OPERATION_ENTRIES.flatMap(([, { http, isOpen }]) =>
+    isOpen === true ? http.map((route) => route.split(' ')[1] ?? '') : [],
+  ),
+]);
+
+function addOperations(instance: FastifyInstance, context: ApiContext): void {
+  const streams = new HttpEvents(context);
+  instance.addHook('preClose', (done) => {
+    streams.close();
+    done();
+  });
+  const routes = context.operations.flatMap((operation) => operation.http.map((route) => ({ operation, route })));
+  for (const { operation, route } of routes) {
+    const [method = '', url = ''] = route.split(' ');
+    instance.route({
+      method,
+      url,
+      handler: async (request, reply) => {
+        // The router accepts an empty parameter, which is really the list route with a trailing slash.
+        if (Object.values(request.params as object).includes('')) return notFound(request, reply);
+        const call = readHttpRequest(operation, request);
+        const { query } = call;
+        const answering = dispatchRequest(context, 'http', operation, call);
+        // With an explicit timeout, the status must say whether the run finished, so it cannot be sent early.
+        const canSendHeadersEarly = operation.changes === 'runs' && (query['timeout'] ?? '') === '';
+        const answer = await (canSendHeadersEarly ? withinTime(context.clock, SILENCE_MS, answering) : answering);
+        // Browsers reconnect to a finished event stream until they get a 204.
+        if (answer?.status === 204) return reply.code(204).headers(answer.headers).send();
+        if (answer?.events !== undefined) {
+          const isText = answer.hasText === true && !asksForEvents(request, query);
+          const { events, isEndless = false } = answer;
+          return streams.send(request, reply.headers(answer.headers), { events, isEndless }, isText);
+        }
+        if (answer?.file !== undefined) return streams.sendFile(request, reply.headers(answer.headers), answer.file);
+        if (answer !== undefined) return sendResponse(reply, answer, query);
+        const job = operation.name === 'exec' ? EXEC_JOB.name : call.name;
+        reply.headers({ ...(job === '' ? {} : { Location: jobPath(job) }), 'Content-Type': JSON_TYPE });
+        reply.headers(warningHeader(ignoredWarnings('http', operation, call)));
+        return sendWhenReady(
+          context.clock,
+          reply,
+          answering.then((late) => textOf(late, query)),
+        );
+      },
+    });
+  }
+}
+
+export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, request: FastifyRequest): ApiRequest {
+  // A route has at most one name parameter, and optionally an ID.
+  const { id = '', ...named } = request.params as Readonly<Record<string, string>>;
+  const { headers, rights } = request;
+  // A reconnecting browser repeats the original URL and sends its position in this header.
+  const from = operation.name === 'logs' ? headers['last-event-id'] : undefined;
+  const key = headers['idempotency-key'];
+  return {
+    query: from === undefined ? queryOf(request) : { ...queryOf(request), from },
+    body: request.body instanceof Uint8Array ? request.body : NO_BYTES,
+    name: Object.values(named)[0] ?? '',
+    id,
+    requestId: Array.isArray(key) ? key[0] : key,
+    by: readHttpCaller(headers, request.ip),
+    ...(rights ? { rights } : {}),
+    ifMatch: headers['if-match'],
+    ifNoneMatch: headers['if-none-match'],
+    until: headers[UNTIL_HEADER.toLowerCase()]?.toString(),
+    isCommandLine: isEarlierCommandLine(headers),
+    ...(operation.isOpen === true ? { hook: readHookHeaders(headers) } : {}),
+  };
+}
+
+/** The headers used by GitHub, GitLab and Standard Webhooks. */
+function readHookHeaders(headers: FastifyRequest['headers']): HookHeaders {
+  const header = (name: string): string | undefined => headers[name]?.toString();
+  return {
+    secret: header('x-gitlab-token') ?? bearerToken(headers.authorization),
+    signature: header('x-hub-signature-256'),
+    delivery: header('idempotency-key') ?? header('x-github-delivery') ?? header('webhook-id'),
+  };
+}
+
+/** Old CLIs send only Node's default headers. Python would add `Accept-Encoding`, and curl omits `Connection`. */
+function isEarlierCommandLine(headers: FastifyRequest['headers']): boolean {
+  const { accept, connection } = headers;
+  const isNamed = headers['user-agent'] !== undefined || headers['accept-encoding'] !== undefined;
+  return !isNamed && accept === 'application/json' && connection !== undefined;
+}
+
+const NO_BYTES = new Uint8Array(0);

@@ -1,0 +1,273 @@
+/** The base of every HTTP server: limits, authentication, error handling, and the socket handover at start-up. */
+import { once } from 'node:events';
+import type { Server as HttpsServer } from 'node:https';
+import { Socket } from 'node:net';
+import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import { CodedError } from '../../base/errors.ts';
+import type { AuthPolicy, CallerPermissions } from '../access/authenticate.ts';
+import { bearerToken, hashOfToken } from '../access/token-format.ts';
+import { EVENTS_TYPE } from '../http-constants.ts';
+import { BODY_BYTES_MAX, JOB_LIMIT_HINT, writeJson, writePrettyJson } from '../json.ts';
+import { PROBLEM_TYPE, problem, problemOf, unknownRouteMessage } from '../problem.ts';
+import { type ApiResponse, isPresent, type Query } from '../request.ts';
+import { handleClientError } from './fastify-client-error.ts';
+import { enableHttps, HANDSHAKE_MS, refusePlainHttp, type ServerCertificate } from './fastify-https.ts';
+import { listen } from './fastify-listen.ts';
+import { HEADER_BYTES_MAX, limitHeader } from './header-limit.ts';
+import { createGuard, crossOriginReason, isLoopbackHost, originHeaders } from './http-guard.ts';
+import { OPEN_PATHS, type ProbeContext } from './http-status-routes.ts';
+import { EVENTS_STALL_MS } from './http-streams.ts';
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Null if the request was not authenticated here. */
+    rights: CallerPermissions | null;
+  }
+}
+
+export interface HttpServerOptions {
+  /** Shown in `X-Whom`. */
+  readonly nodeName: string;
+  /** If set, all routes except the liveness and readiness probes require a token. */
+  readonly apiToken?: string | (() => string) | null;
+  readonly tokens?: AuthPolicy['tokens'];
+  /** Routes that need no token, in addition to the probes. */
+  readonly openRoutes?: ReadonlySet<string>;
+  /** Enables HTTPS. */
+  readonly certificate?: ServerCertificate | null;
+  /** Time limit for receiving a request's headers and body. Default 30 s. */
+  readonly requestTimeoutMs?: number;
+  /** How long a client may stop reading its response before it is disconnected. Default 60 s. */
+  readonly stallMs?: number;
+  /** Reject `Host` headers other than loopback. Default: true if listening on a loopback address. */
+  readonly isLoopback?: boolean;
+}
+
+export interface HttpTransport {
+  /** For tests, which inject requests without a socket. */
+  readonly instance: FastifyInstance;
+  /** Returns the actual URL. Throws `address-in-use`, or `settings` for an address that is not local. */
+  listen(address: { readonly host: string; readonly port: number }): Promise<string>;
+  /**
+   * Takes over the listening socket of `previous`, without refusing or resetting any connection. Do not close
+   * `previous` afterwards.
+   */
+  takeOver(previous: HttpTransport, host: string): Promise<void>;
+  /** Stops accepting requests, waits up to `graceMs` for those in flight, then closes their connections. */
+  close(graceMs: number): Promise<void>;
+}
+
+export function createBaseServer(
+  options: HttpServerOptions,
+  context: ProbeContext,
+  addRoutes: (instance: FastifyInstance) => void,
+): HttpTransport {
+  const {
+    requestTimeoutMs = 30_000,
+    stallMs = 60_000,
+    apiToken = null,
+    tokens = null,
+    certificate = null,
+    openRoutes,
+  } = options;
+  const limits = {
+    // If the header timeout were longer than the request timeout, Node would use it for the whole request.
+    headersTimeout: Math.min(requestTimeoutMs, 10_000),
+    requestTimeout: requestTimeoutMs,
+    // Node checks these timeouts only periodically, by default every 30 s.
+    connectionsCheckingInterval: Math.min(requestTimeoutMs, 5_000),
+  };
+  const instance: FastifyInstance = fastify({
+    logger: false,
+    // Keeps Fastify from loading two schema compilers that no route uses.
+    schemaController: { compilersFactory: { buildValidator: refuseSchema, buildSerializer: refuseSchema } },
+    bodyLimit: BODY_BYTES_MAX,
+    requestTimeout: requestTimeoutMs,
+    ...(certificate === null
+      ? { http: limits }
+      : { https: { ...limits, ...certificate.pair, handshakeTimeout: HANDSHAKE_MS } }),
+    keepAliveTimeout: 72_000,
+    forceCloseConnections: 'idle',
+    return503OnClosing: false,
+    // Percent-encoding can triple a 255-byte name.
+    routerOptions: { maxParamLength: 1_024, ignoreTrailingSlash: false },
+    clientErrorHandler: handleClientError,
+    frameworkErrors: (error, _request, reply) => {
+      void sendResponse(reply, problem('invalid', `invalid URL: ${error.message}`), undefined);
+    },
+  });
+  // Further connections are closed immediately.
+  instance.server.maxConnections = 20_000;
+  const closeAll =
+    certificate === null
+      ? () => instance.server.closeAllConnections()
+      : enableHttps(instance.server as HttpsServer, certificate);
+
+  // Until the server listens, only this process can reach it.
+  let { isLoopback = true } = options;
+  takeAnyBody(instance);
+  const lock: AuthPolicy = {
+    apiToken: typeof apiToken === 'string' ? () => apiToken : apiToken,
+    tokens,
+    openTo: apiToken === null ? 'admin' : null,
+  };
+  const guard = createGuard({ ...context, lock });
+  instance.decorateRequest('rights', null);
+  instance.addHook('onSend', (_request, reply, _payload, done) => {
+    for (const [name, value] of Object.entries(reply.getHeaders()))
+      if (typeof value === 'string' && value.length > HEADER_BYTES_MAX) reply.header(name, limitHeader(value));
+    done();
+  });
+  if (certificate !== null) {
+    instance.addHook('onRequest', async (request, reply) => {
+      const refusal = refusePlainHttp(request);
+      if (refusal === undefined) return;
+      drainBody(request, reply);
+      return sendResponse(reply, refusal, undefined);
+    });
+  }
+  instance.addHook('onRequest', async (request, reply) => {
+    reply.header('X-Whom', options.nodeName);
+    // Dkron ignores the content type, so clients send arbitrary ones.
+    delete request.raw.headers['content-type'];
+    // Use the matched route, not the raw URL, which has many spellings.
+    const path = request.routeOptions.url ?? '';
+    if (openRoutes?.has(path) || (OPEN_PATHS.has(path) && lock.openTo === null)) return;
+    const refusal = await authenticateRequest(request, guard, { isLoopback, hasTokens: tokens !== null });
+    if (refusal === undefined) return;
+    drainBody(request, reply);
+    return sendResponse(reply, refusal, undefined);
+  });
+  instance.addHook('onSend', (request, reply, _payload, done) => {
+    const isOfEvents = reply.getHeader('Content-Type') === EVENTS_TYPE;
+    closeIfStalled(request.raw.socket, reply, isOfEvents ? EVENTS_STALL_MS : stallMs);
+    done();
+  });
+  instance.setErrorHandler((error, request, reply) => {
+    drainBody(request, reply);
+    return sendResponse(reply, errorResponse(error, context), queryOf(request));
+  });
+  instance.setNotFoundHandler((request, reply) => notFound(request, reply));
+  addRoutes(instance);
+  return {
+    instance,
+    listen(address) {
+      isLoopback = options.isLoopback ?? isLoopbackHost(address.host);
+      return listen(instance, address);
+    },
+    async takeOver({ instance: { server } }, host) {
+      isLoopback = options.isLoopback ?? isLoopbackHost(host);
+      await instance.ready();
+      const isListening = once(instance.server, 'listening');
+      instance.server.listen(server);
+      await isListening;
+      // Connections that the previous server accepted stay with it, so forward their requests.
+      server.removeAllListeners('request');
+      server.on('request', (request, response) => instance.server.emit('request', request, response));
+      instance.server.once('close', () => server.closeAllConnections());
+    },
+    async close(graceMs) {
+      const timer = context.clock.after(graceMs, closeAll);
+      await instance.close().finally(() => timer.cancel());
+    },
+  };
+}
+
+function refuseSchema(): never {
+  throw new Error('routes have no schemas');
+}
+
+/** Authenticates the request and sets `request.rights`, or returns the error response. */
+async function authenticateRequest(
+  request: FastifyRequest,
+  guard: ReturnType<typeof createGuard>,
+  { isLoopback, hasTokens }: { readonly isLoopback: boolean; readonly hasTokens: boolean },
+): Promise<ApiResponse | undefined> {
+  const { authorization } = request.headers;
+  // A node without state cannot verify a client token. It only says why it cannot serve, so let the request through.
+  if (!hasTokens && hashOfToken(bearerToken(authorization)) !== null && request.routeOptions.url !== '/metrics')
+    return undefined;
+  const found = await guard({ authorization, peer: request.socket.remoteAddress });
+  if ('advice' in found) {
+    const answer = problem('unauthorized', found.advice, { reason: found.code });
+    return { ...answer, headers: { ...answer.headers, 'WWW-Authenticate': 'Bearer' } };
+  }
+  request.rights = found;
+  if (found.hasToken === true) return undefined;
+  // Without a token, any web page could send requests through a local browser.
+  const reason = crossOriginReason(originHeaders(request.headers), isLoopback);
+  return reason === undefined ? undefined : problem('invalid', reason, { status: 403 });
+}
+
+export function sendResponse(reply: FastifyReply, answer: ApiResponse, query: Query | undefined): FastifyReply {
+  reply.code(answer.status).headers(answer.headers);
+  reply.header('Content-Type', answer.isProblem === true ? PROBLEM_TYPE : JSON_TYPE);
+  return reply.send(textOf(answer, query));
+}
+
+export function textOf({ body, isPlain = false }: ApiResponse, query: Query | undefined): string {
+  if (query !== undefined && isPresent(query, 'pretty')) return writePrettyJson(body);
+  return isPlain ? JSON.stringify(body) : writeJson(body);
+}
+
+export function queryOf(request: FastifyRequest): Query {
+  return (request.query ?? {}) as Query;
+}
+
+function takeAnyBody(instance: FastifyInstance): void {
+  instance.removeAllContentTypeParsers();
+  instance.addContentTypeParser('*', { parseAs: 'buffer' }, (request, body, done) => {
+    const encoding = request.headers['content-encoding'];
+    if (encoding === undefined || encoding === 'identity') return done(null, body);
+    const error = new CodedError(
+      'invalid',
+      `Content-Encoding ${encoding.slice(0, 40)} is not supported: send plain JSON`,
+    );
+    return done(error);
+  });
+}
+
+/**
+ * Drains the rest of the body, within the request timeout. Closing while the client is still sending would reset the
+ * connection, and the client would lose the error response.
+ */
+function drainBody(request: FastifyRequest, reply: FastifyReply): void {
+  reply.removeHeader('connection');
+  request.raw.resume();
+}
+
+/** Otherwise Node would hold the response in memory forever for a client that does not read. */
+function closeIfStalled(socket: Socket, reply: FastifyReply, stallMs: number): void {
+  // Injected test requests have no real socket.
+  if (!(socket instanceof Socket)) return;
+  socket.setTimeout(stallMs);
+  reply.raw.once('finish', () => {
+    // Node resets the timeout unless the next request has already arrived; that one may wait long for a run.
+    if (socket.timeout === stallMs) socket.setTimeout(0);
+  });
+}
+
+/** Redirects paths with a trailing slash, as Dkron does. Everything else is 404, including wrong methods. */
+export function notFound(request: FastifyRequest, reply: FastifyReply): FastifyReply {
+  const [path = '', search] = request.url.split(/\?(.*)/s, 2);
+  const shorter = path.replace(/\/+$/, '');
+  // Only known prefixes: `//host/` would be an open redirect.
+  if (shorter !== path && /^\/(v1|health|metrics|livez|readyz)(\/[^/]+)*$/.test(shorter)) {
+    const status = request.method === 'GET' || request.method === 'HEAD' ? 301 : 307;
+    return reply.redirect(search === undefined ? shorter : `${shorter}?${search}`, status);
+  }
+  const answer = problem('not-found', unknownRouteMessage(request.method, shorter));
+  return sendResponse(reply, answer, queryOf(request));
+}
+
+function errorResponse(error: unknown, context: ProbeContext): ApiResponse {
+  const { statusCode, code, message } = error as { statusCode?: number; code?: string; message?: string };
+  if (code === 'FST_ERR_CTP_BODY_TOO_LARGE')
+    return problem('too-large', `the request body exceeds ${BODY_BYTES_MAX} bytes ${JOB_LIMIT_HINT}`);
+  if (statusCode !== undefined && statusCode >= 400 && statusCode < 500) {
+    return problem('invalid', message ?? 'malformed request', { status: statusCode });
+  }
+  return problemOf(error, context.log, 'an HTTP request failed');
+}
+
+export const JSON_TYPE = 'application/json; charset=utf-8';

@@ -1,0 +1,85 @@
+/**
+ * Serves the web UI under `/ui`. Files are loaded once and looked up by name in memory, which rules out path traversal.
+ * They are public: the UI gets all data from the API, with the user's token.
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { extname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { packageFile } from '../../base/process/system-package.ts';
+
+const FOLDER = packageFile('web/dist');
+
+interface PageFile {
+  readonly type: string;
+  readonly bytes: Buffer;
+  readonly zipped: Buffer | null;
+}
+
+const TYPES: Readonly<Record<string, string>> = {
+  '.css': 'text/css; charset=utf-8',
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.svg': 'image/svg+xml',
+  '.woff2': 'font/woff2',
+};
+
+/** Allow only the UI's own scripts and server, and forbid framing. */
+const HEADERS = {
+  'Content-Security-Policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'self'; form-action 'none'; frame-ancestors 'none'",
+  'Referrer-Policy': 'same-origin',
+  'X-Content-Type-Options': 'nosniff',
+  Vary: 'Accept-Encoding',
+};
+
+/** These need no token: the UI prompts for one. */
+export const WEB_UI_ROUTES = ['/', '/ui', '/ui/*'] as const;
+
+export function addWebUi(
+  instance: FastifyInstance,
+  notFound: (request: FastifyRequest, reply: FastifyReply) => FastifyReply,
+  folder = FOLDER,
+): void {
+  let files: ReadonlyMap<string, PageFile> | undefined;
+  const serve = (request: FastifyRequest, reply: FastifyReply): FastifyReply => {
+    files ??= readFiles(folder);
+    const path = request.url.replace(/[?#].*$/s, '').replace(/^\/ui\/?/, '');
+    const file = path === 'index.html' ? undefined : files.get(path);
+    if (file !== undefined) return send(request, reply, file, 'public, max-age=31536000, immutable');
+    const index = files.get('index.html');
+    // All other paths are client-side routes.
+    if (index === undefined || path.startsWith('assets/')) return notFound(request, reply);
+    const html = index.bytes.toString().replace('<base href="./">', () => `<base href="${relativeRoot(request.url)}">`);
+    return send(request, reply, { ...index, bytes: Buffer.from(html), zipped: null }, 'no-cache');
+  };
+  for (const route of WEB_UI_ROUTES.slice(1)) instance.get(route, serve);
+  // A relative redirect works behind a proxy that adds a path prefix, and gives uptime checks a non-error status.
+  instance.get('/', (_request, reply) => reply.redirect('ui/', 302));
+}
+
+/** The relative path from a UI URL to the UI's root. A proxy may have added an unknown prefix. */
+function relativeRoot(url: string): string {
+  const depth = url.replace(/[?#].*$/s, '').split('/').length - 3;
+  return depth < 0 ? 'ui/' : './'.concat('../'.repeat(depth));
+}
+
+function send(request: FastifyRequest, reply: FastifyReply, file: PageFile, caching: string): FastifyReply {
+  const isZipped = file.zipped !== null && /\bgzip\b/.test(String(request.headers['accept-encoding']));
+  reply.headers({ ...HEADERS, 'Content-Type': file.type, 'Cache-Control': caching });
+  if (isZipped) reply.header('Content-Encoding', 'gzip');
+  return reply.send(isZipped ? file.zipped : file.bytes);
+}
+
+function readFiles(folder: string): ReadonlyMap<string, PageFile> {
+  if (!existsSync(folder)) return new Map();
+  const entries = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return new Map(
+    entries.flatMap((name) => {
+      const type = TYPES[extname(name)];
+      if (type === undefined) return [];
+      const bytes = readFileSync(join(folder, name));
+      return [[name, { type, bytes, zipped: type.startsWith('font') ? null : gzipSync(bytes) }] as const];
+    }),
+  );
+}

@@ -1,0 +1,218 @@
+/**
+ * Buffers the messages on job subjects until the cluster has accepted them. Each job has a FIFO queue with one batch in flight, so
+ * a single message goes out at once and batches form only under load. Every message ends in one response: a run, or a counted drop.
+ *
+ *   NATS ──► queue of the job ──► batch ──► log ──► response
+ *                   ▲───── backpressure, no leader ──┘
+ */
+
+import { pauseOn } from '../../base/clock.ts';
+import { CodedError, type ErrorCode, messageOf, noSuch } from '../../base/errors.ts';
+import type { Job } from '../../jobs/job.ts';
+import { RUN_OVERRIDES_BYTES_MAX } from '../../jobs/run.ts';
+import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
+import { overlapMessage } from '../../scheduler/state/runs/apply-enqueue.ts';
+import { problem, problemOf } from '../problem.ts';
+import type { ApiContext, ApiResponse } from '../request.ts';
+import { acceptedEvent, type EventOutcome, type JobEvent, startByEvents } from '../runs/start-by-event.ts';
+import { type DropReason, Drops } from './nats-drops.ts';
+
+export interface JobMessage extends JobEvent {
+  readonly subject: string;
+  /** Empty if the publisher wants no response. */
+  readonly reply: string;
+}
+
+export interface BufferLimits {
+  readonly messages: number;
+  readonly bytes: number;
+}
+
+/** For all jobs of a server together. */
+const LIMITS: BufferLimits = { messages: 200_000, bytes: 128 * 1024 * 1024 };
+/** Must stay well below the ten minutes for which a request id prevents a second run. */
+export const UNAVAILABLE_MS = 60_000;
+export const RETRY_MS = 500;
+export const SHUTDOWN_MS = 10_000;
+
+/** The cluster is at capacity. Messages wait without a time limit. */
+const BACKPRESSURE: ReadonlySet<ErrorCode> = new Set(['overloaded', 'mailbox-full', 'storage-low']);
+/** The cluster does not respond. Messages wait for up to `UNAVAILABLE_MS`. */
+const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
+  'no-leader',
+  'not-leader',
+  'outcome-unknown',
+  'deadline',
+  'thread-died',
+  'stopped',
+]);
+
+interface Buffered {
+  readonly message: JobMessage;
+  readonly arrivedMs: number;
+}
+
+export class MessageBuffer {
+  readonly #context: ApiContext;
+  readonly #respond: (reply: string, answer: ApiResponse) => void;
+  readonly #limits: BufferLimits;
+  readonly #drops: Drops;
+  /** By job name. A batch stays at the front of its queue while it is in flight. */
+  readonly #queues = new Map<string, Buffered[]>();
+  #messages = 0;
+  #bytes = 0;
+  #isClosed = false;
+  #onEmpty: (() => void) | undefined;
+
+  constructor(context: ApiContext, respond: (reply: string, answer: ApiResponse) => void, limits = LIMITS) {
+    this.#context = context;
+    this.#respond = respond;
+    this.#limits = limits;
+    this.#drops = new Drops(context);
+    this.#showSize();
+  }
+
+  add(name: string, message: JobMessage): void {
+    const bytes = bytesOf(message);
+    if (this.#isClosed) return this.#drop(name, message, 'shutdown', STOPPED);
+    if (this.#messages >= this.#limits.messages || this.#bytes + bytes > this.#limits.bytes)
+      return this.#drop(name, message, 'buffer-full', FULL);
+    this.#messages += 1;
+    this.#bytes += bytes;
+    const buffered = { message, arrivedMs: this.#context.clock.monotonic() };
+    const queue = this.#queues.get(name);
+    if (queue === undefined) void this.#work(name, [buffered]);
+    else queue.push(buffered);
+  }
+
+  /** Submits what is buffered for up to `SHUTDOWN_MS`, and drops the rest. */
+  async close(): Promise<void> {
+    if (this.#queues.size > 0) {
+      await new Promise<void>((resolve) => {
+        const timer = this.#context.clock.after(SHUTDOWN_MS, resolve);
+        this.#onEmpty = () => {
+          timer.cancel();
+          resolve();
+        };
+      });
+    }
+    this.#isClosed = true;
+    for (const [name, queue] of this.#queues)
+      for (const { message } of this.#take(queue, queue.length)) this.#drop(name, message, 'shutdown', STOPPED);
+    this.#drops.report();
+  }
+
+  async #work(name: string, queue: Buffered[]): Promise<void> {
+    const { clock } = this.#context;
+    this.#queues.set(name, queue);
+    let respondedMs = clock.monotonic();
+    let isBlocked = false;
+    while (queue.length > 0) {
+      this.#showSize();
+      // One message is enough to find out whether the cluster accepts runs again.
+      const batch = queue.slice(0, isBlocked ? 1 : COMMAND_ITEMS_MAX).map(({ message }) => message);
+      const { job, outcomes } = await this.#submit(name, batch);
+      if (this.#isClosed) return;
+      const errors = this.#settle(name, job, queue, outcomes);
+      const outage = errors.find(({ code }) => UNAVAILABLE.has(code));
+      if (outage === undefined) respondedMs = clock.monotonic();
+      else if (clock.monotonic() - respondedMs >= UNAVAILABLE_MS) this.#expire(name, queue, outage);
+      isBlocked = errors.length > 0;
+      if (isBlocked && queue.length > 0) await pauseOn(clock, RETRY_MS);
+    }
+    this.#queues.delete(name);
+    this.#showSize();
+    if (this.#queues.size === 0) this.#onEmpty?.();
+  }
+
+  /** Never rejects. Returns the outcomes of the first messages, at least one. */
+  async #submit(name: string, batch: readonly JobMessage[]): Promise<{ job?: Job; outcomes: readonly EventOutcome[] }> {
+    try {
+      const job = (await this.#context.backend.jobToRun(name, false))?.job;
+      if (job === undefined) throw new CodedError('not-found', noSuch('job', name));
+      return { job, outcomes: await startByEvents(this.#context, job, batch) };
+    } catch (error) {
+      return { outcomes: batch.map(() => ({ type: 'failed', error })) };
+    }
+  }
+
+  /** Responds to messages with a final outcome. The others stay at the front of the queue; returns their errors. */
+  #settle(name: string, job: Job | undefined, queue: Buffered[], outcomes: readonly EventOutcome[]): CodedError[] {
+    const errors: CodedError[] = [];
+    const kept: Buffered[] = [];
+    for (const [place, buffered] of queue.splice(0, outcomes.length).entries()) {
+      const outcome = outcomes[place] as EventOutcome;
+      if (outcome.type === 'failed' && isTransient(outcome.error)) {
+        errors.push(outcome.error);
+        kept.push(buffered);
+      } else {
+        this.#release(buffered);
+        this.#finish(name, job, buffered.message, outcome);
+      }
+    }
+    if (kept.length > 0) queue.unshift(...kept);
+    return errors;
+  }
+
+  #finish(name: string, job: Job | undefined, message: JobMessage, outcome: EventOutcome): void {
+    if (outcome.type === 'run') return this.#reply(message, acceptedEvent(outcome));
+    const answer = problemOf(outcome.error, this.#context.log, 'a NATS message failed', { job: name });
+    if (outcome.isRepeated === true) return this.#reply(message, answer);
+    this.#drop(name, message, reasonOf(outcome.error, job, message), answer);
+  }
+
+  #expire(name: string, queue: Buffered[], { code, message: detail }: CodedError): void {
+    const oldMs = this.#context.clock.monotonic() - UNAVAILABLE_MS;
+    const young = queue.findIndex(({ arrivedMs }) => arrivedMs > oldMs);
+    const answer = problem(code, detail);
+    for (const { message } of this.#take(queue, young === -1 ? queue.length : young))
+      this.#drop(name, message, 'unavailable', answer);
+  }
+
+  #take(queue: Buffered[], count: number): readonly Buffered[] {
+    const taken = queue.splice(0, count);
+    for (const buffered of taken) this.#release(buffered);
+    return taken;
+  }
+
+  #release({ message }: Buffered): void {
+    this.#messages -= 1;
+    this.#bytes -= bytesOf(message);
+  }
+
+  #drop(job: string, message: JobMessage, reason: DropReason, answer: ApiResponse): void {
+    const { detail } = answer.body as { readonly detail: string };
+    this.#drops.add({ job, reason, subject: message.subject, error: detail });
+    this.#reply(message, answer);
+  }
+
+  #reply({ reply }: JobMessage, answer: ApiResponse): void {
+    if (reply !== '') this.#respond(reply, answer);
+  }
+
+  #showSize(): void {
+    this.#context.metrics.gauge('carillon_nats_messages_buffered', this.#messages);
+  }
+}
+
+const FULL = problem('overloaded', 'the NATS message buffer of this server is full: publish the message again later');
+const STOPPED = problem(
+  'stopped',
+  'the server stopped before the run was confirmed: publish the message again with the same Nats-Msg-Id',
+);
+
+function bytesOf({ body, subject, reply, requestId }: JobMessage): number {
+  return body.byteLength + subject.length + reply.length + requestId.length;
+}
+
+function isTransient(error: unknown): error is CodedError {
+  return error instanceof CodedError && (BACKPRESSURE.has(error.code) || UNAVAILABLE.has(error.code));
+}
+
+function reasonOf(error: unknown, job: Job | undefined, { body }: JobMessage): DropReason {
+  const code = error instanceof CodedError ? error.code : 'internal';
+  if (code === 'too-large' || (code === 'invalid' && body.byteLength > RUN_OVERRIDES_BYTES_MAX)) return 'too-large';
+  if (code === 'invalid') return 'invalid';
+  if (code === 'not-found' && job?.disabled === true) return 'disabled';
+  return job !== undefined && messageOf(error) === overlapMessage(job) ? 'overlap' : 'refused';
+}

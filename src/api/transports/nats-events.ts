@@ -1,0 +1,100 @@
+/**
+ * Event streams over NATS: one message per event on the client's reply subject, then an empty message. The
+ * `Carillon-Event` header holds the resume cursor. Each message has its own reply subject, where NATS reports "no
+ * responders" once the client has gone.
+ *
+ * That fails for a client that uses a plain request, whose library keeps one wildcard subscription, `_INBOX.x.*`, and
+ * discards later messages. So the server first probes a sibling of the reply subject. If the probe is received, an
+ * endless stream stops after a minute, and a client that is still listening reconnects.
+ */
+import type { ServiceMsg } from '@nats-io/services';
+import { headers as createHeaders, createInbox, type NatsConnection, nuid } from 'nats';
+import type { Clock } from '../../base/clock.ts';
+import { CodedError } from '../../base/errors.ts';
+import { writeJson } from '../json.ts';
+import type { ApiResponse, StreamEvent } from '../request.ts';
+import { limitHeader } from './header-limit.ts';
+
+export const EVENT_HEADER = 'Carillon-Event';
+/** The NATS "no responders" status. */
+export const NO_RESPONDERS = 503;
+
+/** The default `max_payload` of NATS. */
+const PAYLOAD_BYTES = 1024 * 1024;
+/** Space reserved for an event's headers, whose ID holds up to 100 offsets. */
+const HEADERS_BYTES = 4 * 1024;
+/** Heartbeat, which keeps clients from timing out. */
+const HEARTBEAT = '{"type":"waiting"}';
+/** Lifetime of an endless stream if a client disconnect cannot be detected. */
+export const UNMONITORED_STREAM_MS = 60_000;
+
+const PROBE_SUFFIX = '.beside';
+const EVENT_SUFFIX = '.here';
+
+type StreamResponse = Pick<ApiResponse, 'isEndless' | 'headers'> & { readonly events: AsyncGenerator<StreamEvent> };
+
+export class NatsEvents {
+  readonly #clock: Clock;
+  readonly #open = new Map<ServiceMsg, () => void>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Rejects if the event stream fails. */
+  async send(connection: NatsConnection, request: ServiceMsg, answer: StreamResponse): Promise<void> {
+    const { events, isEndless = false } = answer;
+    const { reply } = request;
+    if (reply === undefined || reply === '') return;
+    let hasSubscriber = true;
+    const end = (): void => void events.return(undefined).catch(() => {});
+    const stop = (): void => {
+      hasSubscriber = false;
+      end();
+    };
+    this.#open.set(request, stop);
+    const expiry = isEndless ? this.#clock.after(UNMONITORED_STREAM_MS, end) : undefined;
+    const inbox = createInbox();
+    const answers = connection.subscribe(`${inbox}.*`, {
+      callback: (error, message) => {
+        if (error === null && message.headers?.code !== NO_RESPONDERS) return;
+        // No wildcard subscription, so a disconnect will be detected.
+        if (error === null && message.subject.endsWith(PROBE_SUFFIX)) expiry?.cancel();
+        else stop();
+      },
+    });
+    if (isEndless) connection.publish(reply.replace(/[^.]*$/, nuid.next()), '', { reply: inbox + PROBE_SUFFIX });
+    // As over HTTP, the response headers come once, at the start.
+    const unsent = Object.entries(answer.headers);
+    try {
+      for await (const item of events) {
+        if (!hasSubscriber) break;
+        const headers = createHeaders();
+        for (const [name, value] of unsent.splice(0)) headers.set(name, limitHeader(value));
+        if (item !== null && item.id !== '') headers.set(EVENT_HEADER, item.id);
+        const text = item === null ? HEARTBEAT : writeJson(item.event);
+        const bytesMax = connection.info?.max_payload ?? PAYLOAD_BYTES;
+        // The id is a cursor that grows with the number of attempts, and cannot be truncated.
+        if (Buffer.byteLength(text) + (item?.id.length ?? 0) + HEADERS_BYTES > bytesMax) {
+          const detail = `an event exceeds the NATS message limit of ${bytesMax} bytes: raise max_payload, or use HTTP`;
+          throw new CodedError('too-large', detail);
+        }
+        connection.publish(reply, text, { reply: inbox + EVENT_SUFFIX, headers });
+        // Wait until NATS has the message, so that nothing accumulates here.
+        await connection.flush();
+      }
+      if (hasSubscriber) connection.publish(reply, '');
+    } finally {
+      expiry?.cancel();
+      this.#open.delete(request);
+      answers.unsubscribe();
+    }
+  }
+
+  /** Stops all streams and returns their requests. */
+  close(): readonly ServiceMsg[] {
+    const requests = [...this.#open.keys()];
+    for (const stop of this.#open.values()) stop();
+    return requests;
+  }
+}

@@ -1,0 +1,147 @@
+/** Handles NATS API requests: parses each for `dispatch.ts` and sends its response. */
+import type { ServiceMsg } from '@nats-io/services';
+import { headers as createHeaders, Match, type NatsConnection } from 'nats';
+import { CodedError, messageOf } from '../../base/errors.ts';
+import type { Log } from '../../base/telemetry.ts';
+import { CALLER_HEADER } from '../http-constants.ts';
+import { parseJson, shorten, writeJson } from '../json.ts';
+import { problem, problemOf } from '../problem.ts';
+import type { ApiContext, ApiRequest, ApiResponse, Operation } from '../request.ts';
+import { UNTIL_HEADER } from '../request-deadline.ts';
+import { limitHeader } from './header-limit.ts';
+import { NatsEvents } from './nats-events.ts';
+import { readNatsCaller } from './read-caller.ts';
+import { type SerializedResponse, truncateResponse } from './truncate-response.ts';
+
+/** Maximum concurrent requests. Requests that wait for a run have their own, lower limit. */
+const IN_FLIGHT_MAX = 20_000;
+/** Space reserved for headers in a response message. */
+const HEADERS_BYTES = 4_096;
+
+export type TransportContext = Pick<ApiContext, 'clock' | 'log' | 'metrics' | 'operations'>;
+export type Dispatch = (operation: Operation, request: ApiRequest) => Promise<ApiResponse>;
+
+export class NatsRequests {
+  readonly #context: TransportContext;
+  readonly #answer: Dispatch;
+  /** Rate-limited, for problems that can affect many requests at once. */
+  readonly #log: Log;
+  readonly #connection: () => NatsConnection | undefined;
+  readonly #events: NatsEvents;
+  #inFlight = 0;
+  #idle: (() => void) | undefined;
+
+  constructor(context: TransportContext, perform: Dispatch, log: Log, connection: () => NatsConnection | undefined) {
+    this.#context = context;
+    this.#events = new NatsEvents(context.clock);
+    this.#answer = perform;
+    this.#log = log;
+    this.#connection = connection;
+  }
+
+  /** Requests are handled concurrently, so a long run blocks no other. Returns the response that was sent. */
+  async answer(operation: Operation, message: ServiceMsg): Promise<ApiResponse> {
+    if (this.#inFlight >= IN_FLIGHT_MAX)
+      return this.#refuse(message, problem('overloaded', `${IN_FLIGHT_MAX} requests are already in flight`));
+    this.#inFlight += 1;
+    try {
+      const answer = await this.#perform(operation, message);
+      const connection = this.#connection();
+      if (connection === undefined) return answer;
+      if (answer.events !== undefined) {
+        await this.#events.send(connection, message, { ...answer, events: answer.events });
+        return answer;
+      }
+      const bytesMax = (connection.info?.max_payload ?? 1024 * 1024) - HEADERS_BYTES;
+      const fitting = truncateResponse(operation, answer, bytesMax);
+      this.#write(message, fitting);
+      return fitting.answer;
+    } catch (error) {
+      return this.#refuse(message, this.#errorResponse('a response could not be written', message, error));
+    } finally {
+      this.#inFlight -= 1;
+      if (this.#inFlight === 0) this.#idle?.();
+    }
+  }
+
+  /** Ends event streams, then waits up to `graceMs` for in-flight requests. */
+  untilIdle(graceMs: number): Promise<void> {
+    for (const message of this.#events.close()) {
+      this.#refuse(message, problem('stopped', 'this server is shutting down: send the request again to resume'));
+    }
+    if (this.#inFlight === 0) return Promise.resolve();
+    return new Promise((resolve) => {
+      const timer = this.#context.clock.after(graceMs, resolve);
+      this.#idle = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+  }
+
+  async #perform(operation: Operation, message: ServiceMsg): Promise<ApiResponse> {
+    try {
+      return await this.#answer(operation, readNatsRequest(operation, message));
+    } catch (error) {
+      return this.#errorResponse('a request could not be read', message, error);
+    }
+  }
+
+  /** Always try to respond, or the client waits for its full timeout. */
+  #refuse(message: ServiceMsg, answer: ApiResponse): ApiResponse {
+    try {
+      this.#write(message, { answer, text: writeJson(answer.body) });
+    } catch (lost) {
+      this.#log.warn('an answer was lost', { subject: message.subject, error: messageOf(lost) });
+    }
+    return answer;
+  }
+
+  #errorResponse(what: string, { subject }: ServiceMsg, error: unknown): ApiResponse {
+    return problemOf(error, this.#context.log, what, { subject });
+  }
+
+  #write(message: ServiceMsg, { answer, text }: SerializedResponse): void {
+    if (this.#connection()?.isClosed() !== false) return;
+    const headers = createHeaders();
+    for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));
+    if (answer.isProblem === true) {
+      message.respondError(answer.status, errorLineOf(answer), text, { headers });
+    } else {
+      message.respond(text, { headers });
+    }
+  }
+}
+
+/** The detail of a problem, for the header `Nats-Service-Error`. */
+export function errorLineOf({ body }: ApiResponse): string {
+  return shorten((body as { readonly detail: string }).detail.replace(/[\r\n]+/g, ' '), 500);
+}
+
+/** For operations with a `body`, the message is that body. Otherwise it is an object with the name, ID and query. */
+function readNatsRequest(operation: Operation, { headers, data: body }: ServiceMsg): ApiRequest {
+  const header = (name: string): string | undefined => headers?.get(name, Match.IgnoreCase) || undefined;
+  const bare = {
+    // Match case-sensitively: NATS writes exactly this spelling, and a client could send others.
+    by: readNatsCaller(header(CALLER_HEADER), headers?.get('Nats-Request-Info') || undefined),
+    requestId: header('Nats-Msg-Id'),
+    ifMatch: header('If-Match'),
+    ifNoneMatch: header('If-None-Match'),
+    until: header(UNTIL_HEADER),
+    authorization: header('Authorization'),
+    isCommandLine: header('Nats-Msg-Id') !== undefined,
+    query: {},
+    body,
+    name: '',
+    id: '',
+  };
+  if (operation.body !== undefined || body.byteLength === 0) return bare;
+  const value = parseJson(body);
+  if (value === null || typeof value !== 'object' || Array.isArray(value))
+    throw new CodedError('invalid', 'the body is not a JSON object: send {"name": …} with any other fields');
+  const { name = '', id = '', ...query } = value as { readonly name?: unknown; readonly id?: unknown };
+  if (typeof name === 'string' && typeof id === 'string') return { ...bare, query, name, id };
+  const [field, wrong] = typeof name === 'string' ? ['id', id] : ['name', name];
+  const fault = { field, value: wrong, allowed: 'a string', message: 'is not a string' };
+  throw new CodedError('invalid', `${field} is not a string`, { faults: [fault] });
+}

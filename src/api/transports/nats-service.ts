@@ -1,0 +1,278 @@
+/**
+ * The NATS transport: a micro service `carillon` on `carillon.<cluster>.api.<noun>.<verb>`, in a queue group across all
+ * servers, with the same JSON as HTTP. It reconnects forever, and clients retry lost responses with the same request
+ * ID. The library stops the whole service when any subscription is denied, so it is restarted periodically: NATS does
+ * not announce permission changes.
+ */
+import { type ServiceMsg, Svcm } from '@nats-io/services';
+import { type NatsConnection, PermissionViolationError, type Status } from 'nats';
+import type { Timer } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
+import type { Log } from '../../base/telemetry.ts';
+import { dialNats } from '../../cluster/nats/nats-dial.ts';
+import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
+import { BusyServers } from '../../cluster/nats/reconnect-backoff.ts';
+import { dispatchRequest } from '../dispatch.ts';
+import { notReadyYet } from '../problem.ts';
+import type { ApiContext, Operation } from '../request.ts';
+import { type Dispatch, NatsRequests, type TransportContext } from './nats-requests.ts';
+import { EndpointStats } from './nats-stats.ts';
+import { JobSubjects } from './nats-subjects.ts';
+
+interface NatsServiceOptions extends TransportOptions {
+  readonly context: ApiContext;
+}
+
+interface TransportOptions {
+  readonly context: TransportContext;
+  readonly cluster: string;
+  readonly nodeName: string;
+  readonly version: string;
+  readonly door: NatsEndpoint;
+}
+
+export interface NatsService {
+  /** Resolves at the first connection; the node does not wait for it. */
+  readonly connected: Promise<void>;
+  /** A server that is not ready leaves the queue group; see `nats-queue-group.ts`. Initially true. */
+  setReady(isReady: boolean): void;
+  /** Leaves the group, submits buffered messages, waits up to `graceMs` for in-flight requests, then disconnects. */
+  stop(graceMs: number): Promise<void>;
+}
+
+export function startNatsService(options: NatsServiceOptions): NatsService {
+  const { context, cluster } = options;
+  const subjects = new JobSubjects(context, queueOf(cluster));
+  return new NatsApiService(options, (operation, call) => dispatchRequest(context, 'nats', operation, call), subjects);
+}
+
+/** For a server that has no cluster yet: answers every request with what the server is waiting for. */
+export function startWaitingNatsService(options: TransportOptions & { readonly reason: () => string }): NatsService {
+  return new NatsApiService(options, async () => notReadyYet(options.reason()));
+}
+
+const RETRY_MS = 1_000;
+/** Delay before restarting a service that stopped unexpectedly. */
+const RESTART_MS = 5_000;
+const LINES_PER_MINUTE = 6;
+/** Extra time at shutdown for NATS to confirm that the service has left. */
+const LEAVE_MS = 500;
+
+/** The service's own subjects, which no job can subscribe to. */
+const SERVICE_SUBJECT = /^(carillon\.|\$)/;
+
+type Service = Awaited<ReturnType<Svcm['add']>>;
+
+class NatsApiService implements NatsService {
+  readonly connected: Promise<void>;
+  readonly #options: TransportOptions;
+  readonly #log: Log;
+  readonly #requests: NatsRequests;
+  readonly #subjects: JobSubjects | null;
+  #resolveConnected: () => void = () => {};
+  #connection: NatsConnection | undefined;
+  #service: Service | undefined;
+  /** The service stopped unexpectedly and has not been restarted successfully. */
+  #hasEnded = false;
+  #isReady = true;
+  readonly #stopping = new AbortController();
+  readonly #busy = new BusyServers();
+  #retry: Timer | undefined;
+  #restart: Timer | undefined;
+  /** Serialises starting and stopping the service. */
+  #changes: Promise<void> = Promise.resolve();
+
+  /** `subjects` is null if this server cannot start jobs. */
+  constructor(options: TransportOptions, answer: Dispatch, subjects: JobSubjects | null = null) {
+    this.#options = options;
+    this.#subjects = subjects;
+    this.#log = rateLimited(options.context.log, options.context.clock, LINES_PER_MINUTE);
+    this.#requests = new NatsRequests(options.context, answer, this.#log, () => this.#connection);
+    this.connected = new Promise((resolve) => {
+      this.#resolveConnected = resolve;
+    });
+    this.#gauge(0);
+    void this.#connect();
+  }
+
+  get #isStopped(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  setReady(isReady: boolean): void {
+    if (this.#isReady === isReady) return;
+    this.#isReady = isReady;
+    this.#change();
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    this.#stopping.abort();
+    this.#retry?.cancel();
+    this.#restart?.cancel();
+    this.#change();
+    await this.#subjects?.close();
+    await new Promise<void>((resolve) => {
+      // A hung NATS server never confirms.
+      const timer = this.#options.context.clock.after(graceMs + LEAVE_MS, resolve);
+      void this.#leave(graceMs).finally(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+    await this.#connection?.close();
+    this.#gauge(0);
+  }
+
+  async #leave(graceMs: number): Promise<void> {
+    await this.#changes;
+    await this.#requests.untilIdle(graceMs);
+    // Flush responses before closing. If the connection is already gone, they cannot be delivered anyway.
+    await this.#connection?.flush().catch(() => {});
+  }
+
+  async #connect(): Promise<void> {
+    const { door, nodeName, context } = this.#options;
+    try {
+      const connection = await dialNats(door, `${nodeName}/api`, this.#stopping.signal, this.#busy);
+      if (this.#isStopped) return void (await connection.close());
+      this.#connection = connection;
+      this.#gauge(1);
+      // Watch immediately: the connection may drop before the service has started.
+      const ended = this.#watch(connection);
+      this.#change();
+      await this.#changes;
+      this.#resolveConnected();
+      await ended;
+    } catch (error) {
+      this.#log.warn('NATS cannot be reached', { servers: door.servers.join(','), error: messageOf(error) });
+    }
+    if (this.#isStopped) return;
+    this.#gauge(0);
+    this.#retry = context.clock.after(RETRY_MS, () => void this.#connect());
+  }
+
+  /** Returns when the connection closes; the client library reconnects forever. */
+  async #watch(connection: NatsConnection): Promise<void> {
+    for await (const status of connection.status()) this.#onStatus(status);
+  }
+
+  #onStatus(status: Status): void {
+    switch (status.type) {
+      case 'disconnect':
+        this.#gauge(0);
+        this.#subjects?.noteDisconnect();
+        if (!this.#isStopped) this.#log.warn('NATS is away', { server: status.server });
+        return;
+      case 'reconnect':
+        this.#gauge(1);
+        this.#log.info('NATS is back', { server: status.server });
+        // Permissions may have changed.
+        return this.#change();
+      case 'error': {
+        const { error } = status;
+        // A denied subscription must stop the service, which logs it once rather than per subject. The library misses
+        // this if the error omits the queue name, as NATS 2.9 does on reload.
+        if (error instanceof PermissionViolationError && error.operation === 'subscription') {
+          // Subscriptions to job subjects report their own errors.
+          if (SERVICE_SUBJECT.test(error.subject)) void this.#service?.stop(error);
+          return;
+        }
+        return this.#log.warn('NATS reports an error', { error: error.message });
+      }
+      default:
+      // The client library handles the rest.
+    }
+  }
+
+  #change(): void {
+    this.#changes = this.#changes
+      .then(() => this.#applyChange())
+      .catch((error: unknown) => {
+        this.#options.context.log.error('the NATS service could not be changed', { error: messageOf(error) });
+      });
+  }
+
+  async #applyChange(): Promise<void> {
+    const connection = this.#connection;
+    const isWanted = this.#isReady && !this.#isStopped;
+    this.#subjects?.use(isWanted && connection?.isClosed() === false ? connection : null);
+    if (!isWanted && this.#service !== undefined) {
+      const service = this.#service;
+      this.#service = undefined;
+      if (connection?.isClosed() === false) await service.stop();
+    }
+    if (!isWanted || connection === undefined || connection.isClosed()) return;
+    if (this.#service !== undefined && !this.#service.isStopped) return;
+    const { cluster, version } = this.#options;
+    const queue = queueOf(cluster);
+    const description = `Carillon's API, cluster ${cluster}`;
+    const service = await new Svcm(withoutClosedPromise(connection)).add({
+      name: 'carillon',
+      version,
+      description,
+      queue,
+    });
+    const stats = new EndpointStats();
+    stats.serve(service);
+    for (const operation of this.#options.context.operations) {
+      const { nats: subject } = operation;
+      if (subject === null) continue;
+      service.addEndpoint(endpointOf(subject), {
+        subject: `carillon.${cluster}.api.${subject}`,
+        queue,
+        handler: (error, message) => {
+          if (error === null) void this.#answer(operation, message, stats);
+        },
+      });
+    }
+    this.#service = service;
+    void service.stopped.then((error) => this.#onServiceEnd(service, connection, error));
+    await connection.flush();
+    if (this.#hasEnded && !service.isStopped) {
+      this.#hasEnded = false;
+      this.#log.info('the NATS service answers again');
+    }
+  }
+
+  async #answer(operation: Operation, message: ServiceMsg, stats: EndpointStats): Promise<void> {
+    const { clock } = this.#options.context;
+    const startedMs = clock.monotonic();
+    const answer = await this.#requests.answer(operation, message);
+    stats.add(endpointOf(operation.nats ?? ''), answer, clock.monotonic() - startedMs);
+  }
+
+  /** Restarts a service that stopped unexpectedly. If its connection closed, the next connection restarts it. */
+  #onServiceEnd(service: Service, connection: NatsConnection, error: Error | null): void {
+    if (this.#service !== service) return;
+    this.#service = undefined;
+    if (this.#isStopped || connection.isClosed()) return;
+    this.#hasEnded = true;
+    this.#log.warn(`the NATS service has ended: it is started again in ${RESTART_MS / 1_000} s`, {
+      error: error?.message ?? 'no reason was given',
+    });
+    this.#restart?.cancel();
+    this.#restart = this.#options.context.clock.after(RESTART_MS, () => this.#change());
+  }
+
+  #gauge(value: number): void {
+    this.#options.context.metrics.gauge('carillon_nats_connected', value, { connection: 'api' });
+  }
+}
+
+/** The queue group of all the cluster's servers. */
+function queueOf(cluster: string): string {
+  return `carillon-${cluster}`;
+}
+
+function endpointOf(subject: string): string {
+  return subject.replace('.', '-');
+}
+
+/**
+ * Hides `closed()` from the library, whose wait on it would keep every stopped service in memory until the connection
+ * closes. The service still notices a close through its subscriptions.
+ */
+function withoutClosedPromise(connection: NatsConnection): NatsConnection {
+  return Object.create(connection, { closed: { value: () => new Promise(() => {}) } });
+}

@@ -1,0 +1,171 @@
+/**
+ * Subscribes to the jobs' `nats_subjects` and starts a run for each message. All servers share a queue group, so each
+ * message reaches one of them. Subscriptions are updated whenever a job with subjects changes.
+ */
+import { headers as createHeaders, type Msg, type MsgHdrs, type NatsConnection, type Subscription } from 'nats';
+import { messageOf } from '../../base/errors.ts';
+import { sha256Hex } from '../../base/hash.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
+import type { Log } from '../../base/telemetry.ts';
+import { shorten, writeJson } from '../json.ts';
+import type { ApiContext, ApiResponse } from '../request.ts';
+import { limitHeader } from './header-limit.ts';
+import { type JobMessage, MessageBuffer } from './nats-buffer.ts';
+import { errorLineOf } from './nats-requests.ts';
+import { readNatsCaller } from './read-caller.ts';
+
+const RETRY_MS = 500;
+const LINES_PER_MINUTE = 6;
+/** How long to wait at shutdown for subscriptions to drain. */
+const DRAIN_MS = 500;
+const DISCONNECTS = 'carillon_nats_subject_disconnects_total';
+/**
+ * The publisher chooses the reply subject, but the response is sent with the permissions of the server. On these subjects it would be
+ * an API request, a message between nodes, or a command to NATS.
+ */
+const RESERVED = /^(carillon\.|\$)/;
+
+export class JobSubjects {
+  readonly #context: ApiContext;
+  readonly #queue: string;
+  readonly #log: Log;
+  #jobs: ReadonlyMap<string, readonly string[]> = new Map();
+  readonly #subscriptions = new Map<string, Subscription>();
+  #connection: NatsConnection | null = null;
+  #stopListening: (() => void) | null = null;
+  #index = 0;
+  #reading: Promise<void> = Promise.resolve();
+  readonly #buffer: MessageBuffer;
+  /** Kept after `use(null)`: buffered messages still get their responses. */
+  #responding: NatsConnection | null = null;
+  #drained: Promise<unknown> = Promise.resolve();
+
+  constructor(context: ApiContext, queue: string) {
+    this.#context = context;
+    this.#queue = queue;
+    this.#log = rateLimited(context.log, context.clock, LINES_PER_MINUTE);
+    this.#buffer = new MessageBuffer(context, (reply, answer) => this.#respond(reply, answer));
+    context.metrics.count(DISCONNECTS, {}, 0);
+  }
+
+  /** Null stops consuming messages. */
+  use(connection: NatsConnection | null): void {
+    if (this.#connection !== connection) {
+      // Unlike `unsubscribe`, this still delivers the messages that NATS has already sent.
+      const draining = [...this.#subscriptions.values()].map((subscription) => subscription.drain());
+      this.#drained = Promise.allSettled(draining);
+      this.#subscriptions.clear();
+    }
+    this.#connection = connection;
+    if (connection === null) {
+      this.#stopListening?.();
+      this.#stopListening = null;
+      return;
+    }
+    this.#responding = connection;
+    // Check on every change: after a snapshot, the new state is readable only a moment after its notification.
+    this.#stopListening ??= this.#context.backend.listen(() => {
+      if (this.#context.backend.subjectsIndex() !== this.#index) this.#read();
+    });
+    this.#subscribe();
+  }
+
+  /** NATS discards what it had queued for a lost connection, such as a slow consumer, and does not say how much that was. */
+  noteDisconnect(): void {
+    if (this.#subscriptions.size === 0) return;
+    this.#context.metrics.count(DISCONNECTS);
+    this.#log.warn('disconnected from NATS: messages on job subjects may have been lost');
+  }
+
+  /** Unsubscribes, and settles all buffered messages. */
+  async close(): Promise<void> {
+    this.use(null);
+    await new Promise<void>((resolve) => {
+      const timer = this.#context.clock.after(DRAIN_MS, resolve);
+      void this.#drained.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+    await this.#buffer.close();
+  }
+
+  /** Reads are serialised; the next one picks up whatever this one missed. */
+  #read(): void {
+    this.#reading = this.#reading.then(async () => {
+      const { backend, clock } = this.#context;
+      try {
+        const index = backend.subjectsIndex();
+        if (index === this.#index) return;
+        this.#jobs = index === 0 ? new Map() : await backend.subjects();
+        this.#index = index;
+        this.#subscribe();
+      } catch (error) {
+        this.#log.warn('job subjects cannot be read yet', { error: messageOf(error) });
+        clock.after(RETRY_MS, () => {
+          if (this.#connection !== null) this.#read();
+        });
+      }
+    });
+  }
+
+  #subscribe(): void {
+    const connection = this.#connection;
+    if (connection === null || connection.isClosed()) return;
+    for (const [subject, subscription] of this.#subscriptions) {
+      if (this.#jobs.has(subject) && !subscription.isClosed()) continue;
+      subscription.unsubscribe();
+      this.#subscriptions.delete(subject);
+    }
+    for (const subject of this.#jobs.keys()) {
+      if (this.#subscriptions.has(subject)) continue;
+      const callback = (error: Error | null, message: Msg): void => {
+        if (error !== null) this.#log.warn(`NATS denied the subscription to ${subject}`, { error: error.message });
+        else for (const name of this.#jobs.get(subject) ?? []) this.#buffer.add(name, this.#copyOf(message));
+      };
+      this.#subscriptions.set(subject, connection.subscribe(subject, { queue: this.#queueOf(subject), callback }));
+    }
+  }
+
+  /** NATS delivers a message once per queue group, so wildcard subjects, which can overlap others, get their own. */
+  #queueOf(subject: string): string {
+    return /[*>]/.test(subject) ? `${this.#queue}-${sha256Hex(subject).slice(0, 16)}` : this.#queue;
+  }
+
+  /** The data of a `Msg` is a view that would keep a whole chunk of the socket in memory. */
+  #copyOf(message: Msg): JobMessage {
+    const { subject, data, reply = '' } = message;
+    const headers = headersOf(message);
+    return {
+      subject,
+      reply: RESERVED.test(reply) ? '' : reply,
+      body: Buffer.from(data),
+      requestId: headers?.get('Nats-Msg-Id') || this.#context.makeRequestId(),
+      by: { ...readNatsCaller(undefined, headers?.get('Nats-Request-Info') || undefined), name: subject.slice(0, 100) },
+    };
+  }
+
+  /** Errors have the same headers as those of the API. */
+  #respond(reply: string, answer: ApiResponse): void {
+    const headers = createHeaders();
+    try {
+      for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));
+      if (answer.isProblem === true) {
+        headers.set('Nats-Service-Error-Code', String(answer.status));
+        headers.set('Nats-Service-Error', errorLineOf(answer));
+      }
+      this.#responding?.publish(reply, writeJson(answer.body), { headers });
+    } catch (error) {
+      this.#log.warn('a response could not be sent', { reply: shorten(reply, 100), error: messageOf(error) });
+    }
+  }
+}
+
+/** Malformed headers are ignored. An exception in a subscription callback would abort the parsing of the messages behind it. */
+function headersOf(message: Msg): MsgHdrs | undefined {
+  try {
+    return message.headers;
+  } catch {
+    return undefined;
+  }
+}

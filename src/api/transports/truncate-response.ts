@@ -1,0 +1,143 @@
+/**
+ * Truncates responses to fit in a NATS message. An error after a write would suggest that nothing was done, so the
+ * least important parts are dropped with a warning: first outputs, then results, job fields and list items. Pageable
+ * lists are never cut; the client must request a smaller page.
+ */
+
+import { type JsonOut, writeJson } from '../json.ts';
+import type { OperationDefinition } from '../operation-definition.ts';
+import { problem } from '../problem.ts';
+import { type ApiResponse, warningHeader } from '../request.ts';
+
+type Fields = Readonly<Record<string, JsonOut | undefined>>;
+
+interface Truncation {
+  readonly warning: string;
+  /** Shrinks the relevant parts of a body to about `bytes`. */
+  readonly apply: (body: JsonOut, bytes: number) => JsonOut;
+  /** Fractions of the message size to try, in order. More attempts would delay other clients. */
+  readonly shares: readonly number[];
+}
+
+/** JSON escaping can expand a character to six bytes. */
+const OUTPUTS: Truncation = { warning: 'outputs are truncated', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
+const RESULTS: Truncation = { warning: 'function results are omitted', apply: leaveOutResults, shares: [0] };
+const JOBS: Truncation = { warning: 'some job fields are omitted', apply: cutJobs, shares: [0] };
+const LISTS: Truncation = { warning: 'lists are truncated', apply: cutLists, shares: [0.9, 0.5, 0] };
+
+export interface SerializedResponse {
+  readonly answer: ApiResponse;
+  readonly text: string;
+}
+
+/** Returns a `too-large` problem if the response cannot be made to fit. */
+export function truncateResponse(
+  operation: OperationDefinition,
+  answer: ApiResponse,
+  bytesMax: number,
+): SerializedResponse {
+  const fits = (text: string): boolean => Buffer.byteLength(text) <= bytesMax;
+  let { body } = answer;
+  let text = writeJson(body);
+  if (fits(text)) return { answer, text };
+  const warnings: string[] = [];
+  for (const { warning, apply, shares } of cutsOf(operation)) {
+    const whole = { body, text };
+    for (const share of shares) {
+      body = apply(whole.body, share * bytesMax);
+      text = writeJson(body);
+      if (fits(text)) break;
+    }
+    if (text !== whole.text) warnings.push(warning);
+    if (!fits(text)) continue;
+    const reason = `shortened to the ${bytesMax} bytes that NATS carries: ${warnings.join(', ')}`;
+    // First, so that it survives if the header is truncated.
+    const known = answer.headers['Carillon-Warning'];
+    const headers = { ...answer.headers, ...warningHeader(known === undefined ? [reason] : [reason, known]) };
+    return { answer: { ...answer, headers }, text };
+  }
+  const advice = hasPages(operation)
+    ? 'request less with _start and _end, output_size_limit or limit'
+    : 'ask by HTTP, or raise max_payload of the nats-server';
+  const refusal = problem('too-large', `the answer is larger than the ${bytesMax} bytes that NATS carries: ${advice}`);
+  return { answer: refusal, text: writeJson(refusal.body) };
+}
+
+/** Whether the client can page through the response. A write cannot be repeated for that. */
+function hasPages({ isRead, query = {} }: OperationDefinition): boolean {
+  return isRead === true && (Object.hasOwn(query, '_end') || Object.hasOwn(query, 'limit'));
+}
+
+function cutsOf(operation: OperationDefinition): readonly Truncation[] {
+  if (hasPages(operation)) return [OUTPUTS];
+  // A job that was read may be put back, so it must be complete or absent.
+  return operation.isRead === true ? [OUTPUTS, LISTS] : [OUTPUTS, RESULTS, JOBS, LISTS];
+}
+
+/** Response fields that contain executions. Other fields may hold user data. */
+const EXECUTION_FIELDS = ['run', 'executions', 'running'] as const;
+
+function eachExecution(value: JsonOut | undefined, change: (execution: Fields) => Fields): JsonOut | undefined {
+  if (Array.isArray(value)) return value.map((item: JsonOut) => eachExecution(item, change) ?? null);
+  if (!isFields(value)) return value;
+  if (value['job_name'] !== undefined) return change(value);
+  const changed: Record<string, JsonOut | undefined> = { ...value };
+  for (const key of EXECUTION_FIELDS) if (Object.hasOwn(value, key)) changed[key] = eachExecution(value[key], change);
+  return changed;
+}
+
+function cutOutputs(body: JsonOut, bytes: number): JsonOut {
+  let count = 0;
+  eachExecution(body, (execution) => {
+    count += 1;
+    return execution;
+  });
+  const most = Math.floor(bytes / Math.max(1, count));
+  const cut = (execution: Fields): Fields => {
+    const { output } = execution;
+    if (typeof output !== 'string' || output.length <= most) return execution;
+    // Do not split a surrogate pair.
+    const end = output.slice(output.length - most).replace(/^[\udc00-\udfff]/, '');
+    return { ...execution, output: end === '' ? undefined : end, output_truncated: true };
+  };
+  return eachExecution(body, cut) ?? null;
+}
+
+function leaveOutResults(body: JsonOut): JsonOut {
+  return eachExecution(body, (execution) => ({ ...execution, result: null })) ?? null;
+}
+
+/** The essential job fields. Without an executor, a truncated job is rejected if it is put back by mistake. */
+const ESSENTIAL_JOB_FIELDS = [
+  ...['id', 'name', 'schedule', 'timezone', 'parent_job', 'disabled', 'ephemeral', 'status', 'next', 'paused'],
+  ...['uid', 'modified_index', 'run', 'warnings'],
+];
+
+function cutJobs(body: JsonOut): JsonOut {
+  if (Array.isArray(body)) return body.map((item: JsonOut) => cutJobs(item));
+  if (!isFields(body)) return body;
+  if (isFields(body['job'])) return { ...body, job: cutJobs(body['job']) };
+  // `detail` already describes the first error.
+  if (isFields(body['problem'])) return { ...body, problem: { ...body['problem'], errors: undefined } };
+  if (body['executor_config'] === undefined) return body;
+  return Object.fromEntries(ESSENTIAL_JOB_FIELDS.map((key) => [key, body[key]]));
+}
+
+function cutLists(body: JsonOut, bytes: number): JsonOut {
+  if (Array.isArray(body)) {
+    let left = bytes;
+    const end = body.findIndex((item: JsonOut) => {
+      left -= Buffer.byteLength(writeJson(item)) + 1;
+      return left < 0;
+    });
+    return end < 0 ? body : (body.slice(0, end) as JsonOut[]);
+  }
+  if (!isFields(body)) return body;
+  const changed: Record<string, JsonOut | undefined> = { ...body };
+  for (const key of EXECUTION_FIELDS) if (body[key] !== undefined) changed[key] = cutLists(body[key], bytes);
+  return changed;
+}
+
+function isFields(value: JsonOut | undefined): value is Fields {
+  return value !== null && typeof value === 'object' && !Array.isArray(value);
+}

@@ -1,0 +1,215 @@
+/** Serialises runs, executions, fires and nodes for clients: Dkron's fields, with Go's zero values, plus our own. */
+import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/decode.ts';
+import type { OutputHolder } from '../executors/executor.ts';
+import { formatCaller } from '../jobs/caller.ts';
+import type { ExecutionState } from '../jobs/execution.ts';
+import { tagsOfNode } from '../jobs/placement/placement.ts';
+import { isFinished, nameOfCause } from '../jobs/run.ts';
+import type { WorkProgress } from '../jobs/runs/progress.ts';
+import { unescapeKey } from '../jobs/runs/repeat-key.ts';
+import { writeInstant } from '../jobs/schedule/time/instant.ts';
+import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
+import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/model/views.ts';
+import { type JsonOut, RawJson } from './json.ts';
+import { writeOptions } from './raw-options.ts';
+import { lastLine } from './runs/output-text.ts';
+
+/** Output for a response, either complete or its tail. */
+export interface OutputText {
+  readonly text: string;
+  readonly isTruncated: boolean;
+  /** The process that keeps the output open, and so the execution running. */
+  readonly waitsFor?: OutputHolder | undefined;
+  readonly progress?: WorkProgress | undefined;
+}
+
+/** Dkron has `output_truncated` only in lists; we also set it elsewhere when it is true. */
+export function writeExecution(view: ExecutionView, output: OutputText, form: 'single' | 'listed' = 'single'): JsonOut {
+  return {
+    id: view.id,
+    job_name: view.job,
+    started_at: writeInstant(view.startedMs ?? view.assignedMs),
+    finished_at: writeInstantOrZero(isOpen(view.state) ? null : view.finishedMs),
+    success: view.state === 'succeeded',
+    output: output.text === '' ? undefined : output.text,
+    node_name: view.nodeName,
+    // Exceeds 2^53, so it needs a bigint.
+    group: BigInt(view.group),
+    attempt: view.attempt,
+    output_truncated: form === 'listed' || output.isTruncated ? output.isTruncated : undefined,
+    scheduled_at: writeInstantOrNull(view.scheduledAtMs),
+    outcome: isOpen(view.state) ? null : view.state,
+    reason: view.reason,
+    exit_code: view.exitCode,
+    signal: view.signal,
+    run: view.run,
+    result: readResult(view.result),
+    node: view.node,
+    output_bytes: view.outputBytes,
+    waits_for: output.waitsFor && { name: output.waitsFor.name, pid: output.waitsFor.pid },
+    progress: output.progress && { percent: output.progress.percent, text: output.progress.text },
+  };
+}
+
+export function writeRun(view: RunView) {
+  return {
+    id: view.id,
+    job: view.job,
+    cause: nameOfCause(view.cause),
+    state: view.state,
+    reason: view.reason,
+    scheduled_at: writeInstantOrNull(view.scheduledAtMs),
+    created_at: writeInstant(view.createdMs),
+    finished_at: writeInstantOrNull(view.finishedMs),
+    group: BigInt(view.group),
+    targets: view.targets,
+    waiting_since: writeInstantOrNull(view.waitingSinceMs ?? null),
+    ...(view.leftOut === undefined || view.leftOut.count === 0
+      ? {}
+      : { left_out: { ...view.leftOut, reason: 'overlap' } }),
+    ...(view.parents === undefined ? {} : { parents: view.parents.map(writeArrival) }),
+    ...(view.beginsMs === undefined ? {} : { begins_at: writeInstant(view.beginsMs) }),
+    ...(view.key === undefined ? {} : { key: unescapeKey(view.key) }),
+    ...(view.concurrencyKey === undefined ? {} : { concurrency_key: view.concurrencyKey }),
+    ...(view.priority === undefined ? {} : { priority: view.priority }),
+    ...(view.by === undefined ? {} : { by: formatCaller(view.by) }),
+    ...(view.stoppedBy === undefined ? {} : { stopped_by: formatCaller(view.stoppedBy) }),
+    ...(view.updatedBy === undefined ? {} : { updated_by: formatCaller(view.updatedBy) }),
+  } satisfies JsonOut;
+}
+
+/** The completion of a parent job. */
+export function writeArrival({ job, run, state, atMs }: ParentRunEnd) {
+  return { job, run, state, at: writeInstant(atMs) } satisfies JsonOut;
+}
+
+/** The run's overrides, under their job field names. They can be large, so lists omit them. */
+export function writeOverrides({ change }: RunView): Readonly<Record<string, JsonOut>> {
+  if (change === undefined) return {};
+  const { executorConfig, tags } = change;
+  return {
+    given: { ...(executorConfig ? { executor_config: writeOptions(executorConfig) } : {}), ...(tags ? { tags } : {}) },
+  };
+}
+
+export function writeListedRun(
+  { run, nodes, startedMs, tookMs, nextTryMs, telling }: ListedRun,
+  explanation: Readonly<Record<string, JsonOut>>,
+): JsonOut {
+  const line = isFinished(run.state) ? lastLine(telling?.outputTail ?? '') : '';
+  return {
+    ...writeRun(run),
+    ...explanation,
+    nodes,
+    started_at: writeInstantOrNull(startedMs),
+    took_ms: tookMs,
+    ...(nextTryMs === undefined ? {} : { next_try_at: writeInstant(nextTryMs) }),
+    ...(line === '' ? {} : { last_line: line }),
+  };
+}
+
+/** One scheduled time with a run, or a range of times with the same outcome. */
+export function writeFire(view: FireView): Readonly<Record<string, JsonOut>> {
+  const { outcome, reason, index } = view;
+  const madeUp = view.isMadeUp === true ? { made_up: true } : {};
+  if (view.run === null) {
+    return {
+      first: writeInstant(view.firstMs),
+      last: writeInstant(view.lastMs),
+      count: view.count,
+      outcome,
+      reason,
+      ...madeUp,
+      index,
+    };
+  }
+  return {
+    scheduled_at: writeInstant(view.firstMs),
+    outcome,
+    reason,
+    ...madeUp,
+    run: view.run,
+    lateness_ms: view.latenessMs,
+    merged: view.merged,
+    index,
+  };
+}
+
+export function isOpen(state: ExecutionState): boolean {
+  return state === 'assigned' || state === 'started';
+}
+
+/** Embeds a JSON result as a value, or as a string if it is nested too deeply. */
+export function readResult(text: string | null): JsonOut {
+  if (text === null) return null;
+  if (depthOfJson(text) > JSON_DEPTH_MAX) return text;
+  try {
+    const value = JSON.parse(text) as JsonOut;
+    // Keep the original text if parsing changed it, for example by rounding numbers.
+    return JSON.stringify(value) === text ? value : new RawJson(text);
+  } catch {
+    // Return invalid JSON as a string rather than lose it.
+    return text;
+  }
+}
+
+export function writeMember(view: NodeView): Readonly<Record<string, JsonOut>> {
+  return { ...writeLeader(view), id: view.node, statusText: STATUS_TEXTS[statusOf(view)] };
+}
+
+/** A member without `id` and `statusText`, as Dkron's `/v1/leader`. */
+export function writeLeader(view: NodeView): Readonly<Record<string, JsonOut>> {
+  const { host, port } = splitAddress(view.address);
+  return {
+    Name: view.name,
+    Addr: host,
+    Port: port,
+    Tags: tagsOfNode(view),
+    Status: statusOf(view),
+    ProtocolMin: 1,
+    ProtocolMax: 1,
+    ProtocolCur: 1,
+    DelegateMin: 1,
+    DelegateMax: 1,
+    DelegateCur: 1,
+    node: view.node,
+    boot: view.boot,
+    is_server: view.isServer,
+    is_leader: view.isLeader,
+    is_alive: view.isAlive,
+    is_drained: view.isDrained,
+    session: view.session,
+    slots: view.slots,
+    slots_used: view.slotsUsed,
+    version: view.version,
+    address: view.address,
+    executors: view.executors,
+    ...(view.drainedBy === undefined ? {} : { drained_by: formatCaller(view.drainedBy) }),
+  };
+}
+
+/** Serf's member status codes. */
+function statusOf({ isAlive, hasLeft }: NodeView): keyof typeof STATUS_TEXTS {
+  if (isAlive) return 1;
+  return hasLeft ? 3 : 4;
+}
+
+const STATUS_TEXTS = { 1: 'alive', 3: 'left', 4: 'failed' } as const;
+
+function splitAddress(address: string): { readonly host: string; readonly port: number } {
+  const match = /^(?:[a-z]+:\/\/)?\[?(.*?)\]?:([0-9]{1,5})\/?$/.exec(address);
+  return match === null ? { host: address, port: 0 } : { host: match[1] as string, port: Number(match[2]) };
+}
+
+/** Go's zero time. It means "never", as in the `finished_at` of an active execution. */
+const ZERO_TIME = '0001-01-01T00:00:00Z';
+/** The end of year 9999, the last that RFC 3339 allows. */
+const LAST_MS = 253_402_300_799_999;
+
+export function writeInstantOrNull(instantMs: number | null): string | null {
+  return instantMs === null ? null : writeInstant(instantMs);
+}
+
+export function writeInstantOrZero(instantMs: number | null): string {
+  return instantMs === null || instantMs > LAST_MS ? ZERO_TIME : writeInstant(instantMs);
+}

@@ -1,0 +1,99 @@
+/** The definition and schemas of the `work` operation, which workers poll. */
+import {
+  anything,
+  as,
+  bool,
+  integer,
+  listOf,
+  mapOf,
+  object,
+  optional,
+  orNull,
+  text,
+  time,
+  type ValueOf,
+} from '../../base/json/shape.ts';
+import type { OperationDefinition } from '../operation-definition.ts';
+import { PROGRESS } from '../runs/schemas.ts';
+
+const RUN_OF_WORKER = object(
+  {
+    execution: text('the execution ID of the attempt'),
+    output: optional(text('output since the last request')),
+    progress: optional(as(PROGRESS, 'its current status')),
+    ended: optional(bool('`true`: the attempt has finished, successfully unless `error` is set')),
+    result: optional(anything('its result')),
+    error: optional(text('a short failure reason')),
+    retry: optional(anything('`false`: do not retry; a duration such as `5m`: the minimum delay before the retry')),
+  },
+  'RunOfWorker',
+);
+
+export const WORKER_CALL = object(
+  {
+    worker: text('32 random lowercase hex digits, regenerated each time the worker starts'),
+    jobs: listOf(text(), 'the names of the jobs that it handles'),
+    name: optional(text('a display name; default: `worker`')),
+    slots: optional(integer('the maximum number of concurrent attempts; default: 1')),
+    tags: optional(mapOf(text(), 'tags that jobs match, as for nodes; at most 100, and 8 KiB in total')),
+    place: optional(orNull(text('the `place` from the last response; required with `runs`'))),
+    runs: optional(listOf(RUN_OF_WORKER, 'all running attempts, and finished ones that no response has acknowledged')),
+    wait: optional(text('the long-poll timeout; default and maximum: `10s`')),
+    leaving: optional(bool('`true`: the worker is shutting down and accepts no more work')),
+  },
+  'WorkerCall',
+);
+export type WrittenWorkerCall = ValueOf<typeof WORKER_CALL>;
+
+const WORK = object(
+  {
+    execution: text('the execution ID of the attempt'),
+    run: text('its run'),
+    job: text('the name of its job'),
+    attempt: integer('the attempt number, from 1 on each worker'),
+    fence: integer('a fencing token that increases with each attempt'),
+    scheduled_at: orNull(time('the scheduled time of the run')),
+    input: anything('the input from the job or the run, or null'),
+    parents: listOf(
+      object({
+        job: text('the parent job'),
+        run: text('its run'),
+        state: text('the final state of that run'),
+        result: anything(),
+      }),
+      'the parent runs, with their results',
+    ),
+    timeout_ms: orNull(integer('the time limit of the attempt')),
+    again: bool(
+      '`true`: the attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires',
+    ),
+  },
+  'Work',
+);
+
+export const WORKER_ANSWER = object(
+  {
+    place: text('send this with the next request'),
+    start: listOf(WORK, 'attempts to start, unless already started: a response may be repeated'),
+    stop: listOf(text(), 'attempts to cancel'),
+    done: listOf(text(), 'finished attempts that are acknowledged and need not be reported again'),
+    valid_ms: integer(
+      'the lease, counted from when the request was sent; once it expires, start nothing from this response and stop attempts marked `again`',
+    ),
+  },
+  'WorkerAnswer',
+);
+export type WrittenWorkerAnswer = ValueOf<typeof WORKER_ANSWER>;
+
+export const WORKER_OPERATIONS = {
+  work: {
+    does: 'polls for work on jobs with the `worker` executor: reports results and receives new attempts',
+    role: 'runner',
+    http: ['POST /v1/work'],
+    nats: 'job.work',
+    body: WORKER_CALL,
+    answer: WORKER_ANSWER,
+    changes: 'runs',
+    level: 9,
+  },
+} as const satisfies Record<string, OperationDefinition>;

@@ -1,0 +1,172 @@
+/** Decodes text and JSON from users, with helpful errors. Shared by the CLI, settings, secrets and request bodies. */
+import { CodedError, messageOf } from '../errors.ts';
+import { describeCompression, describeFormat } from './detect-format.ts';
+
+/**
+ * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Other encodings throw `invalid` with the line and column,
+ * because a wrong guess would store garbled text. `what` is the subject of the error message, such as `the body`.
+ */
+export function decodeText(bytes: Uint8Array, what: string): string {
+  const packed = describeCompression(bytes);
+  if (packed !== undefined) throw new CodedError('invalid', `${what} ${packed}`);
+  const encoding = encodingOf(bytes);
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch (cause) {
+    const problem = encoding === 'utf-8' ? describeInvalidByte(bytes) : 'half of a character is missing';
+    throw new CodedError('invalid', `${what} is not ${encoding.toUpperCase()}: ${problem}; save it as UTF-8`, {
+      cause,
+    });
+  }
+}
+
+/** Throws `invalid`, with line and column if V8 provides them. `before` is what precedes `text` in its file. */
+export function parseJsonText(text: string, what: string, before = ''): unknown {
+  if (text.trim() === '') throw new CodedError('invalid', `${what} is empty: write a JSON object`);
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    const foreign = before === '' ? describeFormat(text) : undefined;
+    if (foreign !== undefined)
+      throw new CodedError('invalid', `${what} is not JSON: it looks like ${foreign}`, { cause });
+    const { reason, position } = parseSyntaxError(messageOf(cause), text);
+    if (position === undefined) throw new CodedError('invalid', `${what} is not JSON: ${reason}`, { cause });
+    const place = lineAndColumn(before + text.slice(0, position));
+    throw new CodedError('invalid', `${what} is not JSON: ${place}: ${reason}${syntaxHintAt(text, position)}`, {
+      cause,
+    });
+  }
+}
+
+/** Returns a hint for JavaScript syntax that JSON does not allow. */
+function syntaxHintAt(text: string, position: number): string {
+  const next = text[position] ?? '';
+  if (/[}\]]/.test(next) && text.slice(0, position).trimEnd().endsWith(',')) return '; remove the comma before it';
+  if (next === "'") return '; JSON requires double quotes';
+  return next === '/' ? '; JSON has no comments' : '';
+}
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export interface ParsedText {
+  readonly value: unknown;
+  readonly text: string;
+}
+
+/** Parses one or more concatenated objects or arrays, as `cat *.json` and `jq '.[]'` write them. */
+export function parseJsonTexts(text: string, what: string): readonly ParsedText[] {
+  const ends = endsOfValues(text);
+  // `trimStart` also removes the byte-order mark that each file may have.
+  const texts = ends.map((end, place) => text.slice(ends[place - 1] ?? 0, end).trimStart());
+  if (texts.length < 2 || !texts.every((own) => /^[{[]/.test(own))) return [{ value: parseJsonText(text, what), text }];
+  return texts.map((own, place) => {
+    const before = text.slice(0, (ends[place] ?? 0) - own.length);
+    return { value: parseJsonText(own, what, before), text: own };
+  });
+}
+
+/** Input starts with an ASCII character, so an adjacent zero byte indicates UTF-16 without a byte-order mark. */
+function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
+  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
+  return 'utf-8';
+}
+
+function describeInvalidByte(bytes: Uint8Array): string {
+  // Invalid bytes do not survive a round trip.
+  const again = Buffer.from(new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes));
+  const index = bytes.findIndex((byte, place) => byte !== again[place]);
+  const place = lineAndColumn(new TextDecoder().decode(bytes.subarray(0, index)));
+  return `${place} has the byte ${bytes[index]?.toString(16)}, as in Windows-1252`;
+}
+
+/** Returns the 1-based line and column that follow `text`. */
+function lineAndColumn(text: string): string {
+  const lines = text.split('\n');
+  return `line ${lines.length}, column ${(lines.at(-1) ?? '').length + 1}`;
+}
+
+/** Returns the end offset of each top-level object or array. Trailing text counts as one more value. */
+export function endsOfValues(text: string): readonly number[] {
+  const ends: number[] = [];
+  let depth = 0;
+  let isInString = false;
+  for (const { 0: token, index } of text.matchAll(/\\.|["{}[\]]/gs)) {
+    if (token === '"') isInString = !isInString;
+    else if (isInString || token.startsWith('\\')) continue;
+    else depth += token === '{' || token === '[' ? 1 : -1;
+    if (depth === 0 && token !== '"') ends.push(index + 1);
+  }
+  if (text.slice(ends.at(-1)).trim() !== '') ends.push(text.length);
+  return ends;
+}
+
+/** Parses V8's error message, which has either a position or ten characters of context on each side. */
+function parseSyntaxError(message: string, text: string): { readonly reason: string; readonly position?: number } {
+  const placed = /^(.*?) (in|after) JSON at position ([0-9]+)/s.exec(message);
+  if (placed !== null) {
+    const [, reason = '', relation] = placed;
+    const position = Number(placed[3]);
+    const rest = JSON.stringify(text.slice(position, position + 40).trimEnd());
+    return { reason: relation === 'after' ? `the JSON has ended, and ${rest} follows` : reason, position };
+  }
+  const [, reason = message, isCut, shown = ''] = /^(Unexpected token .+?), (\.{3})?"(.*)"/su.exec(message) ?? [];
+  if (isCut !== undefined) return { reason, position: text.indexOf(shown) + 10 };
+  return shown.length < text.length ? { reason, position: shown.length - 10 } : { reason: message };
+}
+
+/** Counts the leading bytes that are the rest of a truncated UTF-8 character. */
+export function continuationBytes(bytes: Uint8Array): number {
+  let count = 0;
+  while (count < 3 && count < bytes.length && isContinuation(bytes[count])) count += 1;
+  return count;
+}
+
+/** Counts the trailing bytes that form an incomplete UTF-8 character. */
+export function unfinishedBytes(bytes: Uint8Array): number {
+  for (let back = 1; back <= Math.min(3, bytes.length); back += 1) {
+    const byte = bytes[bytes.length - back] ?? 0;
+    if (isContinuation(byte)) continue;
+    const length = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
+    return length > back ? back : 0;
+  }
+  return 0;
+}
+
+function isContinuation(byte: number | undefined): boolean {
+  return ((byte ?? 0) & 0xc0) === 0x80;
+}
+
+/** The nesting limit for JSON from clients and functions, since the code that reads it is recursive. */
+export const JSON_DEPTH_MAX = 32;
+
+/** Returns the nesting depth, without recursion. The result is meaningless for invalid JSON. */
+export function depthOfJson(text: string): number {
+  let depth = 0;
+  let deepest = 0;
+  let isInString = false;
+  for (let place = 0; place < text.length; place += 1) {
+    const code = text.charCodeAt(place);
+    if (isInString) {
+      if (code === BACKSLASH) place += 1;
+      else if (code === QUOTE) isInString = false;
+    } else if (code === QUOTE) isInString = true;
+    else if (code === OPEN_LIST || code === OPEN_OBJECT) deepest = Math.max(deepest, ++depth);
+    else if (code === CLOSE_LIST || code === CLOSE_OBJECT) depth -= 1;
+  }
+  return deepest;
+}
+
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const OPEN_LIST = 0x5b;
+const CLOSE_LIST = 0x5d;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;

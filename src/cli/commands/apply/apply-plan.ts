@@ -1,0 +1,103 @@
+/** Applies a plan. Jobs that have changed since the plan was made are left untouched. */
+import type { PutOutcome } from '../../../api/job-schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { failureOf, isRequestError, type Problem, parseItems } from '../../../client/client.ts';
+import { cellText, type Document, type Session } from '../common/session.ts';
+import { pauseOf, putPaused } from '../job/carry-over-pauses.ts';
+import { batchesOf } from '../job/put.ts';
+import { storedJob } from '../job/stored-jobs.ts';
+import type { JobPlan, PlannedPut } from './plan.ts';
+
+export interface Applied {
+  readonly stored: number;
+  readonly removed: number;
+  readonly failed: number;
+}
+
+/** Reports each rejected job and continues with the others. */
+export async function applyPlan(session: Session, { puts, removals }: JobPlan): Promise<Applied> {
+  const documents = puts.map(versionedDocument);
+  const paused = new Set(
+    documents.filter((document, place) => puts[place]?.planned.outcome === 'created' && pauseOf(document)),
+  );
+  const applied = { stored: 0, removed: 0, failed: 0 };
+  try {
+    for (const part of batchesOf(documents, paused)) {
+      const [first = {}] = part;
+      const outcomes = paused.has(first) ? [await applyPaused(session, first)] : await applyBatch(session, part);
+      for (const [place, outcome] of outcomes.entries()) {
+        if (outcome === undefined) applied.stored += 1;
+        else {
+          applied.failed += 1;
+          session.fail(withJobName(outcome, part[place]));
+        }
+      }
+      if (documents.length > part.length) session.note(`${applied.stored} of ${documents.length} jobs are stored`);
+    }
+    // Remove last: the updates above may detach a job's children. After a failed update it may still have some.
+    for (const job of applied.failed > 0 ? [] : removals) {
+      const failure = await remove(session, job);
+      if (failure === undefined) applied.removed += 1;
+      else {
+        applied.failed += 1;
+        session.fail(withJobName(failure, job));
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    const done = `${summaryText(applied)}; plan and apply again to continue`;
+    throw new CodedError(error.code, `${error.message}\n${done}`, { cause: error });
+  }
+  return applied;
+}
+
+export function summaryText({ stored, removed, failed }: Applied): string {
+  const count = (jobs: number) => `${jobs} ${jobs === 1 ? 'job is' : 'jobs are'}`;
+  const others = [...(removed > 0 ? [`${removed} removed`] : []), ...(failed > 0 ? [`${failed} refused`] : [])];
+  return [`${count(stored)} stored`, ...others].join(', ');
+}
+
+/** Adds the job version that the plan was based on. */
+function versionedDocument({ found: { document }, planned }: PlannedPut): Document {
+  const kept = planned.disabled === true ? { disabled: true } : {};
+  return { ...document, ...kept, modified_index: planned.modified_index ?? null };
+}
+
+/** Returns one entry per job: its error, or undefined if it was stored. */
+async function applyBatch(session: Session, part: readonly Document[]): Promise<readonly (CodedError | undefined)[]> {
+  const reply = await session.ask({ operation: 'apply', body: JSON.stringify(part) });
+  const outcomes = parseItems(reply) as unknown as readonly PutOutcome[];
+  return outcomes.map(({ outcome, problem }) =>
+    outcome === 'refused' ? failureOf((problem ?? {}) as Problem, session.where) : undefined,
+  );
+}
+
+/** Creates a job that its file marks as paused, without letting it fire before the pause is set. */
+async function applyPaused(session: Session, document: Document): Promise<CodedError | undefined> {
+  let isStored = false;
+  const outcome = await putPaused(session, document, async (wanted) => {
+    const version = isStored ? (await storedJob(session, document))?.['modified_index'] : null;
+    const [failure] = await applyBatch(session, [{ ...wanted, modified_index: version ?? null }]);
+    isStored = true;
+    return failure ?? { isReplaced: false, text: JSON.stringify((await storedJob(session, document)) ?? {}) };
+  });
+  return outcome instanceof CodedError ? outcome : undefined;
+}
+
+async function remove({ ask }: Session, job: Document): Promise<CodedError | undefined> {
+  try {
+    await ask({ operation: 'delete', name: cellText(job['name']), ifMatch: `"${job['modified_index']}"` });
+  } catch (error) {
+    // Already deleted.
+    if (error instanceof CodedError && error.code === 'not-found') return undefined;
+    if (error instanceof CodedError && isRequestError(error)) return error;
+    throw error;
+  }
+  return undefined;
+}
+
+function withJobName({ code, message }: CodedError, job: Document | undefined): CodedError {
+  const name = cellText(job?.['name']);
+  const advice = code === 'changed' ? ': it was left as it is; plan and apply again' : '';
+  return new CodedError(code, `${message.includes(name) ? '' : `job ${name}: `}${message}${advice}`);
+}

@@ -1,0 +1,140 @@
+/** Loads jobs from files and directories, collecting all errors and warnings. */
+import { readdirSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { unknownFields, unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
+import { CodedError, messageOf } from '../../../base/errors.ts';
+import { type JobPosition, lineNumberOf } from '../../formats/line-numbers.ts';
+import { parseJobTexts } from '../../formats/parse-jobs.ts';
+import { type Document, readText } from '../common/session.ts';
+import { readDocument } from '../job/put-documents.ts';
+
+export interface LoadedJob {
+  readonly document: Document;
+  readonly file: string;
+  readonly place: JobPosition;
+}
+
+export interface LoadedJobs {
+  readonly jobs: readonly LoadedJob[];
+  /** Whether any file had content. An empty list counts, because it is deliberate; an empty file does not. */
+  readonly hasLists: boolean;
+  /** Error messages, each prefixed with its file. */
+  readonly faults: readonly string[];
+  /** Files skipped because of their extension. */
+  readonly ignored: readonly string[];
+  /** Warnings about values that may not have been parsed as intended. */
+  readonly warnings: readonly string[];
+}
+
+/** `paths` may contain directories, files, and `-` for stdin. */
+export async function loadJobs(paths: readonly string[]): Promise<LoadedJobs> {
+  const faults: string[] = [];
+  const ignored: string[] = [];
+  const warnings: string[] = [];
+  const jobs = new Map<string, LoadedJob>();
+  let hasLists = false;
+  for (const file of filesIn(paths, { ignored, faults })) {
+    const inFile = await jobsIn(file, { faults, warnings });
+    hasLists ||= inFile !== undefined;
+    for (const found of inFile ?? []) {
+      const name = String(found.document['name']);
+      const other = jobs.get(name);
+      if (other === undefined) jobs.set(name, found);
+      else faults.push(`${await locationOf(found)}: job ${name} is already defined in ${await locationOf(other)}`);
+    }
+  }
+  return { jobs: [...jobs.values()], hasLists, faults, ignored, warnings };
+}
+
+/** Returns a location such as `jobs/db.yaml:12`. */
+export async function locationOf({ file, place }: LoadedJob, field?: string): Promise<string> {
+  return `${file === '-' ? 'standard input' : file}:${await lineNumberOf(place, field)}`;
+}
+
+const JOB_FILE = /\.(?:ya?ml|json)$/i;
+
+type Collected<Kind extends string> = Record<Kind, string[]>;
+
+/** Lists job files in name order. Follows symlinks and visits each file once. */
+function filesIn(paths: readonly string[], { ignored, faults }: Collected<'ignored' | 'faults'>): readonly string[] {
+  const files: string[] = [];
+  const seen = new Set<string>();
+  const visit = (path: string, isNamed: boolean): void => {
+    const stats = statSync(path);
+    const real = realpathSync(path);
+    if (seen.has(real)) return;
+    if (stats.isDirectory()) {
+      seen.add(real);
+      for (const name of readdirSync(path).sort()) {
+        // Skip hidden entries such as .git and .github.
+        if (!name.startsWith('.')) attempt(join(path, name), false);
+      }
+    } else if (isNamed || (stats.isFile() && JOB_FILE.test(path))) {
+      seen.add(real);
+      files.push(path);
+    } else ignored.push(path);
+  };
+  const attempt = (path: string, isNamed: boolean): void => {
+    try {
+      visit(path, isNamed);
+    } catch (error) {
+      const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+      faults.push(`${path}: ${isMissing ? 'there is no such file or directory' : messageOf(error)}`);
+    }
+  };
+  for (const path of new Set(paths)) {
+    if (path === '-') files.push(path);
+    else attempt(path, true);
+  }
+  return files;
+}
+
+/** Returns undefined if the file is empty. */
+async function jobsIn(
+  file: string,
+  { faults, warnings }: Collected<'faults' | 'warnings'>,
+): Promise<readonly LoadedJob[] | undefined> {
+  const jobs: LoadedJob[] = [];
+  try {
+    const text = readText(file, 'job file');
+    const parsed = text.trim() === '' ? [] : await parseJobTexts(text, { file, what: file });
+    if (parsed.length === 0) return undefined;
+    for (const { value, place, warnings: own = [] } of parsed) {
+      warnings.push(...own);
+      const items: readonly unknown[] = Array.isArray(value) ? value : [value];
+      for (const [at, item] of items.entries()) {
+        const own = { ...place, item: Array.isArray(value) ? at : undefined };
+        const found = await readJob(item, { file, place: own }, faults);
+        if (found !== undefined) jobs.push(found);
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    faults.push(error.message);
+  }
+  return jobs;
+}
+
+/** Returns undefined, and records an error, if the job fails client-side validation. */
+async function readJob(
+  value: unknown,
+  at: Omit<LoadedJob, 'document'>,
+  faults: string[],
+): Promise<LoadedJob | undefined> {
+  const where = (field?: string) => locationOf({ ...at, document: {} }, field);
+  let document: Document;
+  try {
+    document = readDocument('a job', value);
+  } catch (error) {
+    faults.push(`${await where()}: ${messageOf(error).replace(/^a job: /, '')}`);
+    return undefined;
+  }
+  const { name } = document;
+  const unknown = unknownFieldsError(document, typeof name === 'string' ? `job ${name}` : 'a job');
+  if (document['carillon_plan'] !== undefined)
+    faults.push(`${at.file} is a plan, not a job file: carillon apply --plan ${at.file}`);
+  else if (unknown !== undefined) faults.push(`${await where(unknownFields(document)[0])}: ${unknown.message}`);
+  else if (typeof name !== 'string' || name === '') faults.push(`${await where()}: the job has no name`);
+  else return { ...at, document };
+  return undefined;
+}

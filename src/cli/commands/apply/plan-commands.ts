@@ -1,0 +1,206 @@
+/** `carillon plan` and `carillon apply`: manage jobs declaratively from a directory of files. */
+import { writeFileSync } from 'node:fs';
+import { createInterface } from 'node:readline/promises';
+import { Command } from 'commander';
+import { CodedError, messageOf } from '../../../base/errors.ts';
+import { parseJsonText } from '../../../base/text/decode.ts';
+import { isJsonMap, type Json } from '../../../jobs/values/field-types.ts';
+import { CLIENT_FAILED, exitOnUsageError, PLAN_HAS_CHANGES } from '../../exit-codes.ts';
+import { type ClientFlags, collect, readText, type Session, sessionAction } from '../common/session.ts';
+import { applyPlan, summaryText } from './apply-plan.ts';
+import { type LoadedJobs, loadJobs } from './job-directory.ts';
+import { type JobPlan, type PlannedPut, planJobs } from './plan.ts';
+import { isEmpty, planJson, planText } from './plan-text.ts';
+
+export interface PlanFlags extends ClientFlags {
+  readonly file?: readonly string[];
+  readonly prune?: boolean;
+  readonly label?: readonly string[];
+}
+
+interface ApplyFlags extends PlanFlags {
+  readonly yes?: boolean;
+  readonly plan?: string;
+}
+
+export function planCommand(): Command {
+  const plan = filesCommand(
+    'plan',
+    'show what applying job files would change; exits with 0 if nothing, 1 if there are changes',
+  );
+  plan
+    .option('--out <file>', 'save the plan for carillon apply --plan')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  carillon plan -f jobs\n  carillon plan -f jobs --prune --label team=db --out jobs.plan',
+    );
+  sessionAction<PlanFlags & { readonly out?: string }>(plan, async (session, flags, ...others) => {
+    const jobPlan = await planFiles(session, flags, others);
+    if (jobPlan === undefined) return CLIENT_FAILED;
+    if (flags.out !== undefined) writePlan(flags.out, jobPlan);
+    session.print(session.isJson ? planJson(jobPlan) : planText(jobPlan));
+    return isEmpty(jobPlan) ? 0 : PLAN_HAS_CHANGES;
+  });
+  return plan;
+}
+
+export function applyCommand(): Command {
+  const apply = filesCommand('apply', 'validate job files and apply their changes');
+  apply
+    .option('--plan <file>', 'apply a plan saved by carillon plan --out; jobs that have changed since are skipped')
+    .option('--yes', 'delete jobs without asking for confirmation')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  carillon apply -f jobs\n  carillon apply -f jobs --prune --label team=db --yes\n  carillon apply --plan jobs.plan',
+    );
+  sessionAction<ApplyFlags>(apply, async (session, flags, ...others) => {
+    const { isJson, print } = session;
+    const jobPlan =
+      flags.plan === undefined ? await planFiles(session, flags, others) : savedPlan(flags.plan, flags, others);
+    if (jobPlan === undefined) return CLIENT_FAILED;
+    if (!isJson) print(planText(jobPlan));
+    if (isEmpty(jobPlan)) {
+      if (isJson) print(planJson(jobPlan));
+      return 0;
+    }
+    if (jobPlan.removals.length > 0 && flags.yes !== true) await confirmRemoval(jobPlan.removals.length);
+    const applied = await applyPlan(session, jobPlan);
+    if (isJson) print(planJson(jobPlan));
+    else print(`${summaryText(applied)}\n`);
+    return applied.failed > 0 ? CLIENT_FAILED : 0;
+  });
+  return apply;
+}
+
+/** Creates a command with the flags for reading job files. */
+export function filesCommand(name: string, description: string): Command {
+  return new Command(name)
+    .description(description)
+    .exitOverride(exitOnUsageError)
+    .allowExcessArguments()
+    .option(
+      '-f, --file <path>',
+      'YAML or JSON job file, a directory of them, or - for standard input (repeatable)',
+      collect,
+    )
+    .option('--prune', 'delete jobs that match --label and are not in any file')
+    .option('--label <name=value>', 'label that selects the jobs --prune may delete (repeatable)', collect);
+}
+
+/** A saved plan is complete, so the flags that select files are rejected. */
+function savedPlan(path: string, { file, prune, label }: PlanFlags, others: readonly string[]): JobPlan {
+  if ([file, prune, label].every((flag) => flag === undefined) && others.length === 0) return readPlan(path);
+  throw new CodedError('invalid', '--plan cannot be used with -f, --prune or --label');
+}
+
+/** Sorts line 9 before line 10. */
+const byLocation = new Intl.Collator('en', { numeric: true });
+
+/** Returns undefined if there were errors, after printing them. */
+export async function planFiles(
+  session: Session,
+  flags: PlanFlags,
+  others: readonly string[],
+  undone = 'stored',
+): Promise<JobPlan | undefined> {
+  const paths = [...(flags.file ?? []), ...others];
+  if (paths.length === 0) throw new CodedError('invalid', 'no files given: specify a directory, as in -f jobs');
+  const labels = labelsOf(flags);
+  const found = await loadJobs(paths);
+  noteIgnored(session, found);
+  for (const parseWarning of found.warnings) session.warn(parseWarning);
+  if (!found.hasLists && found.faults.length === 0)
+    throw new CodedError('invalid', `no job in ${paths.join(', ')}: job files end in .yaml, .yml or .json`);
+  const plan = await planJobs(session, found.jobs, labels);
+  const faults = [...found.faults, ...plan.faults].sort(byLocation.compare);
+  for (const fault of faults) session.fail(new CodedError('invalid', fault));
+  if (faults.length > 0) {
+    session.note(`${faults.length} ${faults.length === 1 ? 'error' : 'errors'}: nothing was ${undone}`);
+    return undefined;
+  }
+  reportWarnings(session, plan, labels);
+  return plan;
+}
+
+function labelsOf({ prune = false, label: labels = [] }: PlanFlags): readonly string[] | undefined {
+  const wrong = labels.find((label) => !/^[^=]+=/.test(label));
+  if (wrong !== undefined) throw new CodedError('invalid', `--label ${wrong}: write name=value`);
+  if (prune === labels.length > 0) return prune ? labels : undefined;
+  const message = prune
+    ? '--prune requires --label and removes only jobs with that label, as in --prune --label team=db'
+    : '--label can only be used with --prune';
+  throw new CodedError('invalid', message);
+}
+
+const SHOWN_MAX = 5;
+
+function noteIgnored({ note }: Session, { ignored }: LoadedJobs): void {
+  if (ignored.length === 0) return;
+  note(`ignored, since job files end in .yaml, .yml or .json: ${shown(ignored)}`);
+}
+
+function shown(names: readonly string[]): string {
+  const more = names.length > SHOWN_MAX ? ` and ${names.length - SHOWN_MAX} more` : '';
+  return `${names.slice(0, SHOWN_MAX).join(', ')}${more}`;
+}
+
+function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan, labels: readonly string[] = []): void {
+  const warned = new Map<string, string[]>();
+  for (const { planned } of puts)
+    for (const warning of planned.warnings ?? []) {
+      const names = warned.get(warning) ?? [];
+      names.push(`${planned.name}`);
+      warned.set(warning, names);
+    }
+  for (const [warning, names] of warned)
+    warn(`${names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${shown(names)})`}: ${warning}`);
+  if (kept.length > 0)
+    note(`disabled by an operator and left disabled: ${shown(kept)}; to enable: carillon job enable NAME${where}`);
+  const unlabelled = puts.filter(({ found: { document } }) => {
+    const metadata = new Map(Object.entries(document['metadata'] ?? {}));
+    return labels.some((label) => {
+      const [name = '', value = ''] = label.split(/=(.*)/s, 2);
+      return String(metadata.get(name)) !== value;
+    });
+  });
+  if (unlabelled.length > 0)
+    warn(
+      `without the label, so --prune will never remove them: ${shown(unlabelled.map(({ planned }) => `${planned.name}`))}`,
+    );
+}
+
+/** Throws unless the user confirms. */
+async function confirmRemoval(count: number): Promise<void> {
+  const jobs = count === 1 ? '1 job' : `${count} jobs`;
+  if (!process.stdin.isTTY || !process.stderr.isTTY)
+    throw new CodedError('invalid', `nothing was stored: ${jobs} would be removed with their history, so add --yes`);
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  const answer = await terminal.question(`Remove ${jobs} with their history? [y/N] `);
+  terminal.close();
+  if (!/^\s*y(?:es)?\s*$/i.test(answer)) throw new CodedError('invalid', 'nothing was stored');
+}
+
+const FORMAT = 1;
+/** Jobs may contain passwords. */
+const OWNER_ONLY = 0o600;
+
+/** Saves a plan for `apply --plan`, including the job versions it was based on. */
+function writePlan(path: string, { puts, removals, ...plan }: JobPlan): void {
+  const saved = {
+    carillon_plan: FORMAT,
+    ...plan,
+    puts: puts.map(({ found: { document, file }, planned }): PlannedPut => ({ found: { document, file }, planned })),
+    removals: removals.map(({ name, modified_index, next, zone }) => ({ name, modified_index, next, zone })),
+  };
+  try {
+    writeFileSync(path, `${JSON.stringify(saved)}\n`, { mode: OWNER_ONLY });
+  } catch (cause) {
+    throw new CodedError('invalid', `--out ${path}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+function readPlan(path: string): JobPlan {
+  const saved = parseJsonText(readText(path, 'plan'), `plan ${path}`) as Json;
+  if (isJsonMap(saved) && saved['carillon_plan'] === FORMAT) return saved as unknown as JobPlan;
+  throw new CodedError('invalid', `plan ${path}: write it with carillon plan --out ${path}; pass job files with -f`);
+}

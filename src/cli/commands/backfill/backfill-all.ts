@@ -1,0 +1,100 @@
+/** `carillon job backfill --all --missing`: backfills the missed times of many jobs and reports one outcome per job. */
+import type { MissedLine } from '../../../api/job-schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { isRequestError } from '../../../client/client.ts';
+import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
+import { relativeTime, table } from '../common/output.ts';
+import type { Session } from '../common/session.ts';
+import { backfillTimes, checkTimesLimit, pausedText, recordedTimes } from './backfill-runs.ts';
+import { unmetParents, unmetParentsText, wavesOf } from './dependency-order.ts';
+import { excludedText, fetchMissed, type MissedFlags, whyText } from './missed-times.ts';
+
+interface Flags extends MissedFlags {
+  readonly from?: string;
+  readonly to?: string;
+  readonly dryRun?: boolean;
+}
+
+/** Backfills up to `parallel` jobs at once, one run per job at a time. */
+export async function backfillAll(session: Session, flags: Flags, parallel: number): Promise<number> {
+  const { isJson, note, print } = session;
+  const found = await fetchMissed(session, { ...flags, from: flags.from ?? '24h' });
+  const lines = found.filter(({ count }) => count > 0);
+  const count = lines.reduce((sum, line) => sum + line.count, 0);
+  checkTimesLimit(count, `${lines.length} jobs have`);
+  const others = excludedText(found);
+  const what =
+    count === 0
+      ? 'nothing to backfill'
+      : `to backfill: ${pluralize(count, 'time')} of ${pluralize(lines.length, 'job')}`;
+  if (!isJson) note(`${what}${others === '' ? '' : `; ${others}`}`);
+  if (flags.dryRun === true) {
+    if (isJson)
+      for (const { job, count, first, last, paused, lacking_parents } of lines)
+        print(`${JSON.stringify({ job, count, first, last, paused, lacking_parents })}\n`);
+    else if (count > 0) print(plannedText(lines));
+    return 0;
+  }
+  const reportSkipped = ({ job, count: left }: MissedLine): void => {
+    if (isJson) print(`${JSON.stringify({ job, succeeded: 0, failed: 0, left })}\n`);
+  };
+  const pausedJobs = lines.filter(({ paused }) => paused !== null);
+  pausedJobs.forEach(reportSkipped);
+  if (pausedJobs.length > 0) {
+    const advice = 'resume them (carillon job resume) and repeat the command, or backfill them by name';
+    note(`${pausedJobs.length} of these jobs are paused and will be skipped: ${advice}`);
+  }
+  let exitCode = 0;
+  const backfillJob = async (line: MissedLine): Promise<void> => {
+    const { job: name } = line;
+    try {
+      const lacking = await unmetParents(session, line, flags);
+      if (lacking.length > 0) {
+        reportSkipped(line);
+        return note(unmetParentsText(name, lacking));
+      }
+      const times = await recordedTimes(session, line, flags);
+      const outcome = await backfillTimes(session, name, times, { parallel: 1, onFinished: () => {} });
+      const { succeeded, failed, left } = outcome;
+      if (failed + left > 0) exitCode ||= JOB_FAILED;
+      const text = [`${succeeded} succeeded`, ...(failed > 0 ? [`${failed} failed`] : [])].join(', ');
+      print(
+        isJson
+          ? `${JSON.stringify({ job: name, ...outcome })}\n`
+          : `${name}  ${times.length === 0 ? 'made up for meanwhile' : text}\n`,
+      );
+      if (left > 0) note(pausedText(name, left));
+    } catch (error) {
+      if (!(error instanceof CodedError && isRequestError(error))) throw error;
+      session.fail(
+        new CodedError(error.code, `${error.message.startsWith('job ') ? '' : `job ${name}: `}${error.message}`),
+      );
+      exitCode = CLIENT_FAILED;
+    }
+  };
+  for (const wave of wavesOf(lines.filter((line) => !pausedJobs.includes(line)))) {
+    const next = wave.values();
+    const worker = async (): Promise<void> => {
+      for (const line of next) await backfillJob(line);
+    };
+    await Promise.all(Array.from({ length: parallel }, worker));
+  }
+  return exitCode;
+}
+
+function plannedText(lines: readonly MissedLine[]): string {
+  const nowMs = Date.now();
+  const rows = lines.map(({ job, count, first, last, stretches, paused, lacking_parents: lacking }) => [
+    job,
+    String(count),
+    relativeTime(first, nowMs),
+    last === first ? '-' : relativeTime(last, nowMs),
+    [
+      [...new Set(stretches.map(whyText))].join(', '),
+      ...(paused === null ? [] : ['left out while it is paused']),
+      ...(lacking.length === 0 ? [] : [`left out while it lacks the end of ${lacking.join(' and ')}`]),
+    ].join('; '),
+  ]);
+  return table(['JOB', 'TIMES', 'FIRST', 'LAST', 'WHY'], rows, '');
+}

@@ -1,0 +1,145 @@
+/**
+ * Finds the scheduled times to backfill, from the job's history or from its current schedule, and runs the job once for
+ * each, oldest first.
+ */
+import type { MissedLine } from '../../../api/job-schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { parseReply } from '../../../client/client.ts';
+import { pollUntilFinished } from '../../../client/wait-for-run.ts';
+import type { Document, Session } from '../common/session.ts';
+import type { RunResponse } from '../run/finished-run.ts';
+import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-times.ts';
+
+/** Most runs finish within the first request. */
+const FIRST_WAIT = '5s';
+
+export interface BackfillRun {
+  readonly time: string;
+  readonly run: string;
+  readonly state: string;
+}
+
+export interface Outcome {
+  readonly succeeded: number;
+  readonly failed: number;
+  /** Runs not started because the job was paused during the backfill. */
+  readonly left: number;
+}
+
+/** Runs the job for each time, and reports each run when it finishes. */
+export async function backfillTimes(
+  session: Session,
+  name: string,
+  times: readonly string[],
+  { parallel, onFinished }: { readonly parallel: number; onFinished(filled: BackfillRun): void },
+): Promise<Outcome> {
+  const startedMs = Date.now();
+  const counts = { succeeded: 0, failed: 0, left: times.length };
+  let isPaused = false;
+  const next = times.values();
+  const worker = async (): Promise<void> => {
+    while (!isPaused) {
+      const { value: time } = next.next();
+      if (time === undefined) return;
+      const { job, ...filled } = await runFor(session, name, time);
+      counts.left -= 1;
+      counts[filled.state === 'succeeded' ? 'succeeded' : 'failed'] += 1;
+      onFinished({ time, ...filled });
+      // A pause that predates the backfill is ignored; a later one stops it.
+      isPaused ||= Date.parse(String((job['paused'] as Document | null | undefined)?.['since'])) > startedMs;
+    }
+  };
+  await Promise.all(Array.from({ length: parallel }, worker));
+  return counts;
+}
+
+export function pausedText(name: string, left: number): string {
+  return `job ${name} was paused meanwhile, with ${pluralize(left, 'time')} left: repeat the command to continue`;
+}
+
+async function runFor(session: Session, name: string, time: string) {
+  const body = JSON.stringify({ scheduled_at: time });
+  // Wait in this request: concurrent runs could evict the run (`keep_runs`) before a second one sees its result.
+  const job = parseReply(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
+  const { id, ...run } = job['run'] as RunResponse;
+  const state = run.executions === undefined ? await finalState(session, id) : run.state;
+  return { job, run: id, state };
+}
+
+async function finalState(session: Session, id: string): Promise<string> {
+  try {
+    return (await pollUntilFinished(session, id, Number.POSITIVE_INFINITY)).run.state;
+  } catch (cause) {
+    // The run finished between two polls and has already been evicted.
+    if (cause instanceof CodedError && cause.code === 'not-found') return 'unknown';
+    throw cause;
+  }
+}
+
+export const TIMES_MAX = 10_000;
+/** Page size. */
+const PREVIEW_MAX = 100;
+const TIMES_PAGE_MAX = 1_000;
+
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Lists the individual times that a summary counts, oldest first. */
+export async function recordedTimes(
+  session: Pick<Session, 'ask'>,
+  whole: MissedLine,
+  flags: MissedFlags,
+): Promise<readonly string[]> {
+  const { job: name, count, last } = whole;
+  checkTimesLimit(count, `${name} has`);
+  const times: string[] = [];
+  for (let toMs = Date.parse(String(last)); times.length < count; toMs = Date.parse(times.at(-1) as string) - 1) {
+    const missedQuery = { ...queryFor(whole, flags), to: String(toMs) };
+    const [line] = await fetchMissed(session, missedQuery, { times: String(TIMES_PAGE_MAX), limit: '1' });
+    // A concurrent backfill may have run the rest.
+    if (line === undefined || line.times.length === 0) break;
+    times.push(...line.times);
+  }
+  return times.reverse();
+}
+
+/** Builds the query for exactly the period of a summary. */
+export function queryFor({ job: name, first, last }: MissedLine, flags: MissedFlags): MissedQuery {
+  return { ...flags, name, from: String(Date.parse(String(first))), to: String(Date.parse(String(last))) };
+}
+
+export function checkTimesLimit(count: number, whose: string): void {
+  if (count <= TIMES_MAX) return;
+  const advice = 'use --from and --to to backfill a shorter period at a time';
+  throw new CodedError(
+    'invalid',
+    `${whose} ${count} times to backfill, but the limit is ${TIMES_MAX}; nothing was run: ${advice}`,
+  );
+}
+
+/** Lists the times of the job's current schedule within a period, oldest first. */
+export async function scheduledTimes(
+  { ask }: Session,
+  name: string,
+  { fromMs, toMs }: Period,
+): Promise<readonly string[]> {
+  const times: string[] = [];
+  for (let afterMs = fromMs - 1; ; ) {
+    const query = { from: String(afterMs), count: String(PREVIEW_MAX) };
+    const page = parseReply(await ask({ operation: 'preview', name, query }))['times'] as readonly Document[];
+    for (const { utc } of page) {
+      if (Date.parse(utc as string) > toMs) return times;
+      if (times.length === TIMES_MAX) {
+        const advice = `the first ${TIMES_MAX} end at ${times.at(-1)}: set --to to that time, then continue from there`;
+        throw new CodedError('invalid', `the period has more than ${TIMES_MAX} times, so nothing was run; ${advice}`);
+      }
+      times.push(utc as string);
+    }
+    const last = page.at(-1);
+    if (last === undefined || page.length < PREVIEW_MAX) return times;
+    afterMs = Date.parse(last['utc'] as string);
+  }
+}

@@ -1,0 +1,163 @@
+/** `carillon job backfill`: runs jobs for their scheduled times in a past period. */
+import type { Command } from 'commander';
+import { past } from '../../../api/query-parsers.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { parseReply } from '../../../client/client.ts';
+import type { WallClock } from '../../../jobs/schedule/time/instant.ts';
+import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
+import { UTC } from '../../../jobs/schedule/time/zone.ts';
+import { JOB_FAILED } from '../../exit-codes.ts';
+import { formatTime } from '../common/output.ts';
+import {
+  type ClientFlags,
+  cellText,
+  type Document,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from '../common/session.ts';
+import { withRetries } from '../run/wait.ts';
+import { backfillAll } from './backfill-all.ts';
+import {
+  type BackfillRun,
+  backfillTimes,
+  type Period,
+  pausedText,
+  recordedTimes,
+  scheduledTimes,
+  TIMES_MAX,
+} from './backfill-runs.ts';
+import { addMissedOptions, excludedText, fetchMissed, type MissedFlags } from './missed-times.ts';
+
+interface BackfillFlags extends ClientFlags, MissedFlags {
+  readonly all?: boolean;
+  readonly from?: string;
+  readonly to?: string;
+  readonly parallel?: string;
+  readonly missing?: boolean;
+  readonly dryRun?: boolean;
+}
+
+const PARALLEL_MAX = 100;
+
+export function addBackfill(job: Command): void {
+  const backfill = job
+    .command('backfill')
+    .description('run jobs for their scheduled times in a past period, oldest first')
+    .argument('[name]', 'job name')
+    .option('--all', 'backfill all jobs; requires --missing')
+    .option('--label <name=value>', 'backfill jobs with this label; requires --missing')
+    .option(
+      '--from <time>',
+      'start of the period, inclusive: 24h (a day ago), yesterday or 18:00 (job time zone), or RFC 3339 (default with --missing: 24h)',
+    )
+    .option('--to <time>', 'end of the period, inclusive (default: now)')
+    .option(
+      '--parallel <n>',
+      `number of concurrent runs, 1 to ${PARALLEL_MAX} (default: 1 for a single job; otherwise 10 jobs with one run each)`,
+    )
+    .option('--missing', 'only the times that job missed lists: missed, or lost with their node');
+  addMissedOptions(backfill)
+    .option('--dry-run', 'show what would run without running it')
+    .addHelpText(
+      'after',
+      `${HELP}\n\nExample:\n  carillon job backfill --all --missing --paused --from 22:00 --dry-run`,
+    );
+  sessionAction<BackfillFlags>(backfill, (session, flags, name) => runBackfill(withRetries(session), name, flags));
+}
+
+const HELP = `
+Without --missing, every time in the job's current schedule is run, even if it has already succeeded. --paused,
+--restored and --skipped apply to --missing; with a job name, --skipped also adds times before the job was created.
+
+With --all or --label, parents run first, and jobs that are paused or have an unmet dependency (after) are skipped.
+
+Each run gets its time in CARILLON_SCHEDULED_AT and has the lowest priority. Ctrl-C or pausing the job stops further runs.
+Exits with status 1 if a run failed or was evicted (keep_runs) before its result was read, or if the job was paused.
+One backfill covers at most ${TIMES_MAX} times.`;
+
+async function runBackfill(session: Session, name: string | undefined, flags: BackfillFlags): Promise<number> {
+  const { label, all, missing, from, to } = flags;
+  // --label may be combined with --all, and narrows it.
+  if ([name, label ?? all].filter((one) => one !== undefined).length !== 1)
+    throw new CodedError('invalid', 'specify either a job name, or --label or --all');
+  const parallel = readParallel(flags.parallel);
+  const [first, last] = [readTime('--from', from ?? (missing === true ? '24h' : '')), to && readTime('--to', to)];
+  if (name === undefined) {
+    if (missing === true) return backfillAll(session, flags, parallel ?? 10);
+    throw new CodedError('invalid', '--all and --label require --missing');
+  }
+  const { zone, created_at: created } = parseReply(await session.ask({ operation: 'get', name }));
+  const nowMs = Date.now();
+  const clock = { nowMs, zone: openZones().table(String(zone)) ?? UTC };
+  const shown = (instantMs: number) => formatTime(instantMs, String(zone));
+  const fromMs = first(clock);
+  const endMs = last ? last(clock) : nowMs;
+  if (endMs < fromMs) throw new CodedError('invalid', `--to ${to}: must not be before --from ${from}`);
+  const period = { fromMs, toMs: Math.min(endMs, nowMs) };
+  const periodText = `from ${shown(fromMs)} to ${shown(period.toMs)}`;
+  const { times, others } =
+    missing === true
+      ? await missingTimes(session, name, flags, { ...period, createdMs: Date.parse(String(created)) })
+      : { times: await scheduledTimes(session, name, period), others: '' };
+  if (times.length === 0 && others === '') {
+    const none =
+      missing === true ? `job ${name} has missed no time ${periodText}` : await noTimesText(session, name, periodText);
+    if (!session.isJson) session.note(`nothing to backfill: ${none}`);
+    return 0;
+  }
+  const left = others === '' ? '' : `; ${others}`;
+  if (!session.isJson) session.note(`to backfill: ${pluralize(times.length, 'time')} of job ${name}${left}`);
+  if (flags.dryRun === true) {
+    for (const time of times) session.print(lineOf(session, { scheduled_at: time }, shown(Date.parse(time))));
+    return 0;
+  }
+  const onFinished = ({ time, run, state }: BackfillRun) =>
+    session.print(lineOf(session, { scheduled_at: time, run, state }, `${shown(Date.parse(time))}  ${state}  ${run}`));
+  const outcome = await backfillTimes(session, name, times, { parallel: parallel ?? 1, onFinished });
+  if (outcome.left > 0) session.note(pausedText(name, outcome.left));
+  return outcome.failed + outcome.left === 0 ? 0 : JOB_FAILED;
+}
+
+function lineOf({ isJson }: Session, document: Document, text: string): string {
+  return `${isJson ? JSON.stringify(document) : text}\n`;
+}
+
+function readParallel(text: string | undefined): number | undefined {
+  const parallel = text === undefined ? undefined : wholeNumber('--parallel', text);
+  if (parallel !== undefined && (parallel < 1 || parallel > PARALLEL_MAX))
+    throw new CodedError('invalid', `--parallel ${text}: must be between 1 and ${PARALLEL_MAX}`);
+  return parallel;
+}
+
+function readTime(flag: string, text: string): (clock: WallClock) => number {
+  // Reject a bare number: it would be read as a time in 1970 and backfill everything since.
+  const time = /^\d*$/.test(text) ? undefined : past.read(text);
+  if (time !== undefined) return time;
+  throw new CodedError(
+    'invalid',
+    `${flag} ${text || 'is missing'}: write 24h for a day ago, yesterday, 18:00 (in the job's time zone), or 2026-12-01T00:00:00Z`,
+  );
+}
+
+/** Returns the missed times from the job's history, oldest first. */
+async function missingTimes(
+  session: Session,
+  name: string,
+  flags: BackfillFlags,
+  { fromMs, toMs, createdMs }: Period & { readonly createdMs: number },
+): Promise<{ readonly times: readonly string[]; readonly others: string }> {
+  const missedQuery = { ...flags, name, from: String(fromMs), to: String(toMs) };
+  const [line] = await fetchMissed(session, missedQuery);
+  const recorded = line === undefined ? [] : await recordedTimes(session, line, flags);
+  const before = { fromMs, toMs: Math.min(toMs, createdMs - 1) };
+  const earlier =
+    flags.skipped === true && before.fromMs <= before.toMs ? await scheduledTimes(session, name, before) : [];
+  return { times: [...earlier, ...recorded], others: line === undefined ? '' : excludedText([line]) };
+}
+
+async function noTimesText({ ask }: Session, name: string, period: string): Promise<string> {
+  const { meaning } = parseReply(await ask({ operation: 'preview', name }));
+  return `job ${name} has no scheduled time ${period}; it runs ${cellText(meaning)}`;
+}

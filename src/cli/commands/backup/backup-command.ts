@@ -1,0 +1,175 @@
+/** `carillon backup`: downloads a backup of the running cluster, and inspects existing backups. */
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { readBackupFile } from '../../../backup/backup-file.ts';
+import { readBackupName } from '../../../backup/backup-store.ts';
+import { BackupContents } from '../../../backup/contents.ts';
+import { readBackup } from '../../../backup/read-backup.ts';
+import { writeFileAtomically } from '../../../backup/system-atomic-file.ts';
+import { openStore } from '../../../backup/system-backup-location.ts';
+import { isS3 } from '../../../backup/system-s3-store.ts';
+import { CodedError } from '../../../base/errors.ts';
+import type { ClientFile } from '../../../client/client.ts';
+import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
+import { exitOnUsageError, INTERRUPTED, TERMINATED } from '../../exit-codes.ts';
+import { type ClientFlags, definedFields, fail, type Session, sessionAction } from '../common/session.ts';
+import { contentsJson, contentsText, jobsText, listText, Progress } from './backup-text.ts';
+
+interface BackupFlags extends ClientFlags {
+  readonly jobsOnly?: boolean;
+  readonly outputs?: boolean;
+  readonly force?: boolean;
+}
+
+export function backupCommand(): Command {
+  const backup = new Command('backup')
+    .description('back up a running cluster to a file: jobs, history, limits, pauses, tokens, secrets and settings')
+    .argument(
+      '<file>',
+      'output file, a directory (the file is named after the cluster and time), or - for standard output',
+    )
+    .option('--jobs-only', 'include only jobs, calendars, settings, limits and pauses')
+    .option(
+      '--outputs',
+      'include full job output, for reading from the file; a restore keeps only the last 4 KiB of each',
+    )
+    .option('--force', 'overwrite an existing file')
+    .exitOverride(exitOnUsageError)
+    .addHelpText(
+      'after',
+      '\nExamples:\n  carillon backup /backups/\n  carillon backup - | ssh store "cat > prod.jsonl.gz"',
+    );
+  sessionAction<BackupFlags>(backup, (session, flags, file = '') => takeBackup(session, flags, file));
+  backup.addCommand(showCommand());
+  backup.addCommand(listCommand());
+  return backup;
+}
+
+async function takeBackup(session: Session, flags: BackupFlags, target: string): Promise<number> {
+  const { client, isJson } = session;
+  if (target === '-' && process.stdout.isTTY)
+    throw new CodedError('invalid', 'cannot write a backup to a terminal: specify a file or redirect the output');
+  if (isS3(target))
+    throw new CodedError('invalid', `${target}: this command writes files; servers write to S3 with --backup-dir`);
+  // Fail before the servers do any work.
+  checkTarget(target, flags);
+  const fields = { jobs_only: flags.jobsOnly?.toString(), outputs: flags.outputs?.toString() };
+  const file = await client.download({ operation: 'backup', query: definedFields(fields) });
+  const warning = file.header('Carillon-Warning');
+  if (warning !== undefined) session.warn(warning);
+  const contents = new BackupContents();
+  const progress = new Progress(process.stderr.isTTY && !isJson);
+  const copy = async (write: (bytes: Uint8Array) => Promise<void>): Promise<void> => {
+    try {
+      for await (const items of readBackup(tee(file.bytes, write, progress))) {
+        contents.add(items);
+        progress.show(contents.rows);
+      }
+    } finally {
+      progress.end();
+    }
+  };
+  if (target === '-') {
+    await copy(writeOut);
+    session.note(isJson ? JSON.stringify(contentsJson(contents)) : contentsText(contents).trimEnd());
+    return 0;
+  }
+  // The default signal handlers skip exit hooks, and would leave a partial file behind.
+  process.once('SIGINT', () => process.exit(INTERRUPTED));
+  process.once('SIGTERM', () => process.exit(TERMINATED));
+  const path = isDirectory(target) ? join(target, suggestedName(file)) : target;
+  checkTarget(path, flags);
+  await writeFileAtomically(path, copy).catch((cause: NodeJS.ErrnoException) => {
+    if (cause instanceof CodedError || cause.syscall === undefined) throw cause;
+    const why = cause.code === 'ENOENT' ? 'there is no such directory' : cause.message;
+    throw new CodedError('invalid', `${path} cannot be written: ${why}`, { cause });
+  });
+  const found = contentsJson(contents, { file: path, bytes: progress.bytes });
+  session.print(isJson ? `${JSON.stringify(found)}\n` : `${path}\n${contentsText(contents)}`);
+  return 0;
+}
+
+/** Writes each chunk as it passes through to the validating reader. */
+async function* tee(
+  bytes: AsyncIterable<Uint8Array>,
+  write: (bytes: Uint8Array) => Promise<void>,
+  progress: Progress,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of bytes) {
+    await write(chunk);
+    progress.bytes += chunk.length;
+    yield chunk;
+  }
+}
+
+function writeOut(bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    process.stdout.write(bytes, (error) => (error ? reject(error) : resolve()));
+  });
+}
+
+function checkTarget(path: string, { force = false }: BackupFlags): void {
+  if (path === '-' || !existsSync(path) || isDirectory(path)) return;
+  if (!statSync(path).isFile())
+    throw new CodedError('invalid', `${path} is not a regular file: use - for standard output`);
+  if (!force) throw new CodedError('invalid', `${path} exists: choose another name, or --force to replace it`);
+}
+
+function isDirectory(path: string): boolean {
+  return existsSync(path) && statSync(path).isDirectory();
+}
+
+/** Returns the file name that the server suggests, provided it matches our pattern. */
+function suggestedName({ header }: ClientFile): string {
+  const name = /filename="([\w-]+\.jsonl\.gz)"/.exec(header('Content-Disposition') ?? '')?.[1];
+  if (name === undefined) throw new CodedError('invalid', 'the server did not suggest a file name: specify one');
+  return name;
+}
+
+/** Works offline, without a server. */
+function showCommand(): Command {
+  const show = new Command('show')
+    .description('verify a backup and summarize its contents')
+    .argument('<file>', 'backup file, s3://BUCKET/KEY, or - for standard input')
+    .option('--jobs', 'also list its jobs');
+  return offlineAction(show, async (file, flags: { readonly jobs?: boolean }) => {
+    const contents = new BackupContents({ listsJobs: flags.jobs === true });
+    for await (const items of readBackupFile(file)) contents.add(items);
+    return { json: contentsJson(contents), text: `${contentsText(contents)}${jobsText(contents)}` };
+  });
+}
+
+function listCommand(): Command {
+  const list = new Command('list')
+    .description('list scheduled backups, newest first')
+    .argument('<place>', "the servers' --backup-dir: a directory or s3://BUCKET/PREFIX");
+  return offlineAction(list, async (place) => {
+    if (!isS3(place) && !existsSync(place)) throw new CodedError('invalid', `${place}: there is no such directory`);
+    const store = openStore(place);
+    const found = (await store.list('carillon-')).flatMap(({ name, bytes }) => {
+      const made = readBackupName(name);
+      return made === undefined ? [] : [{ ...made, bytes, file: `${store.place.replace(/\/*$/, '')}/${name}` }];
+    });
+    found.sort((left, right) => right.atMs - left.atMs);
+    const json = found.map(({ atMs, ...rest }) => ({ ...rest, time: writeInstant(atMs) }));
+    return { json, text: listText(found, store.place) };
+  });
+}
+
+/** Reads global options too, because the parent `backup` command consumes `--json`. */
+function offlineAction<Flags extends object>(
+  command: Command,
+  read: (from: string, flags: Flags) => Promise<{ readonly json: object; readonly text: string }>,
+): Command {
+  command.option('--json', 'print the result as JSON').exitOverride(exitOnUsageError);
+  return command.action(async (from: string) => {
+    const flags = command.optsWithGlobals<Flags & { readonly json?: boolean }>();
+    try {
+      const { json, text } = await read(from, flags);
+      process.stdout.write(flags.json === true ? `${JSON.stringify(json)}\n` : text);
+    } catch (error) {
+      fail(error, flags);
+    }
+  });
+}

@@ -1,0 +1,100 @@
+/** Formats a backup's contents and the list of backups, as text and as JSON. */
+import type { BackupContents } from '../../../backup/contents.ts';
+import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
+import { relativeTime, table } from '../common/output.ts';
+
+export function contentsText({ head, counts, missing }: BackupContents): string {
+  if (head === undefined) return '';
+  const { jobs, runs, limits, pauses, tokens, secrets, outputs, missingOutputs } = counts;
+  const rest = { 'shared limit': limits, pause: pauses, token: tokens, secret: secrets };
+  const contained = [
+    plural(jobs, 'job'),
+    ...(head.isJobsOnly ? [] : [plural(runs, 'run')]),
+    ...Object.entries(rest).flatMap(([noun, count]) => (count === 0 ? [] : [plural(count, noun)])),
+  ];
+  const more = missingOutputs > missing.length ? ` and ${missingOutputs - missing.length} more` : '';
+  const rows = [
+    ['cluster', `${head.cluster} (${head.uuid})`],
+    ['time', relativeTime(writeInstant(head.loggedMs), Date.now())],
+    ['entry', `${head.index}, at feature level ${head.featureLevel}`],
+    ['written by', `carillon ${head.version}`],
+    ['holds', `${contained.join(', ')}${head.isJobsOnly ? '; jobs only' : ''}`],
+    ...(head.isJobsOnly ? [] : [['outputs', head.hasOutputs ? plural(outputs, 'long output') : OUTPUTS_OMITTED]]),
+    ...(missingOutputs > 0 ? [['not found', `${plural(missingOutputs, 'output')}: ${missing.join(', ')}${more}`]] : []),
+  ];
+  const width = Math.max(...rows.map(([name = '']) => name.length));
+  return rows.map(([name = '', text]) => `${name.padEnd(width)}  ${text}\n`).join('');
+}
+
+const OUTPUTS_OMITTED = 'the last 4 KiB of each; carillon backup --outputs adds whole ones, to read them from the file';
+
+export function jobsText({ jobs }: BackupContents): string {
+  if (jobs === undefined) return '';
+  const rows = jobs.map(({ name, schedule, zone, isDisabled }) => [name, schedule, zone, isDisabled ? 'disabled' : '']);
+  return `\n${table(['NAME', 'SCHEDULE', 'ZONE', ''], rows, 'no jobs')}`;
+}
+
+export function listText(
+  found: readonly { readonly file: string; readonly cluster: string; readonly atMs: number; readonly bytes: number }[],
+  place: string,
+): string {
+  const rows = found.map(({ file, cluster, atMs, bytes }) => [
+    cluster,
+    relativeTime(writeInstant(atMs), Date.now()),
+    megabytes(bytes),
+    file,
+  ]);
+  return table(['CLUSTER', 'MADE', 'SIZE', 'FILE'], rows, `no backups in ${place}`);
+}
+
+export function contentsJson(contents: BackupContents, more: object = {}): object {
+  const { head, jobs, missing } = contents;
+  const { missingOutputs, ...counts } = contents.counts;
+  return {
+    ...more,
+    cluster: head?.cluster,
+    cluster_uuid: head?.uuid,
+    time: writeInstant(head?.loggedMs ?? 0),
+    index: head?.index,
+    feature_level: head?.featureLevel,
+    version: head?.version,
+    jobs_only: head?.isJobsOnly,
+    has_outputs: head?.hasOutputs,
+    counts: { ...counts, missing_outputs: missingOutputs },
+    ...(missing.length === 0 ? {} : { missing }),
+    ...(jobs && {
+      jobs: jobs.map(({ name, schedule, zone, isDisabled }) => ({ name, schedule, zone, disabled: isDisabled })),
+    }),
+  };
+}
+
+function plural(count: number, noun: string): string {
+  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+const SHOWN_EVERY_MS = 200;
+
+/** A progress line that is redrawn in place on a terminal. */
+export class Progress {
+  bytes = 0;
+  readonly #isShown: boolean;
+  #shownMs = 0;
+
+  constructor(isShown: boolean) {
+    this.#isShown = isShown;
+  }
+
+  show(rows: number): void {
+    if (!this.#isShown || performance.now() - this.#shownMs < SHOWN_EVERY_MS) return;
+    this.#shownMs = performance.now();
+    process.stderr.write(`\r${plural(rows, 'row')}, ${megabytes(this.bytes)} `);
+  }
+
+  end(): void {
+    if (this.#shownMs > 0) process.stderr.write('\r\x1b[K');
+  }
+}
+
+function megabytes(bytes: number): string {
+  return `${(bytes / 1e6).toFixed(1)} MB`;
+}

@@ -1,0 +1,140 @@
+/** `carillon restore`: restores a full backup into a new cluster, or only its jobs into any cluster. */
+import { Command } from 'commander';
+import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-file.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { parseItems, parseReply } from '../../../client/client.ts';
+import { patient } from '../../../client/retry.ts';
+import { exitOnUsageError } from '../../exit-codes.ts';
+import { formatTime } from '../common/output.ts';
+import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
+
+interface RestoreFlags extends ClientFlags {
+  readonly jobsOnly?: boolean;
+  readonly replace?: boolean;
+}
+
+/** Half the maximum size of a log entry. */
+const STEP_BYTES = 256 * 1024;
+const STEP_ROWS = 500;
+const PROGRESS_EVERY_MS = 5_000;
+/** Poll interval while the cluster finalizes runs that were active in the backup. */
+const ENDING_POLL_MS = 100;
+/** How long to retry while a newly formed cluster is still determining its feature level. */
+const FORMING_MS = 15_000;
+
+export function restoreCommand(): Command {
+  const restore = new Command('restore')
+    .description('restore a backup into a new cluster, or only its jobs into any cluster')
+    .exitOverride(exitOnUsageError)
+    .argument('<file>', 'backup file or s3://BUCKET/KEY')
+    .option('--jobs-only', 'restore only jobs with their calendars, limits and pauses; existing ones are kept')
+    .option('--replace', 'with --jobs-only: overwrite existing jobs, calendars and limits')
+    .addHelpText('after', '\nExample:\n  carillon restore carillon.backup');
+  sessionAction<RestoreFlags>(restore, async (session, { jobsOnly, replace }, file = '') => {
+    if (replace === true && jobsOnly !== true)
+      throw new CodedError('invalid', '--replace can only be used with --jobs-only');
+    const backup = await openBackup(file);
+    if (jobsOnly === true) {
+      const { restoreJobs } = await import('./restore-jobs.ts');
+      return restoreJobs(session, backup, replace === true);
+    }
+    if (backup.head.isJobsOnly)
+      throw new CodedError('invalid', `${file} contains only jobs: restore them with --jobs-only`);
+    await restoreAll(session, backup);
+    return 0;
+  });
+  return restore;
+}
+
+interface Progress {
+  readonly after: string;
+  readonly rows: number;
+  readonly done: boolean;
+}
+
+async function restoreAll(session: Session, { head, end, rows }: Backup): Promise<void> {
+  const { isJson, note, print, patience } = session;
+  const backup = end.sha256;
+  const ask = patient(session.ask, patience);
+  const send = async (step: object): Promise<Progress> => {
+    const reply = await ask({ operation: 'restore', body: JSON.stringify({ backup, ...step }) });
+    return parseReply(reply) as unknown as Progress;
+  };
+  const startedMs = performance.now();
+  const begin = { step: 'begin', level: head.featureLevel, version: head.version };
+  let progress = await whenFormed(() => send(begin));
+  if (progress.rows > 0) note(`resuming: the cluster has ${pluralize(progress.rows, 'row')} already`);
+  const counts = { jobs: 0, runs: 0, open: 0 };
+  let reportedMs = startedMs;
+  for await (const part of stepsOf(rows(), counts)) {
+    const last = part.at(-1)?.[0] ?? '';
+    if (last <= progress.after) continue;
+    progress = await send({ step: 'rows', rows: part });
+    if (performance.now() - reportedMs < PROGRESS_EVERY_MS) continue;
+    reportedMs = performance.now();
+    note(`${progress.rows} of ${end.rows} rows, ${Math.floor((100 * progress.rows) / end.rows)} %`);
+  }
+  for (progress = await send({ step: 'end' }); !progress.done; progress = await send({ step: 'end' }))
+    await new Promise((resolve) => setTimeout(resolve, ENDING_POLL_MS));
+  if (isJson) return print(`${JSON.stringify({ rows: end.rows, ...counts })}\n`);
+  const from = `cluster ${head.cluster} as of ${formatTime(head.loggedMs)}`;
+  print(`restored ${pluralize(counts.jobs, 'job')} and ${pluralize(counts.runs, 'run')} of ${from}\n`);
+  if (counts.open > 0) print(`open then: ${pluralize(counts.open, 'attempt')}, lost and not tried again\n`);
+  print('nominal times since then are missed: restored\n');
+  await warnUndecryptableSecrets(session);
+}
+
+/** Warns about secrets that cannot be decrypted: backups do not include the cluster key. */
+async function warnUndecryptableSecrets({ ask, warn, where }: Session): Promise<void> {
+  const secrets = parseItems(await ask({ operation: 'secrets' }));
+  const undecryptable = secrets.filter((secret) => secret['is_old_key'] === true).map(({ name }) => String(name));
+  if (undecryptable.length === 0) return;
+  const names = `${undecryptable.slice(0, NAMES_MAX).join(', ')}${undecryptable.length > NAMES_MAX ? ' …' : ''}`;
+  warn(
+    `the secrets in the backup are encrypted with a different cluster key, so jobs cannot read them: ${names}. Start the nodes with that ` +
+      `key, or set each again: carillon secret set NAME${where}`,
+  );
+}
+
+const NAMES_MAX = 10;
+
+async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
+  const untilMs = performance.now() + FORMING_MS;
+  for (;;) {
+    try {
+      return await ask();
+    } catch (error) {
+      const isForming = error instanceof CodedError && error.reason === 'upgrade-pending';
+      if (!isForming || performance.now() > untilMs) throw error;
+      await new Promise((resolve) => setTimeout(resolve, 500));
+    }
+  }
+}
+
+type Step = [key: string, row: unknown][];
+
+/** Splits rows into batches that fit in one request, and tallies them in `counts`. */
+async function* stepsOf(
+  batches: AsyncIterable<readonly BackupRow[]>,
+  counts: Record<'jobs' | 'runs' | 'open', number>,
+): AsyncGenerator<Step> {
+  let step: Step = [];
+  let bytes = 0;
+  for await (const batch of batches) {
+    for (const { key, value } of batch) {
+      if (key.startsWith('job/')) counts.jobs += 1;
+      else if (key.startsWith('run/')) counts.runs += 1;
+      else if (key.startsWith('open/')) counts.open += 1;
+      const size = Buffer.byteLength(value) + key.length;
+      if (step.length === STEP_ROWS || (step.length > 0 && bytes + size > STEP_BYTES)) {
+        yield step;
+        step = [];
+        bytes = 0;
+      }
+      step.push([key, JSON.parse(value)]);
+      bytes += size;
+    }
+  }
+  if (step.length > 0) yield step;
+}

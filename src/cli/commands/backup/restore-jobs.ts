@@ -1,0 +1,107 @@
+/** `carillon restore --jobs-only`: copies jobs with their calendars, limits and pauses into a running cluster. */
+import { isDeepStrictEqual } from 'node:util';
+import { writeJob } from '../../../api/job-json.ts';
+import { writeJson } from '../../../api/json.ts';
+import type { Backup } from '../../../backup/backup-file.ts';
+import { parseItems } from '../../../client/client.ts';
+import { fetchList } from '../../../client/pagination.ts';
+import { sortParentsFirst } from '../../../jobs/dependencies.ts';
+import { writeRate } from '../../../jobs/placement/rate-limit.ts';
+import { calendarsOf } from '../../../scheduler/state/cluster/calendars.ts';
+import { jobView, type RowSource } from '../../../scheduler/state/model/reader.ts';
+import type { RecordRow } from '../../../scheduler/state/model/record-rows.ts';
+import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../../scheduler/state/model/row-keys.ts';
+import type { JobRow, MetaRow, StateRow } from '../../../scheduler/state/model/rows.ts';
+import { type Document, definedFields, type Session } from '../common/session.ts';
+import { putJobs } from '../job/put.ts';
+
+/** Calendars, and the rows that `jobView` reads, except for fires, which are not restored. */
+const NEEDED = /^(?:job|status|name|calendar)\/|^meta$/;
+
+export async function restoreJobs(session: Session, backup: Backup, isReplacing: boolean): Promise<number> {
+  const rows = await readRows(backup);
+  const { limits = [], pauses = [] } = (rows.get('meta') ?? {}) as Partial<MetaRow>;
+  const source: RowSource = { get: <Row extends StateRow>(key: string) => rows.get(key) as Row | undefined, pauses };
+  await restoreLimits(session, limits, isReplacing);
+  const names = new Set(parseItems(await fetchList(session, { operation: 'list' }, {})).map(({ name }) => name));
+  const documents: Document[] = [];
+  const calendars = new Set<string>();
+  let kept = 0;
+  for (const row of rows.values()) {
+    if (row.type !== 'job') continue;
+    const isKept = !isReplacing && names.has(row.job.name);
+    if (isKept) session.print(session.isJson ? '' : `job ${row.job.name} stays as it is here\n`);
+    if (isKept) {
+      kept += 1;
+      continue;
+    }
+    documents.push(documentOf(source, row));
+    for (const name of calendarsOf(row.job)) calendars.add(name);
+  }
+  if (documents.length === 0) {
+    session.note(
+      kept === 0 ? 'the backup has no jobs' : 'all jobs in the backup already exist: use --replace to overwrite them',
+    );
+    return 0;
+  }
+  await restoreCalendars(
+    session,
+    [...calendars].flatMap((name) => source.get<RecordRow<'calendar'>>(keys.record('calendar', name)) ?? []),
+    isReplacing,
+  );
+  return putJobs(session, sortParentsFirst(documents), { runOnCreate: false, isPiped: false });
+}
+
+async function readRows({ rows }: Backup): Promise<ReadonlyMap<string, StateRow>> {
+  const found = new Map<string, StateRow>();
+  for await (const batch of rows()) {
+    for (const { key, value } of batch) if (NEEDED.test(key)) found.set(key, decodeRow(Buffer.from(value)));
+  }
+  return found;
+}
+
+/** Returns the job as `carillon job get` shows it, including its pause. */
+function documentOf(source: RowSource, row: JobRow): Document {
+  return JSON.parse(writeJson(writeJob(jobView(source, row), Date.now()))) as Document;
+}
+
+async function restoreLimits(
+  session: Session,
+  limits: NonNullable<MetaRow['limits']>,
+  isReplacing: boolean,
+): Promise<void> {
+  if (limits.length === 0) return;
+  const { ask, print, isJson } = session;
+  const known = new Map(parseItems(await ask({ operation: 'limits' })).map((limit) => [limit['name'], limit['rate']]));
+  for (const { name, units, rate } of limits) {
+    const isKept = known.has(name) && !isReplacing;
+    // Clear an existing rate explicitly, but only if there is one: older clusters do not support rates.
+    const none = known.get(name) === undefined ? undefined : 'none';
+    if (!isKept)
+      await ask({
+        operation: 'limit-set',
+        name,
+        query: definedFields({ units: String(units), rate: rate ? writeRate(rate) : none }),
+      });
+    if (!isJson) print(`limit ${name} ${isKept ? 'stays as it is here' : `has ${units} units`}\n`);
+  }
+}
+
+/** Must run before jobs are saved: a job that refers to a missing calendar is rejected. */
+async function restoreCalendars(
+  { ask, print, isJson }: Session,
+  calendars: readonly RecordRow<'calendar'>[],
+  isReplacing: boolean,
+): Promise<void> {
+  if (calendars.length === 0) return;
+  const known = new Map(parseItems(await ask({ operation: 'calendars' })).map(({ name, closed }) => [name, closed]));
+  for (const { name, value } of calendars) {
+    const here = known.get(name);
+    if (isDeepStrictEqual(here, value.closed)) continue;
+    const isKept = here !== undefined && !isReplacing;
+    if (!isKept) await ask({ operation: 'calendar-put', name, body: JSON.stringify({ closed: value.closed }) });
+    const now = isKept ? 'stays as it is here, though the backup has other closed days' : 'is set';
+    if (!isJson) print(`calendar ${name} ${now}\n`);
+  }
+}

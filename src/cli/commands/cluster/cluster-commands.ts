@@ -1,0 +1,205 @@
+/** `carillon cluster`, `carillon node` and `carillon limit`. */
+import type { Command } from 'commander';
+import { type Client, type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
+import { table } from '../common/output.ts';
+import { type ClientFlags, cellText, clientGroup, definedFields, requestAction } from '../common/session.ts';
+import { addKeyCommands } from './keys.ts';
+import { addServerCommands } from './membership.ts';
+import { addRecoverCommand } from './recover.ts';
+
+export function clusterCommands(): Command {
+  const cluster = clientGroup('cluster', 'inspect the cluster and manage its servers and settings');
+
+  requestAction(
+    cluster.command('members').description('list all nodes'),
+    () => ({ operation: 'members' }),
+    async (reply, { client }) => {
+      const members = parseItems(reply);
+      const unreachable = await unreachableServers(client, members);
+      const rows = members.map((member) => [
+        cellText(member['Name']),
+        member['is_server'] === true ? (member['is_leader'] === true ? 'leader' : 'server') : 'agent',
+        statusText(member, unreachable),
+        `${cellText(member['slots_used'])}/${cellText(member['slots'])}`,
+        tagsText(member['Tags']),
+        cellText(member['address']),
+        cellText(member['version']),
+      ]);
+      const shown = table(['NAME', 'ROLE', 'STATUS', 'SLOTS', 'TAGS', 'ADDRESS', 'VERSION'], rows, 'no members');
+      // Only a leader detects failed nodes.
+      const hasLeader = members.some((member) => member['is_leader'] === true);
+      return hasLeader ? shown : `${shown}there is no leader: the status may be out of date\n`;
+    },
+  );
+
+  requestAction(
+    cluster.command('leader').description('show the current leader'),
+    () => ({ operation: 'leader' }),
+    (reply) => {
+      const leader = parseReply(reply);
+      return `${cellText(leader['Name'])} ${cellText(leader['address'])}\n`;
+    },
+  );
+  addSetCommand(cluster);
+  addServerCommands(cluster);
+  addRecoverCommand(cluster);
+  addKeyCommands(cluster);
+  return cluster;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const STATUS_MS = 2_000;
+
+/** Returns the IDs of unreachable servers. The member list shows them as alive until their session expires. */
+async function unreachableServers(client: Client, members: readonly Fields[]): Promise<readonly unknown[]> {
+  if (!members.some((member) => member['is_server'] === true && member['is_leader'] !== true)) return [];
+  // The status request can fail during an election; show the list anyway.
+  const reply = await client.call({ operation: 'cluster', timeoutMs: STATUS_MS }).catch(() => undefined);
+  if (reply?.status !== 200) return [];
+  const servers = parseReply(reply)['servers'] as readonly Fields[];
+  return servers.filter(({ alive }) => alive === false).map(({ node }) => node);
+}
+
+function statusText(
+  { id, statusText: status, is_drained: isDrained }: Fields,
+  unreachable: readonly unknown[],
+): string {
+  const shown = status === 'alive' && unreachable.includes(id) ? 'not heard' : cellText(status);
+  return `${shown}${isDrained === true ? ', drained' : ''}`;
+}
+
+/** Omits the tags that have their own columns. */
+function tagsText(tags: unknown): string {
+  if (tags === null || typeof tags !== 'object') return '-';
+  const shown = Object.entries(tags).filter(([key]) => key !== 'server' && key !== 'version');
+  return cellText(shown.map(([key, value]) => `${key}=${String(value)}`).join(' '));
+}
+
+/** `carillon limit`: concurrency and rate limits shared between jobs. */
+export function limitCommands(): Command {
+  const limit = clientGroup('limit', 'manage concurrency and rate limits shared between jobs');
+  requestAction(
+    limit
+      .command('set')
+      .description('create or update a limit; jobs refer to it with --limit')
+      .argument('<name>', 'limit name, such as db-prod')
+      .argument('[units]', 'total units that running jobs may hold at once; 0 blocks them all')
+      .option(
+        '--rate <count/time>',
+        'rate limit on the units that attempts acquire: 100/minute, 5/second, 10/30s, or none',
+      ),
+    ({ rate }: ClientFlags & { readonly rate?: string }, name, units) => ({
+      operation: 'limit-set',
+      name,
+      query: definedFields({ units, rate }),
+    }),
+    limitsText,
+  );
+  requestAction(
+    limit.command('list').description('list limits and their usage'),
+    () => ({ operation: 'limits' }),
+    limitsText,
+  );
+  requestAction(
+    limit
+      .command('delete')
+      .description('delete a limit that is not in use; jobs that refer to it then run without it')
+      .argument('<name>', 'limit name'),
+    (_flags, name) => ({ operation: 'limit-delete', name }),
+    limitsText,
+  );
+  return limit;
+}
+
+function limitsText(reply: ClientReply): string {
+  const rows = parseItems(reply).map((limit) =>
+    ['name', 'units', 'used', 'rate'].map((field) => cellText(limit[field])),
+  );
+  return rows.length === 0 ? 'there are no limits\n' : table(['NAME', 'UNITS', 'USED', 'RATE'], rows, '');
+}
+
+/** `carillon node list`, `drain` and `undrain`. */
+export function nodeAdminCommands(): Command {
+  const node = clientGroup('node', 'list, drain and undrain nodes');
+  requestAction(
+    node.command('list').description('list nodes and the executors they support'),
+    () => ({ operation: 'members' }),
+    async (reply, { client }) => {
+      const members = parseItems(reply);
+      const unreachable = await unreachableServers(client, members);
+      const rows = members.map((member) => [
+        cellText(member['Name']),
+        statusText(member, unreachable),
+        executorsText(member['executors']),
+      ]);
+      return table(['NAME', 'STATUS', 'EXECUTORS'], rows, 'no nodes');
+    },
+  );
+  requestAction(
+    node
+      .command('drain')
+      .description('stop assigning work to a node until it is undrained, even across restarts; running jobs continue')
+      .argument('<node>', 'node name, as shown by carillon cluster members'),
+    (_flags, name) => ({ operation: 'node-drain', name }),
+    (reply) => `${nameIn(reply)} takes no new work: ${runningText(reply)}`,
+  );
+  requestAction(
+    node.command('undrain').description('resume assigning work to a node').argument('<node>', 'node name'),
+    (_flags, name) => ({ operation: 'node-undrain', name }),
+    (reply) => `${nameIn(reply)} takes work\n`,
+  );
+  return node;
+}
+
+/** Older servers do not report executors. */
+function executorsText(executors: unknown): string {
+  return Array.isArray(executors) ? executors.join(' ') : '-';
+}
+
+function nameIn(reply: ClientReply): string {
+  return cellText(parseReply(reply)['Name']);
+}
+
+function runningText(reply: ClientReply): string {
+  const running = parseReply(reply)['running'] as readonly Readonly<Record<string, unknown>>[];
+  if (running.length === 0) return 'nothing runs there\n';
+  const rows = running.map((execution) => ['job_name', 'started_at', 'run'].map((field) => cellText(execution[field])));
+  return `${running.length} still run there\n${table(['JOB', 'SINCE', 'RUN'], rows, '')}`;
+}
+
+interface SetFlags extends ClientFlags {
+  readonly defaultZone?: string;
+  readonly defaultTargets?: string;
+  readonly keepFires?: string;
+  readonly keepAudit?: string;
+}
+
+function addSetCommand(cluster: Command): void {
+  const set = cluster
+    .command('set')
+    .description('change cluster settings, or show them if no flag is given')
+    .option('--default-zone <zone>', 'default time zone for jobs; existing jobs keep theirs until they are saved again')
+    .option('--default-targets <n>', 'default number of nodes that a job runs on, or all')
+    .option('--keep-fires <duration>', 'retention of schedule outcomes, such as 400d')
+    .option('--keep-audit <duration>', 'retention of the audit log, such as 90d')
+    .addHelpText('after', '\nExample:\n  carillon cluster set --default-zone Europe/Berlin');
+  requestAction<SetFlags>(
+    set,
+    ({ defaultZone, defaultTargets, keepFires, keepAudit }) => {
+      const query = definedFields({
+        default_zone: defaultZone,
+        default_targets: defaultTargets,
+        keep_fires: keepFires,
+        keep_audit: keepAudit,
+      });
+      return Object.keys(query).length === 0 ? { operation: 'settings' } : { operation: 'settings-set', query };
+    },
+    settingsText,
+  );
+}
+
+function settingsText(reply: ClientReply): string {
+  const rows = Object.entries(parseReply(reply)).map(([name, value]) => [name.replaceAll('_', '-'), cellText(value)]);
+  return table(['SETTING', 'VALUE'], rows, '');
+}

@@ -1,0 +1,75 @@
+/** `carillon cluster key`, `token` and `publisher`: create the cluster key and derive credentials, all offline. */
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
+import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES, publisherLogin } from '../../nats-logins.ts';
+import { deriveApiToken, readKey } from '../../secret-bytes.ts';
+import { fail } from '../common/session.ts';
+
+const KEY_BYTES = 32;
+
+export function addKeyCommands(cluster: Command): void {
+  cluster
+    .command('key')
+    .description('generate the cluster key, the secret that all nodes share')
+    .argument('[file]', 'file to create, readable only by its owner; never overwritten (default: print the key)')
+    .addHelpText('after', '\nExample:\n  carillon cluster key carillon.key')
+    .action((file: string | undefined) => printResult(() => createKey(file)));
+  cluster
+    .command('token')
+    .description('print the API token of a cluster whose servers were started with --join')
+    .argument('<file>', 'cluster key file')
+    .addHelpText('after', '\nExample:\n  export CARILLON_TOKEN=$(carillon cluster token carillon.key)')
+    .action((file: string) => printResult(() => `${deriveApiToken(readKeyFile(file))}\n`));
+  cluster
+    .command('publisher')
+    .description('print a NATS login that can only publish messages for jobs, for a cluster started with --join')
+    .argument('<file>', 'cluster key file')
+    .argument('[name]', "a name from the servers' --nats-publishers", DEFAULT_PUBLISHER)
+    .addHelpText('after', '\nExample:\n  carillon cluster publisher carillon.key >publisher.env')
+    .action((file: string, name: string) => printResult(() => publisherVariables(name, readKeyFile(file))));
+}
+
+function publisherVariables(name: string, key: Uint8Array): string {
+  if (!PUBLISHER_NAME.test(name)) throw new CodedError('invalid', `a publisher name has ${PUBLISHER_NAMES}`);
+  const { user, password, inboxPrefix } = publisherLogin(name, key);
+  return `NATS_USER=${user}\nNATS_PASSWORD=${password}\nNATS_INBOX_PREFIX=${inboxPrefix}\n`;
+}
+
+function createKey(file: string | undefined): string {
+  const key = `${randomBytes(KEY_BYTES).toString('hex')}\n`;
+  if (file === undefined) return key;
+  try {
+    writeFileSync(file, key, { mode: 0o600, flag: 'wx' });
+  } catch (cause) {
+    const exists = (cause as NodeJS.ErrnoException).code === 'EEXIST';
+    const why = exists ? 'already exists and may be in use by a cluster: nothing was changed' : 'cannot be written';
+    throw new CodedError('invalid', `${file} ${why}`, { cause });
+  }
+  return (
+    `${file} is the key of your cluster. Copy it to all machines, and keep a copy: no backup has it.\n` +
+    `Then start three servers, each by:  carillon server --join HOST --cluster-key-file ${file}\n` +
+    'HOST is the name or address of the first one, the same on all machines.\n'
+  );
+}
+
+function readKeyFile(file: string): Uint8Array {
+  let bytes: Uint8Array;
+  try {
+    bytes = readFileSync(file);
+  } catch (cause) {
+    throw new CodedError('invalid', `${file} cannot be read`, { cause });
+  }
+  const key = readKey(bytes);
+  if (typeof key === 'string') throw new CodedError('invalid', `${file} ${key}`);
+  return key.value;
+}
+
+function printResult(act: () => string): void {
+  try {
+    process.stdout.write(act());
+  } catch (error) {
+    fail(error);
+  }
+}

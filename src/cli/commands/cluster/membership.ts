@@ -1,0 +1,198 @@
+/** `carillon cluster status`, and the commands that change Raft membership or leadership. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { type Command, Option } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
+import { type ClientCall, parseReply } from '../../../client/client.ts';
+import { table } from '../common/output.ts';
+import {
+  type ClientFlags,
+  cellText,
+  definedFields,
+  requestAction,
+  type Session,
+  sessionAction,
+} from '../common/session.ts';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+interface ChangeFlags extends ClientFlags {
+  readonly wait: boolean;
+  readonly learner?: boolean;
+  readonly with?: string;
+}
+
+const POLL_MS = 500;
+const START_MS = 20_000;
+const WAIT_MS = 10 * 60_000;
+
+export function addServerCommands(cluster: Command): void {
+  requestAction(
+    cluster
+      .command('status')
+      .description("show each server's role and replication lag, and servers waiting to be added"),
+    () => ({ operation: 'cluster' }),
+    (reply) => describeCluster(parseReply(reply)),
+  );
+  addMembershipChange(
+    cluster
+      .command('add')
+      .argument('<server>', 'name of a running server that is waiting to join')
+      .description('add a server to the cluster; it becomes a voter once it has caught up')
+      .option('--learner', 'add it as a non-voting learner, until it is promoted'),
+    ({ learner }, name) => ({
+      operation: 'server-add',
+      name,
+      query: definedFields({ learner: learner === true ? 'true' : undefined }),
+    }),
+  );
+  addMembershipChange(
+    cluster
+      .command('promote')
+      .argument('<server>', 'name of a learner')
+      .description('promote a learner to voter once it has caught up'),
+    (_flags, name) => ({ operation: 'server-promote', name }),
+  );
+  addMembershipChange(
+    cluster
+      .command('replace')
+      .argument('<server>', 'name of the lost server')
+      .description('replace a lost server with a new one that is already running with an empty data directory')
+      .option('--with <name>', 'name of the new server (default: the same name)'),
+    ({ with: replacement }, name) => ({
+      operation: 'server-replace',
+      name,
+      query: definedFields({ with: replacement }),
+    }),
+  );
+  requestAction(
+    cluster
+      .command('remove')
+      .argument('<server>', 'server name or ID')
+      .description('remove a server from the cluster, unless that would lose quorum'),
+    (_flags, name) => ({ operation: 'server-remove', name }),
+    (reply, _session, name) => `${name} is removed\n${describeCluster(parseReply(reply))}`,
+  );
+  requestAction(
+    cluster
+      .command('transfer')
+      .argument('[server]', 'the new leader (default: the most up-to-date server)')
+      .description('transfer leadership to another server'),
+    (_flags, to) => ({ operation: 'transfer', query: definedFields({ to }) }),
+    (reply) => `${cellText(parseReply(reply)['leader'])} leads\n`,
+  );
+}
+
+/** Sets up a command that requests a membership change and waits until the server has its new role. */
+function addMembershipChange(command: Command, buildCall: (flags: ChangeFlags, name: string) => ClientCall): void {
+  sessionAction<ChangeFlags>(command.addOption(NO_WAIT), async (session, flags, name) => {
+    const call = buildCall(flags, name);
+    const newcomer = flags.with ?? name;
+    if (flags.wait && call.operation !== 'server-promote') await waitForDiscovery(session, newcomer, call);
+    await session.ask(call);
+    return waitForRole(session, newcomer, flags.learner === true ? 'learner' : 'voter', flags);
+  });
+}
+
+/** Waits until a newly started server has been discovered. Any other problem is reported by the change request. */
+async function waitForDiscovery({ ask, note }: Session, name: string, { operation }: ClientCall): Promise<void> {
+  const endMs = Date.now() + START_MS;
+  for (let isNoted = false; Date.now() < endMs; isNoted = true) {
+    const view = await ask({ operation: 'cluster' }).then(parseReply, () => undefined);
+    if (view === undefined) return;
+    const servers = [...(view['waiting'] as readonly Fields[]), ...(operation === 'server-add' ? serversOf(view) : [])];
+    if (servers.some((server) => server['name'] === name || String(server['node']).startsWith(name))) return;
+    if (!isNoted) note(`${name} has not been discovered yet: waiting up to ${START_MS / 1_000} s for it to start`);
+    await pause(POLL_MS);
+  }
+}
+
+const NO_WAIT = new Option('--no-wait', 'do not wait for the change to complete');
+
+/** Reports the new server's progress until it has the given role. */
+async function waitForRole(
+  { ask, isJson, print, note }: Session,
+  name: string,
+  role: 'voter' | 'learner',
+  flags: ChangeFlags,
+): Promise<number> {
+  const endMs = Date.now() + WAIT_MS;
+  let noted = '';
+  for (;;) {
+    const reply = await ask({ operation: 'cluster' });
+    const view = parseReply(reply);
+    // During a replacement two servers can share a name; prefer the joining one.
+    const named = serversOf(view).filter((other) => other['name'] === name && other['role'] !== 'leaving');
+    const server = named.find((other) => other['role'] === 'joining') ?? named[0];
+    const hasRole = server?.['role'] === role && view['settled'] === true;
+    if (hasRole || !flags.wait) {
+      print(isJson ? `${reply.text}\n` : describeCluster(view));
+      return 0;
+    }
+    const line = progressOf(name, server, view);
+    if (line !== noted) note(line);
+    noted = line;
+    if (Date.now() > endMs) {
+      throw new CodedError(
+        'deadline',
+        `${name} has not joined after ${WAIT_MS / 60_000} min (${line}): the cluster keeps trying`,
+      );
+    }
+    await pause(POLL_MS);
+  }
+}
+
+function progressOf(name: string, server: Fields | undefined, view: Fields): string {
+  if (server === undefined) return `${name} is being added`;
+  if (server['alive'] !== true) return `${name} is being notified of its membership`;
+  if (server['replication'] === 'snapshot') return `${name} is receiving a snapshot`;
+  const behind = Number(view['last_index']) - Number(server['match_index']);
+  if (behind > 0) return `${name} is ${behind} log entries behind`;
+  return `${name} has caught up: waiting for the membership change to commit`;
+}
+
+function describeCluster(view: Fields): string {
+  const last = Number(view['last_index']);
+  const rows = serversOf(view).map((server) => [
+    cellText(server['name'] === '' ? String(server['node']).slice(0, 8) : server['name']),
+    server['is_leader'] === true ? 'leader' : roleText(server),
+    server['alive'] === null ? '-' : server['alive'] === true ? 'alive' : 'not heard',
+    behindText(server, last),
+    server['wounded'] === true
+      ? 'heals: its log had lost entries'
+      : server['replication'] === 'snapshot'
+        ? 'gets the state'
+        : '-',
+    String(server['node']).slice(0, 8),
+  ]);
+  const waiting = (view['waiting'] as readonly Fields[]).map(
+    ({ name, node }) => `${cellText(name)} (${String(node).slice(0, 8)})`,
+  );
+  const lines = [
+    table(['SERVER', 'ROLE', 'STATUS', 'BEHIND', 'NOTE', 'ID'], rows, 'no servers'),
+    view['leader'] === null ? `${noLeaderText(view)}; this is what the server that was asked knows\n` : '',
+    `term ${cellText(view['term'])}, committed up to ${cellText(view['commit_index'])}, feature level ${cellText(view['feature_level'])}`,
+    view['settled'] === true ? '' : ', a change is under way',
+    '\n',
+    waiting.length === 0 ? '' : `waiting to be added: ${waiting.join(', ')}\n`,
+  ];
+  return lines.join('');
+}
+
+/** A new leader does not know the log position of a server that has not responded yet. */
+function behindText({ is_leader: isLeader, alive, match_index: matchIndex }: Fields, lastIndex: number): string {
+  if (isLeader === true || alive === null) return '-';
+  return alive === false && matchIndex === 0 ? 'unknown' : String(Math.max(0, lastIndex - Number(matchIndex)));
+}
+
+function noLeaderText({ issues }: Fields): string {
+  return Array.isArray(issues) && issues.length > 0 ? issues.join('; ') : 'no server leads';
+}
+
+function roleText({ role, replaces }: Fields): string {
+  if (role === 'joining') return replaces === null ? 'joins' : `replaces ${cellText(replaces)}`;
+  return role === 'leaving' ? 'leaves' : cellText(role);
+}
+
+function serversOf(view: Fields): readonly Fields[] {
+  return view['servers'] as readonly Fields[];
+}

@@ -1,0 +1,67 @@
+/** `carillon cluster recover`: offline recovery from quorum loss, using the data directory of a stopped server. */
+import { randomBytes } from 'node:crypto';
+import type { Command } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
+import { silentLog } from '../../../base/telemetry.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { formatTime } from '../common/output.ts';
+import { fail } from '../common/session.ts';
+
+interface RecoverFlags {
+  readonly dataDir?: string;
+  readonly json?: boolean;
+}
+
+export function addRecoverCommand(cluster: Command): void {
+  cluster
+    .command('recover')
+    .description('recover from permanent loss of quorum, using the data directory of a surviving server')
+    .option('--data-dir <dir>', 'data directory of the surviving server, which must be stopped')
+    .option('--json', 'print the result as JSON')
+    .addHelpText(
+      'after',
+      '\nFirst make sure that the lost servers are not running. Exits with status 125 if recovery fails.\n' +
+        '\nExample:\n  carillon cluster recover --data-dir /var/lib/carillon',
+    )
+    .action(async (flags: RecoverFlags) => {
+      try {
+        process.stdout.write(await recover(flags, cluster.parent?.version() ?? ''));
+      } catch (error) {
+        fail(error, flags);
+      }
+    });
+}
+
+async function recover({ dataDir, json = false }: RecoverFlags, version: string): Promise<string> {
+  if (dataDir === undefined)
+    throw new CodedError('invalid', '--data-dir is required: specify the data directory of the server');
+  const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }, { existsSync }] = await Promise.all([
+    import('../../../node/recover-server.ts'),
+    import('../../../store/system-disk.ts'),
+    import('../../../scheduler/state/model/feature-level.ts'),
+    import('node:fs'),
+  ]);
+  if (!existsSync(dataDir)) throw new CodedError('invalid', `--data-dir ${dataDir}: there is no such directory`);
+  const disk = await openSystemDisk(dataDir);
+  try {
+    const { identity, jobs, loggedMs, woundText } = await recoverServer({
+      disk,
+      log: silentLog,
+      version,
+      knownLevel: KNOWN_LEVEL,
+      nowMs: Date.now(),
+      mint: () => randomBytes(16).toString('hex'),
+    });
+    const { clusterName, nodeName } = identity;
+    if (json) return `${JSON.stringify({ cluster: clusterName, server: nodeName, jobs, as_of: new Date(loggedMs) })}\n`;
+    const lost = woundText === null ? '' : `its log had lost entries before: ${woundText}\n`;
+    return (
+      `cluster ${clusterName} goes on from server ${nodeName}, with ${pluralize(jobs, 'job')} as of ${formatTime(loggedMs)}\n${lost}` +
+      `1. start ${nodeName} as before: it leads alone, and times that were due meanwhile are missed: restored\n` +
+      '2. start the other servers with empty directories, and add each: carillon cluster add NAME\n' +
+      '3. start agents again that ran meanwhile\n'
+    );
+  } finally {
+    await disk.close();
+  }
+}

@@ -1,0 +1,156 @@
+/** Formatting for terminal output: tables, times, durations and job output. */
+import { stripVTControlCharacters } from 'node:util';
+import type { FieldChange } from '../../../api/common-schemas.ts';
+import { shorten } from '../../../api/json.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { type ClientReply, parseReply } from '../../../client/client.ts';
+import { writeInstant, writeInstantIn } from '../../../jobs/schedule/time/instant.ts';
+import { readStaleness } from '../../../jobs/staleness.ts';
+import { cellText, type Session } from './session.ts';
+
+/** Formats aligned columns under a header, or prints `empty` if there are no rows. */
+export function table(header: readonly string[], rows: readonly (readonly string[])[], empty: string): string {
+  if (rows.length === 0) return `${empty}\n`;
+  const lines = [header, ...rows].map((row) => row.map(oneLine));
+  const widths = header.map((_, column) => Math.max(...lines.map((line) => widthOf(line[column] ?? ''))));
+  const padded = lines.map((line) =>
+    line
+      .map((cell, column) => cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - widthOf(cell))))
+      .join('  ')
+      .trimEnd(),
+  );
+  return `${padded.join('\n')}\n`;
+}
+
+/** Formats a time as `in 1m 30s (2026-11-25T12:02:00Z)`, or `-` for never. For `zone`, see `formatTime`. */
+export function relativeTime(instant: unknown, nowMs: number, zone?: unknown): string {
+  if (typeof instant !== 'string' || instant.startsWith('0001-')) return '-';
+  const ms = Date.parse(instant);
+  if (Number.isNaN(ms)) return instant;
+  const distance = duration(Math.abs(ms - nowMs));
+  const relative = Math.abs(ms - nowMs) < 1_000 ? 'now' : ms > nowMs ? `in ${distance}` : `${distance} ago`;
+  const time = formatTime(Math.floor(ms / 1_000) * 1_000, typeof zone === 'string' ? zone : undefined);
+  return `${relative} (${time})`;
+}
+
+/** Shows the two largest units. */
+export function duration(ms: number): string {
+  if (ms < 1_000) return `${Math.round(ms)}ms`;
+  if (ms < 10_000) return `${(Math.floor(ms / 100) / 10).toString()}s`;
+  const seconds = Math.floor(ms / 1_000);
+  const units: readonly (readonly [string, number])[] = [
+    ['d', Math.floor(seconds / 86_400)],
+    ['h', Math.floor(seconds / 3_600) % 24],
+    ['m', Math.floor(seconds / 60) % 60],
+    ['s', seconds % 60],
+  ];
+  const first = units.findIndex(([, count]) => count > 0);
+  return units
+    .slice(first, first + 2)
+    .filter(([, count]) => count > 0)
+    .map(([unit, count]) => `${count}${unit}`)
+    .join(' ');
+}
+
+/** Prefixes each line with its node name if there are several nodes. */
+export function outputText(parts: readonly { readonly node: string; readonly output: string }[]): string {
+  if (parts.length === 1) return withNewline(parts[0]?.output ?? '');
+  const width = Math.max(0, ...parts.map((part) => widthOf(part.node)));
+  return parts
+    .flatMap(({ node, output }) => {
+      if (output === '') return [];
+      const lines = output.replace(/\n$/, '').split('\n');
+      return lines.map((line) => `${node.padEnd(width)} | ${line}\n`);
+    })
+    .join('');
+}
+
+function withNewline(text: string): string {
+  return text === '' || text.endsWith('\n') ? text : `${text}\n`;
+}
+
+/** Strips control characters, so that user-supplied text cannot manipulate the terminal. */
+export function oneLine(text: string): string {
+  return stripVTControlCharacters(text).replace(/\p{Cc}/gu, ' ');
+}
+
+function widthOf(text: string): number {
+  return [...text].length;
+}
+
+/**
+ * Formats a time as RFC 3339 with an offset, which every command accepts as one argument. Pass the job's zone for
+ * output about one job; the default is the local zone.
+ */
+export function formatTime(instantMs: number, zone?: string): string {
+  const offsetMs = zone === undefined ? -60_000 * new Date(instantMs).getTimezoneOffset() : offsetIn(zone, instantMs);
+  if (offsetMs === 0) return writeInstant(instantMs);
+  return writeInstantIn(instantMs, { zone: '', transitionsMs: [], offsetsMs: [offsetMs] });
+}
+
+/** The last line of output that would otherwise read as an all-clear. Empty if the response is up to date. */
+export function staleCaveat({ header }: ClientReply, zone?: string): string {
+  const staleness = readStaleness(header);
+  if (staleness === null) return '';
+  const period = staleness.asOfMs === null ? 'recently' : `after ${formatTime(staleness.asOfMs, zone)}`;
+  return `this server does not know what happened ${period}: runs may have failed or been missed\n`;
+}
+
+/** Fetches a job's time zone for `formatTime`. Returns undefined on failure; times are then shown in the local zone. */
+export async function zoneOfJob({ ask }: Pick<Session, 'ask'>, name: string): Promise<string | undefined> {
+  const reply = await ask({ operation: 'get', name }).catch(() => undefined);
+  return reply && (parseReply(reply)['zone'] as string | undefined);
+}
+
+/** Validates a time flag. The server would read `--since 24` as milliseconds since 1970. */
+export function pastTime(flag: string, text: string): string {
+  requireUnit(flag, text);
+  return text;
+}
+
+/** Rejects a small number without a unit, which is ambiguous. */
+export function requireUnit(flag: string, text: string): void {
+  if (!/^[1-9][0-9]{0,4}$/.test(text)) return;
+  throw new CodedError('invalid', `${flag} ${text}: has no unit; write ${text}s, ${text}m or ${text}h`);
+}
+
+function offsetIn(zone: string, instantMs: number): number {
+  const text = formatterFor(zone)?.format(instantMs) ?? '';
+  const [, sign, hours, minutes] = /([+-])(\d\d):(\d\d)/.exec(text) ?? [];
+  if (sign === undefined) return 0;
+  return (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
+}
+
+/** Caches the last formatter, because creating one is slow. Returns undefined for an unknown zone. */
+function formatterFor(zone: string): Intl.DateTimeFormat | undefined {
+  if (last?.zone === zone) return last.clock;
+  let clock: Intl.DateTimeFormat | undefined;
+  try {
+    clock = new Intl.DateTimeFormat('en-US', { timeZone: zone, timeZoneName: 'longOffset' });
+  } catch {
+    // Fall back to UTC.
+  }
+  last = { zone, clock };
+  return clock;
+}
+
+let last: { readonly zone: string; readonly clock: Intl.DateTimeFormat | undefined } | undefined;
+
+const VALUE_MAX = 60;
+
+/** Formats changes on one line: `schedule: @hourly -> @daily, retries: 3`. */
+export function changesText(changes: readonly FieldChange[] = []): string {
+  return changes.map(changeText).join(', ');
+}
+
+function changeText({ field, before, after, secret }: FieldChange): string {
+  if (secret === true) return `${field} (not shown)`;
+  // The values are no longer retained.
+  if (before === null && after === null) return field;
+  if (before === null) return `${field}: ${shown(after)}`;
+  return `${field}: ${shown(before)} -> ${after === null ? 'nothing' : shown(after)}`;
+}
+
+function shown(value: unknown): string {
+  return shorten(cellText(value), VALUE_MAX);
+}

@@ -1,0 +1,40 @@
+/** Formats pauses. */
+import { parentsIn } from '../../../jobs/dependencies.ts';
+import { formatTime, relativeTime } from './output.ts';
+import { cellText, type Document } from './session.ts';
+
+/** Describes a job's `paused` field or a shared pause. `zone` is the job's time zone. */
+export function pauseText(paused: unknown, zone?: unknown): string {
+  const nowMs = Date.now();
+  const { label, reason, until = null } = (paused ?? {}) as Document;
+  if (!isPaused(paused, nowMs)) return 'fires by its schedule';
+  const whose =
+    label === undefined
+      ? 'is paused'
+      : label === null
+        ? 'all jobs are paused'
+        : `jobs with ${cellText(label)} are paused`;
+  const end = until === null ? '' : ` until ${formatTime(Date.parse(String(until)), zone as string | undefined)}`;
+  return `${whose}${end}${reason === '' ? '' : `: ${cellText(reason)}`}`;
+}
+
+/** The short form for tables: scope, end and reason. */
+export function shortPauseText({ label, until, reason }: Document, zone: unknown): string {
+  const whose = label === undefined ? '' : ` (${label === null ? 'all jobs' : cellText(label)})`;
+  const end = typeof until === 'string' ? ` until ${formatTime(Date.parse(until), zone as string | undefined)}` : '';
+  return `paused${whose}${end}${cellText(reason) === '-' ? '' : `: ${cellText(reason)}`}`;
+}
+
+/** Returns a suffix explaining that a job which would otherwise fire is paused, or ''. */
+export function pausedSuffix(job: Document): string {
+  const { disabled, next, paused, zone } = job;
+  const isFired = disabled !== true && (relativeTime(next, 0) !== '-' || parentsIn(job).length > 0);
+  if (!isFired || !isPaused(paused, Date.now())) return '';
+  const isOwn = (paused as Document)['label'] === undefined;
+  return `but held back: ${isOwn ? 'it ' : ''}${pauseText(paused, zone)}`;
+}
+
+export function isPaused(paused: unknown, nowMs: number): boolean {
+  const { until = null } = (paused ?? { until: 0 }) as Document;
+  return until === null || (typeof until === 'string' && Date.parse(until) > nowMs);
+}

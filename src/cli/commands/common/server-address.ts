@@ -1,0 +1,38 @@
+/** Server addresses: the default, normalization, credentials, and how suggested commands repeat them. */
+import { percentDecoded } from '../../../base/net/percent-decode.ts';
+import { redactUrl } from '../../../client/address-text.ts';
+
+export const URL_DEFAULT = 'http://127.0.0.1:8080';
+
+export interface Address {
+  readonly url?: string;
+  readonly cluster?: string;
+  readonly natsCreds?: string;
+  readonly tokenFile?: string;
+}
+
+/** Returns this command's connection flags, each with a leading space, to append to a suggested command. */
+export function connectionFlags({ url, cluster, natsCreds, tokenFile }: Address): string {
+  const flags = [
+    ['--url', url === undefined ? undefined : redactUrl(url)],
+    ['--cluster', cluster],
+    ['--nats-creds', natsCreds],
+    ['--token-file', tokenFile],
+  ];
+  return flags.map(([flag, value]) => (value === undefined ? '' : ` ${flag} ${value}`)).join('');
+}
+
+/** Adds a scheme to a bare `host:port`: `nats` for port 4222, otherwise `http`. */
+export function withScheme(url: string): string {
+  const port = /^(?:[a-z0-9.-]+|\[[0-9a-f:]+\]):([0-9]{1,5})\/?$/i.exec(url)?.[1];
+  return port === undefined ? url : `${port === '4222' ? 'nats' : 'http'}://${url}`;
+}
+
+/** Removes the credentials from a URL and returns them as a header, because `fetch` rejects URLs that contain them. */
+export function extractBasicAuth(url: URL): Readonly<Record<string, string>> {
+  const { username, password } = url;
+  const login = Buffer.from(`${percentDecoded(username)}:${percentDecoded(password)}`).toString('base64');
+  url.username = '';
+  url.password = '';
+  return username === '' ? {} : { Authorization: `Basic ${login}` };
+}

@@ -1,0 +1,278 @@
+/** Shared by all client commands: connection flags, the session, error handling and response printing. */
+import { readFileSync } from 'node:fs';
+import { hostname, userInfo } from 'node:os';
+import { Command } from 'commander';
+import { type JsonOut, writeJson } from '../../../api/json.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { decodeText } from '../../../base/text/decode.ts';
+import { redactUrl } from '../../../client/address-text.ts';
+import {
+  type Client,
+  type ClientCall,
+  type ClientReply,
+  isRequestError,
+  type OptionNames,
+  type SendRequest,
+  throwIfError,
+  warningOf,
+} from '../../../client/client.ts';
+import { openClient } from '../../../client/open-client.ts';
+import { RetryPolicy } from '../../../client/retry.ts';
+import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
+import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
+import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
+import { createReporter, type Reporter } from './reporter.ts';
+import { type Address, connectionFlags, URL_DEFAULT, withScheme } from './server-address.ts';
+import { withSuggestion } from './suggestions.ts';
+
+/** A JSON object in a request or response, such as a job. */
+export type Document = Readonly<Record<string, unknown>>;
+
+export interface ClientFlags extends Address {
+  readonly json?: boolean;
+}
+
+/** Creates a command group such as `job`, whose usage errors also exit with status 125. */
+export function clientGroup(name: string, description: string): Command {
+  return new Command(name).description(description).exitOverride(exitOnUsageError);
+}
+
+export function withClientFlags(command: Command): Command {
+  return command
+    .option('--url <url>', `http:// or nats:// address of a server (CARILLON_URL; default ${URL_DEFAULT})`)
+    .option(
+      '--cluster <name>',
+      'cluster name, for nats:// (CARILLON_CLUSTER; default: the only cluster found when reading or running jobs, dev for changes)',
+    )
+    .option('--nats-creds <file>', 'NATS credentials file, for nats:// (CARILLON_NATS_CREDS)')
+    .option('--token-file <file>', 'file containing the API token (or set CARILLON_TOKEN to the token)')
+    .option('--json', 'print the raw JSON response; errors go to stderr as {"code", "message"}');
+}
+
+/** A command's connection and output. Notes go to stderr, so that scripts can parse stdout. */
+export interface Session extends Reporter {
+  readonly client: Client;
+  readonly isJson: boolean;
+  /** The connection flags to append to a suggested command. */
+  readonly where: string;
+  readonly patience: RetryPolicy;
+  /** Sends a request, throws if it is rejected, and prints any warning prefixed with the subject. */
+  readonly ask: SendRequest;
+  print(text: string): void;
+}
+
+/** How error messages refer to the client options. */
+const NAMES: OptionNames = {
+  url: '--url or CARILLON_URL',
+  cluster: '--cluster or CARILLON_CLUSTER',
+  natsCreds: '--nats-creds',
+  token:
+    'pass the token with --token-file or CARILLON_TOKEN\n' +
+    'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
+};
+
+/** Older CLI versions sent no user agent; for them, servers omit fields that have their default value. */
+const USER_AGENT = 'carillon';
+
+/** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
+export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', ignoreClosedPipe);
+  const isJson = flags.json === true;
+  const reporter = createReporter(isJson);
+  const where = connectionFlags(flags);
+  const end = new AbortController();
+  const patience = new RetryPolicy({ note: reporter.note, signal: end.signal });
+  let client: Client | undefined;
+  let isWarned = false;
+  const onStale = (staleness: Staleness): void => {
+    if (!isWarned) reporter.warn(stalenessText(staleness, writeInstant));
+    isWarned = true;
+  };
+  try {
+    const own = { names: NAMES, note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
+    client = await openClient({ ...readOptions(flags), ...own });
+    const open = client;
+    process.exitCode = await action({
+      ...reporter,
+      client,
+      isJson,
+      where,
+      patience,
+      async ask(call, subject) {
+        const slow = BLOCKING_OPERATIONS.has(call.operation)
+          ? undefined
+          : setTimeout(noteSlow, SLOW_NOTE_MS, open.url, reporter);
+        const reply = throwIfError(await open.call(call).finally(() => clearTimeout(slow)), open, where);
+        const warning = warningOf(reply);
+        const about = subject === undefined ? '' : `${subject}: `;
+        if (warning !== undefined) reporter.warn(`${about}${warning}`);
+        return reply;
+      },
+      print: (text) => void process.stdout.write(text),
+    });
+  } catch (error) {
+    // With --json, keep the server's message unchanged.
+    fail(isJson || client === undefined ? error : await withSuggestion(error, { client, where }), flags);
+  } finally {
+    end.abort();
+    await client?.close();
+  }
+}
+
+/** Print a note after this long without a response. A busy or starting node can be this slow. */
+const SLOW_NOTE_MS = 5_000;
+/** These operations block until a run finishes, and print their own notes. */
+const BLOCKING_OPERATIONS: ReadonlySet<string> = new Set(['run', 'run-get', 'run-stop', 'exec', 'batch']);
+
+function noteSlow(url: string, { note }: Pick<Reporter, 'note'>): void {
+  note(`still waiting for a response from ${redactUrl(url)}`);
+}
+
+/** Sets a command's action, which gets a session and returns the exit code. */
+export function sessionAction<Flags extends ClientFlags>(
+  command: Command,
+  action: (session: Session, flags: Flags, ...args: string[]) => Promise<number>,
+): Command {
+  return withClientFlags(command).action(() => {
+    const flags = command.opts<Flags>();
+    return withSession(flags, (session) => action(session, flags, ...command.args));
+  });
+}
+
+/** Processes each item, continuing after errors that concern only that item. Returns the exit code. */
+export async function forEachItem<Item>(
+  session: Session,
+  items: readonly Item[],
+  act: (item: Item) => Promise<void>,
+): Promise<number> {
+  let exitCode = 0;
+  for (const item of items) {
+    try {
+      await act(item);
+    } catch (error) {
+      if (items.length === 1 || !(error instanceof CodedError && isRequestError(error))) throw error;
+      session.fail(session.isJson ? error : await withSuggestion(error, session));
+      exitCode = CLIENT_FAILED;
+    }
+  }
+  return exitCode;
+}
+
+/**
+ * Sets a command's action to a single request, or one per name if the last argument is variadic. Prints the raw
+ * response with `--json`, otherwise the result of `describe`.
+ */
+export function requestAction<Flags extends ClientFlags>(
+  command: Command,
+  buildCall: (flags: Flags, ...args: string[]) => ClientCall,
+  describe: (reply: ClientReply, session: Session, ...args: string[]) => string | Promise<string>,
+): void {
+  const takesSeveral = command.registeredArguments.at(-1)?.variadic === true;
+  sessionAction<Flags>(command, (session, flags, ...args) => {
+    const argumentLists = takesSeveral && args.length > 0 ? args.map((arg) => [arg]) : [args];
+    // Build all requests first, so that an invalid flag is reported once and nothing is changed.
+    const calls = argumentLists.map((own) => ({ own, call: buildCall(flags, ...own) }));
+    return forEachItem(session, calls, async ({ own, call }) => {
+      const reply = await session.ask(call);
+      session.print(session.isJson ? `${reply.text}\n` : await describe(reply, session, ...own));
+    });
+  });
+}
+
+/** Notes that the list is truncated, except with `--json` and an explicit limit. */
+export function noteMore({ isJson, note }: Session, text: string, limit: string | undefined): void {
+  if (!isJson || limit === undefined) note(text);
+}
+
+/** Drops undefined values, to build a query from optional flags. */
+export function definedFields(fields: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(fields).filter((field): field is [string, string] => field[1] !== undefined),
+  );
+}
+
+export function fail(error: unknown, { json = false }: Pick<ClientFlags, 'json'> = {}): void {
+  createReporter(json).fail(error);
+  process.exitCode = CLIENT_FAILED;
+}
+
+/** Formats a response field as a table cell. */
+export function cellText(value: unknown): string {
+  if (value === null || value === undefined || value === '') return '-';
+  return typeof value === 'string' ? value : writeJson(value as JsonOut);
+}
+
+function readOptions(flags: ClientFlags) {
+  const { env } = process;
+  const url = withScheme(flags.url ?? (env['CARILLON_URL'] || URL_DEFAULT));
+  const cluster = flags.cluster ?? (env['CARILLON_CLUSTER'] || undefined);
+  const credsFile = flags.natsCreds ?? env['CARILLON_NATS_CREDS'];
+  const token = readToken(flags);
+  return {
+    url,
+    ...(cluster === undefined ? {} : { cluster }),
+    ...(credsFile ? { natsCreds: Buffer.from(readText(credsFile, '--nats-creds')) } : {}),
+    ...(token === undefined ? {} : { token }),
+  };
+}
+
+/** Errors never include the value, which may be some other secret. */
+function readToken(flags: ClientFlags): string | undefined {
+  const variable = process.env['CARILLON_TOKEN'];
+  if (flags.tokenFile === undefined && (variable === undefined || variable === '')) return undefined;
+  const { source, text } =
+    flags.tokenFile === undefined
+      ? { source: 'CARILLON_TOKEN', text: variable ?? '' }
+      : { source: `--token-file ${flags.tokenFile}`, text: readText(flags.tokenFile, '--token-file') };
+  const token = text.trim();
+  if (/^[!-~]+$/.test(token)) return token;
+  throw new CodedError('invalid', `${source}: not a token; allowed: visible ASCII characters`);
+}
+
+export function readText(file: string, what: string): string {
+  try {
+    return decodeText(readFileSync(file === '-' ? 0 : file), `${what} ${file}`);
+  } catch (cause) {
+    if (cause instanceof CodedError) throw cause;
+    const { code } = cause as NodeJS.ErrnoException;
+    throw new CodedError('invalid', `${what} ${file}: ${READ_ERRORS.get(code) ?? String(code)}`, { cause });
+  }
+}
+
+const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
+  ['ENOENT', 'there is no such file'],
+  ['EACCES', 'permission denied'],
+  ['EISDIR', 'it is a directory'],
+]);
+
+/** Accumulates the values of a repeatable flag. */
+export function collect(value: string, earlier: readonly string[] | undefined): string[] {
+  return [...(earlier ?? []), value];
+}
+
+export function wholeNumber(flag: string, text: string): number {
+  if (!/^[0-9]{1,15}$/.test(text)) throw new CodedError('invalid', `${flag} ${text}: must be a whole number`);
+  return Number(text);
+}
+
+/**
+ * `| head` and `| grep -q` close the pipe early. That is not an error: remaining output is discarded and the exit code
+ * is unaffected.
+ */
+function ignoreClosedPipe(error: NodeJS.ErrnoException): void {
+  if (error.code !== 'EPIPE') throw error;
+}
+
+/** The caller name for the audit log, such as `ann@laptop`. */
+function callerName(): string {
+  return `${process.env['SUDO_USER'] || userName()}@${hostname()}`;
+}
+
+function userName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    // A container may run as a UID that has no user name.
+    return String(process.getuid?.() ?? 'somebody');
+  }
+}

@@ -1,0 +1,56 @@
+/** "Did you mean" suggestions for not-found errors. */
+import { CodedError, noSuch } from '../../../base/errors.ts';
+import { nearestName } from '../../../base/text/nearest-name.ts';
+import type { Client } from '../../../client/client.ts';
+
+/** Returns '' if no known name is close. */
+export function didYouMean(name: string, known: readonly string[]): string {
+  const nearest = nearestName(name, known);
+  return nearest === undefined ? '' : `; did you mean '${nearest}'?`;
+}
+
+/** Only this many jobs, in name order, are compared. */
+const JOBS_MAX = 1_000;
+const NAMES_TIMEOUT_MS = 3_000;
+
+/** The command that lists each kind of resource. */
+const LISTS: Readonly<Record<string, string>> = {
+  job: 'carillon job list',
+  run: 'carillon run list',
+  limit: 'carillon limit list',
+  secret: 'carillon secret list',
+  token: 'carillon token list',
+};
+
+const NO_SUCH = new RegExp(`^${noSuch(`(${Object.keys(LISTS).join('|')})`, '(.+)')}$`);
+
+/** Extends a not-found error with the closest job name or the command that lists all names. */
+export async function withSuggestion(failure: unknown, { client, where }: Lookup): Promise<unknown> {
+  const message = failure instanceof CodedError ? failure.message : '';
+  const [, kind = '', name = ''] = NO_SUCH.exec(message) ?? [];
+  if (name === '') return failure;
+  const known = kind === 'job' || kind === 'run' ? await jobNames(client) : [];
+  const list = `${LISTS[kind]}${where}`;
+  const advice =
+    kind === 'run' && known.includes(name)
+      ? `; it is a job, and ${list} --job ${name} lists its runs`
+      : (kind === 'job' && didYouMean(name, known)) || `; ${list} shows all`;
+  return new CodedError('not-found', `${message}${advice}`, { cause: failure });
+}
+
+interface Lookup {
+  readonly client: Client;
+  /** The connection flags to append to a suggested command. */
+  readonly where: string;
+}
+
+async function jobNames(client: Client): Promise<readonly string[]> {
+  try {
+    const call = { operation: 'list', query: { _end: String(JOBS_MAX) }, timeoutMs: NAMES_TIMEOUT_MS } as const;
+    const jobs = JSON.parse((await client.call(call)).text) as readonly { readonly name: string }[];
+    return jobs.map((job) => job.name);
+  } catch {
+    // The suggestion is optional.
+    return [];
+  }
+}

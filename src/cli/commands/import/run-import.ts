@@ -1,0 +1,148 @@
+/** Runs an import: reads the source according to the flags, validates the jobs, and writes the files. */
+import { hostname } from 'node:os';
+import { CodedError } from '../../../base/errors.ts';
+import { createIntlZones } from '../../../jobs/schedule/time/intl-zones.ts';
+import { unknownZone, ZONE_SYNTAX } from '../../../jobs/schedule/time/zone-names.ts';
+import { checkJobs } from '../../import/check-jobs.ts';
+import { importCrontab } from '../../import/crontab.ts';
+import { readCrontabLines } from '../../import/crontab-lines.ts';
+import { importDkron } from '../../import/dkron.ts';
+import { documentOf, type Imported, type JobFields, type Note } from '../../import/import.ts';
+import { importCronJobs } from '../../import/kubernetes.ts';
+import type { TaskExecutor } from '../../import/kubernetes-task.ts';
+import { readManifests } from '../../import/manifests.ts';
+import { matchPrevious } from '../../import/previous-jobs.ts';
+import { hasUserColumn } from '../../import/user-column.ts';
+import { loadJobs } from '../apply/job-directory.ts';
+import { readText } from '../common/session.ts';
+import { readDkronJobs } from './dkron-source.ts';
+import { type OutFlags, writeImported } from './write-files.ts';
+
+interface SourceFlags extends OutFlags {
+  readonly timezone?: string;
+  readonly tag?: readonly string[];
+  readonly label?: readonly string[];
+}
+
+interface CrontabFlags extends SourceFlags {
+  readonly userColumn?: boolean;
+  readonly user?: string;
+  readonly home?: string;
+  readonly host?: string;
+}
+
+interface KubernetesFlags extends SourceFlags {
+  readonly executor: TaskExecutor;
+}
+
+const SOURCES = { crontab: fromCrontab, dkron: fromDkron, kubernetes: fromKubernetes };
+export type Source = keyof typeof SOURCES;
+
+/** Returns the exit code. */
+export async function importFrom(source: Source, file: string, flags: SourceFlags): Promise<number> {
+  const zones = createIntlZones();
+  const { timezone } = flags;
+  if (timezone !== undefined && unknownZone(zones, timezone) !== undefined)
+    throw new CodedError('invalid', `--timezone ${timezone}: not a zone; allowed: ${ZONE_SYNTAX}`);
+  const labels = pairsOf('--label', flags.label);
+  const found = await SOURCES[source](file, flags as KubernetesFlags);
+  const jobs = found.jobs.map((job) => ({ ...job, document: withLabels(job.document, labels) }));
+  if (flags.prune === true && found.jobs.length === 0)
+    throw new CodedError('invalid', `${nameOf(file)} has no job, so --prune deletes no file: was it read in full?`);
+  const previous = flags.out === undefined ? [] : (await loadJobs([flags.out])).jobs;
+  const { jobs: named, gone, taken } = matchPrevious({ ...found, jobs }, previous);
+  if (taken.length > 0) {
+    const files = taken.map((job) => job.file).join(', ');
+    const advice = 'use --host to prefix the job names, or write to another directory';
+    throw new CodedError(
+      'conflict',
+      `nothing was written because these files contain jobs from another crontab: ${files}; ${advice}`,
+    );
+  }
+  const checked = checkJobs({ ...found, jobs: named }, { zones, nowMs: Date.now() });
+  return writeImported(nameOf(file), checked, { ...flags, gone });
+}
+
+function fromCrontab(file: string, { userColumn, timezone, tag, ...flags }: CrontabFlags): Imported {
+  const text = readText(file, 'crontab');
+  const commands = readCrontabLines(text).entries.map(({ command }) => command);
+  const hasUsers = userColumn ?? hasUserColumn(file, text, commands);
+  if (hasUsers === undefined) {
+    const message = 'cannot tell whether it has a user column';
+    throw new CodedError('invalid', `crontab ${file}: ${message}: pass --user-column or --no-user-column`);
+  }
+  // Cron stores user crontabs here, named after their owner.
+  const [, owner] = /^\/var\/spool\/cron\/(?:crontabs\/|tabs\/)?([^/]+)$/.exec(file) ?? [];
+  const { user = owner, home, host } = flags;
+  const machine = host ?? (isLocalCrontab(file) ? ownHost() : '');
+  const own = file === '-' ? (user ?? home) : file;
+  const imported = importCrontab(text, {
+    user,
+    home,
+    hasUsers,
+    zone: timezone ?? localZone(),
+    tags: pairsOf('--tag', tag),
+    host,
+    source: [machine, own].filter((part) => part).join(':') || undefined,
+  });
+  return tag === undefined ? { ...imported, notes: [...imported.notes, ANY_NODE] } : imported;
+}
+
+const ANY_NODE: Note = {
+  place: '',
+  text: 'the jobs run on any one node: to keep them on this machine, start its node with a tag, and import with --tag name=value',
+};
+
+/** Any other path may be a copy from an unknown machine. */
+function isLocalCrontab(file: string): boolean {
+  return /^(?:-$|\/etc\/|\/var\/spool\/)/.test(file);
+}
+
+/** Returns the short host name, or '' if it is meaningless (localhost or a container ID). */
+function ownHost(): string {
+  const [name = ''] = hostname().split('.');
+  return /^(?:localhost|[0-9a-f]{12})$/.test(name) ? '' : name;
+}
+
+async function fromDkron(source: string, { timezone, tag }: SourceFlags): Promise<Imported> {
+  const serverZones = timezone === undefined ? ['UTC', localZone()] : [timezone];
+  return importDkron(await readDkronJobs(source), {
+    zones: createIntlZones(),
+    serverZones,
+    tags: pairsOf('--tag', tag),
+  });
+}
+
+function fromKubernetes(file: string, { executor, timezone: zone = 'UTC', tag }: KubernetesFlags): Imported {
+  return importCronJobs(readManifests(readText(file, 'manifest'), nameOf(file)), {
+    executor,
+    zone,
+    tags: pairsOf('--tag', tag),
+  });
+}
+
+/** `apply --prune` uses these labels to find jobs whose files were deleted. */
+function withLabels(document: JobFields, labels: Readonly<Record<string, string>> = {}): JobFields {
+  const own = document['metadata'] as Readonly<Record<string, string>> | undefined;
+  return Object.keys(labels).length === 0 ? document : documentOf({ ...document, metadata: { ...own, ...labels } });
+}
+
+function nameOf(file: string): string {
+  return file === '-' ? 'standard input' : file;
+}
+
+function localZone(): string {
+  return new Intl.DateTimeFormat().resolvedOptions().timeZone;
+}
+
+function pairsOf(flag: string, pairs: readonly string[] | undefined): Readonly<Record<string, string>> | undefined {
+  if (pairs === undefined) return undefined;
+  return Object.fromEntries(
+    pairs.map((pair) => {
+      const [, name, value] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
+      if (name === undefined || value === undefined)
+        throw new CodedError('invalid', `${flag} ${pair}: write name=value`);
+      return [name, value];
+    }),
+  );
+}

@@ -1,0 +1,161 @@
+/** `carillon job executions` and `job fires`: a job's history. */
+import { type Command, Option } from 'commander';
+import { parseExactly } from '../../../base/json/json-parts.ts';
+import { parseItems, parseReply } from '../../../client/client.ts';
+import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import { duration, outputText, pastTime, relativeTime, table, zoneOfJob } from '../common/output.ts';
+import { type ClientFlags, cellText, definedFields, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
+import { formatOutput } from '../run/finished-run.ts';
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** Pending runs are listed first; this many fit in a NATS response. */
+const RUNS_MAX = 1_000;
+
+export function addHistoryCommands(job: Command): void {
+  addExecutions(job);
+  addFires(job);
+}
+
+function addExecutions(job: Command): void {
+  const executions = job
+    .command('executions')
+    .description("list a job's attempts, newest first, or show one with its output")
+    .argument('<name>', 'job name')
+    .argument('[id]', 'execution ID')
+    .option('--limit <n>', `maximum number of executions (default: ${EXECUTIONS})`)
+    .option('--output', "also show each execution's output and result")
+    .addHelpText('after', '\nExamples:\n  carillon job executions backup --limit 5 --output');
+  sessionAction<ExecutionsFlags>(executions, async (session, flags, name, id) => {
+    const { ask, isJson, print } = session;
+    if (id !== undefined) {
+      const reply = await ask({ operation: 'execution', name, id });
+      if (isJson) print(`${reply.text}\n`);
+      else {
+        const row = parseReply(reply, parseExactly);
+        print(executionTable([row], await zoneOfJob(session, name)));
+        printOutput(row, print);
+      }
+      return 0;
+    }
+    const hasOutput = flags.output === true || isJson;
+    // The table does not show output, so do not fetch it.
+    const query = hasOutput ? {} : { output_size_limit: '0' };
+    const end = wholeNumber('--limit', flags.limit ?? EXECUTIONS);
+    const reply = await fetchList(session, { operation: 'executions', name, query }, { end });
+    const rows = parseItems(reply, parseExactly);
+    print(isJson ? `${reply.text}\n` : executionTable(rows, await zoneOfJob(session, name)));
+    for (const row of hasOutput && !isJson ? rows : []) {
+      print(`\n${cellText(row['id'])}\n`);
+      printOutput(row, print);
+    }
+    const total = Number(reply.header('X-Total-Count') ?? rows.length);
+    if (total > rows.length)
+      noteMore(session, `${rows.length} of ${total} executions; --limit shows more`, flags.limit);
+    if (!isJson) {
+      const runs = parseItems(await ask({ operation: 'runs', name, query: { _end: String(RUNS_MAX) } }));
+      print(waitingText(runs.filter(({ state }) => state === 'pending').length));
+    }
+    return 0;
+  });
+}
+
+const EXECUTIONS = '20';
+
+interface ExecutionsFlags extends ClientFlags {
+  readonly limit?: string;
+  readonly output?: boolean;
+}
+
+/** Pending runs have no executions yet, so the table would not show them. */
+function waitingText(runs: number): string {
+  if (runs === 0) return '';
+  if (runs === RUNS_MAX) return `${runs} runs or more wait for a node with a free slot\n`;
+  return `${runs} ${runs === 1 ? 'run waits' : 'runs wait'} for a node with a free slot\n`;
+}
+
+function executionTable(rows: readonly Row[], zone: string | undefined): string {
+  const nowMs = Date.now();
+  const lines = rows.map((row) => [
+    cellText(row['id']),
+    cellText(row['node_name']),
+    cellText(row['attempt']),
+    cellText(row['outcome'] ?? 'running'),
+    cellText(row['exit_code'] ?? row['signal']),
+    relativeTime(row['started_at'], nowMs, zone),
+    took(row),
+  ]);
+  return table(['ID', 'NODE', 'ATTEMPT', 'OUTCOME', 'EXIT', 'STARTED', 'TOOK'], lines, 'no executions');
+}
+
+function took(row: Row): string {
+  const { started_at: started, finished_at: finished } = row;
+  if (typeof started !== 'string' || typeof finished !== 'string' || finished.startsWith('0001-')) return '-';
+  return duration(Math.max(0, Date.parse(finished) - Date.parse(started)));
+}
+
+function printOutput(row: Row, print: (text: string) => void): void {
+  const { text, cut, ending } = formatOutput(row);
+  print(`${outputText([{ node: cellText(row['node_name']), output: text }])}${ending}`);
+  if (cut !== undefined) process.stderr.write(`${cellText(row['id'])}: ${cut}\n`);
+  // Otherwise the empty output would suggest that the job prints nothing.
+  if (cellText(row['outcome']) === '-')
+    process.stderr.write(`${cellText(row['id'])}: still running; its output is shown when it finishes\n`);
+}
+
+interface FiresFlags extends ClientFlags {
+  readonly from?: string;
+  readonly since?: string;
+  readonly to?: string;
+  readonly limit?: string;
+}
+
+function addFires(job: Command): void {
+  const fires = job
+    .command('fires')
+    .description("list a job's scheduled times and their outcomes, newest first")
+    .argument('<name>', 'job name')
+    .option(
+      '--from <time>',
+      'start of the period: 24h (a day ago), 18:00 (job time zone) or RFC 3339 (default: 24 hours before --to)',
+    )
+    .addOption(new Option('--since <time>', 'alias for --from').hideHelp().conflicts('from'))
+    .option('--to <time>', 'end of the period, in the same formats (default: now)')
+    .option('--limit <n>', `maximum number of entries (default: ${FIRES})`)
+    .addHelpText('after', '\nExample:\n  carillon job fires backup --from 72h');
+  sessionAction<FiresFlags>(fires, async (session, { since, from = since, to, limit }, name = '') => {
+    const call = {
+      operation: 'fires',
+      name,
+      query: definedFields({ from: from && pastTime('--from', from), to: to && pastTime('--to', to) }),
+    } as const;
+    const { items, next, text } = await fetchPages(session, call, wholeNumber('--limit', limit ?? FIRES));
+    if (session.isJson) session.print(`${text}\n`);
+    else session.print(firesTable(items, { name, where: session.where, zone: await zoneOfJob(session, name) }));
+    if (next !== null) noteMore(session, 'there are more; --to and --limit show them', limit);
+    return 0;
+  });
+}
+
+const FIRES = '50';
+
+interface Shown {
+  readonly name: string;
+  readonly where: string;
+  readonly zone: string | undefined;
+}
+
+function firesTable(items: readonly Row[], { name, where, zone }: Shown): string {
+  const nowMs = Date.now();
+  const rows = items.map((item) => [
+    relativeTime(item['scheduled_at'] ?? item['first'], nowMs, zone),
+    item['last'] === undefined || item['last'] === item['first'] ? '-' : relativeTime(item['last'], nowMs, zone),
+    cellText(item['count'] ?? 1),
+    `${cellText(item['outcome'])}${item['made_up'] === true ? ', made up' : ''}`,
+    cellText(item['reason']),
+    typeof item['lateness_ms'] === 'number' ? duration(item['lateness_ms']) : '-',
+    cellText(item['run']),
+  ]);
+  const none = `no fires in that time; what ran by hand or after a parent shows: carillon job executions ${name}${where}`;
+  return table(['SCHEDULED', 'UNTIL', 'COUNT', 'OUTCOME', 'REASON', 'LATE', 'RUN'], rows, none);
+}

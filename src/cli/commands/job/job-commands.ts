@@ -1,0 +1,72 @@
+/** The `carillon job` command group. */
+import type { Command } from 'commander';
+import { type CommandLoaders, commandGroup } from '../common/command-group.ts';
+
+export function jobCommands(typed?: string): Promise<Command> {
+  return commandGroup(
+    { name: 'job', description: 'create, inspect, run and delete jobs', adders: LOADERS, meant: SUGGESTIONS },
+    typed,
+  );
+}
+
+const put = async () => (await import('./put-command.ts')).addPut;
+const switches = async () => (await import('./enable.ts')).addEnableCommands;
+const pauses = async () => (await import('./pause.ts')).addPauseCommands;
+const history = async () => (await import('./history.ts')).addHistoryCommands;
+const versions = async () => (await import('./versions.ts')).addVersions;
+
+const LOADERS: CommandLoaders = {
+  put,
+  create: put,
+  get: async () => (await import('./get.ts')).addGet,
+  list: async () => (await import('./list.ts')).addListCommand,
+  delete: async () => (await import('./delete.ts')).addDelete,
+  enable: switches,
+  disable: switches,
+  toggle: switches,
+  pause: pauses,
+  resume: pauses,
+  unquarantine: switches,
+  run: async () => (await import('./run.ts')).addRunCommand,
+  'run-many': async () => (await import('./run-many.ts')).addRunMany,
+  stop: async () => (await import('../run/stop.ts')).addJobStop,
+  logs: async () => (await import('../run/logs.ts')).addJobLogs,
+  executions: history,
+  fires: history,
+  why: async () => (await import('./why.ts')).addWhy,
+  versions,
+  'restore-version': versions,
+  missed: async () => (await import('../backfill/missed.ts')).addMissed,
+  backfill: async () => (await import('../backfill/backfill.ts')).addBackfill,
+};
+
+const START = 'carillon job run NAME runs a job now';
+const STOP = 'carillon job stop NAME cancels its runs';
+const OUTPUT = 'carillon job logs NAME shows the output of its latest run';
+const ROLLBACK =
+  "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
+const CHANGE = 'carillon job get NAME --json | carillon job put - --schedule @daily changes one field';
+
+/** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
+const SUGGESTIONS: Readonly<Record<string, string>> = {
+  kill: STOP,
+  cancel: STOP,
+  output: OUTPUT,
+  update: CHANGE,
+  edit: CHANGE,
+  history: "carillon job executions NAME lists a job's attempts, and carillon job versions NAME lists its changes",
+  unpause: 'carillon job resume NAME resumes a paused job',
+  release: 'carillon job unquarantine NAME releases a quarantined job',
+  start: START,
+  trigger: START,
+  execute: START,
+  diff: ROLLBACK,
+  undo: ROLLBACK,
+  revert: ROLLBACK,
+  rollback: ROLLBACK,
+  restore: ROLLBACK,
+  add: 'carillon job put creates a job',
+  show: 'carillon job get NAME shows a job',
+  rm: 'carillon job delete NAME deletes a job',
+  remove: 'carillon job delete NAME deletes a job',
+};

@@ -1,0 +1,129 @@
+/** `carillon job list`: each job's schedule, status, next run and counters. */
+import { type Command, Option } from 'commander';
+import { parseItems } from '../../../client/client.ts';
+import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import { describeTriggers } from '../../../jobs/dependencies.ts';
+import { metadataQuery } from '../common/name-values.ts';
+import { duration, relativeTime, table } from '../common/output.ts';
+import { isPaused, shortPauseText } from '../common/pause-text.ts';
+import {
+  type ClientFlags,
+  cellText,
+  collect,
+  type Document,
+  definedFields,
+  noteMore,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from '../common/session.ts';
+import { nextTryText } from '../run/waiting-notes.ts';
+
+interface ListFlags extends ClientFlags {
+  readonly search?: string;
+  readonly status?: string;
+  readonly disabled?: boolean;
+  readonly enabled?: boolean;
+  readonly label?: readonly string[];
+  readonly metadata?: readonly string[];
+  readonly sort?: string;
+  readonly descending?: boolean;
+  readonly start?: string;
+  readonly limit?: string;
+}
+
+export function addListCommand(job: Command): void {
+  const list = job
+    .command('list')
+    .description('list jobs; the OK and FAILED columns count attempts, including retries')
+    .option('--search <text>', 'filter by part of the name or display name')
+    .option('--status <status>', 'filter by status: success, failed, partially_failed, untriggered or missed')
+    .option('--disabled', 'show only disabled jobs')
+    .option('--enabled', 'show only enabled jobs')
+    .option('--label <name=value>', 'filter by label (repeatable)', collect)
+    .addOption(new Option('--metadata <name=value>', 'alias for --label').argParser(collect).hideHelp())
+    .option('--sort <field>', 'sort by name, schedule, success_count, error_count, last_success, last_error or next')
+    .option('--descending', 'sort in descending order')
+    .option('--start <n>', 'skip the first n jobs')
+    .option('--limit <n>', 'maximum number of jobs (default: all)')
+    .addHelpText('after', '\nExample:\n  carillon job list --status failed --sort last_error --descending');
+  sessionAction<ListFlags>(list, async (session, flags) => {
+    const { ask, isJson, print } = session;
+    const start = wholeNumber('--start', flags.start ?? '0');
+    const end = flags.limit === undefined ? undefined : start + wholeNumber('--limit', flags.limit);
+    const reply = await fetchList(session, { operation: 'list', query: listQuery(flags) }, { start, end });
+    if (isJson) {
+      print(`${reply.text}\n`);
+      return 0;
+    }
+    const items = parseItems(reply);
+    const nowMs = Date.now();
+    const active = await activeRuns(ask, nowMs);
+    const rows = items.map((item) => [
+      cellText(item['name']),
+      cellText(describeTriggers(item)),
+      stateText(item, active.get(item['name'])),
+      // A paused or quarantined job still has a next time, at which it will not run.
+      relativeTime(isPaused(item['paused'], nowMs) || 'quarantine' in item ? undefined : item['next'], nowMs),
+      relativeTime(later(item['last_success'], item['last_error']), nowMs),
+      cellText(item['success_count']),
+      cellText(item['error_count']),
+    ]);
+    print(table(['NAME', 'SCHEDULE', 'STATUS', 'NEXT', 'LAST', 'OK', 'FAILED'], rows, 'no jobs'));
+    const total = Number(reply.header('X-Total-Count') ?? items.length);
+    if (total > items.length)
+      noteMore(session, `${items.length} of ${total} jobs; --start and --limit show others`, flags.limit);
+    return 0;
+  });
+}
+
+const RUNNING_MAX = 10_000;
+
+/** Maps job names to `running`, or to the next retry time if no attempt is running. Empty if the request fails. */
+async function activeRuns(ask: Session['ask'], nowMs: number): Promise<ReadonlyMap<unknown, string>> {
+  const call = { operation: 'run-list', query: { state: 'running' } } as const;
+  const { items } = await fetchPages({ ask }, call, RUNNING_MAX).catch(() => ({ items: [] }));
+  const texts = items.map((run) => [run['job'], nextTryText(run, nowMs) ?? 'running'] as const);
+  // Sort `running` last, so that it wins in the map.
+  return new Map(texts.sort(([, left], [, right]) => Number(left === 'running') - Number(right === 'running')));
+}
+
+/** Includes running and waiting runs, because a stuck job looks healthy judging by its finished runs. */
+function stateText(job: Document, active: string | undefined): string {
+  const status = statusText(job);
+  const parts = [status === '-' ? undefined : status, active, waitingText(job)].filter((part) => part !== undefined);
+  return parts.length === 0 ? '-' : parts.join(', ');
+}
+
+const LONG_WAIT_MS = 60_000;
+
+/** Reports only long waits, which mean that the run cannot be placed or is paused. */
+function waitingText({ waiting_since: since }: Document): string | undefined {
+  const forMs = typeof since === 'string' ? Date.now() - Date.parse(since) : 0;
+  return forMs < LONG_WAIT_MS ? undefined : `waits for ${duration(forMs)}`;
+}
+
+/** Whatever keeps a job from running takes precedence over the status of its last run. */
+function statusText({ disabled, paused, zone, status, missed, parent_status: parent, quarantine }: Document): string {
+  if (quarantine !== undefined) return 'quarantined';
+  if (disabled === true) return 'disabled';
+  if (isPaused(paused, Date.now())) return shortPauseText(paused as Document, zone);
+  if (parent === 'missing' || parent === 'disabled') return `parent is ${parent}`;
+  if (parent === 'failed' || parent === 'partially_failed') return 'parent failed';
+  const { reason } = (missed ?? {}) as { readonly reason?: unknown };
+  return reason === undefined ? cellText(status) : `missed: ${cellText(reason)}`;
+}
+
+function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
+  const { search, status, enabled, sort, descending, label = [], metadata = [] } = flags;
+  const disabled = enabled === true ? 'false' : flags.disabled === true ? 'true' : undefined;
+  const order = descending === true ? 'DESC' : undefined;
+  const query = definedFields({ q: search, status, disabled, _sort: sort, _order: order });
+  return { ...query, ...metadataQuery([...label, ...metadata]) };
+}
+
+function later(left: unknown, right: unknown): unknown {
+  if (typeof left !== 'string') return right;
+  if (typeof right !== 'string') return left;
+  return Date.parse(left) > Date.parse(right) ? left : right;
+}

@@ -1,0 +1,142 @@
+/** `carillon job pause` and `job resume`, by name, by label or for all jobs. */
+import type { Command } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
+import { parseItems, parseReply } from '../../../client/client.ts';
+import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import { metadataQuery } from '../common/name-values.ts';
+import { isPaused, pauseText } from '../common/pause-text.ts';
+import {
+  type ClientFlags,
+  cellText,
+  type Document,
+  definedFields,
+  requestAction,
+  type Session,
+} from '../common/session.ts';
+
+interface PauseFlags extends ClientFlags {
+  readonly label?: string;
+  readonly all?: boolean;
+  readonly reason?: string;
+  readonly until?: string;
+}
+
+export function addPauseCommands(job: Command): void {
+  const pause = job
+    .command('pause')
+    .description('pause jobs: scheduled runs are skipped, queued runs and retries wait, manual runs still start')
+    .option('--reason <text>', 'reason to show with each paused job')
+    .option(
+      '--until <time>',
+      'when to resume: 2h, 2026-12-24T18:00:00Z, 06:00 or "Monday 06:00" (job time zone; cluster time zone with --label or --all)',
+    )
+    .addHelpText(
+      'after',
+      '\nExample:\n  carillon job pause --label team=db --reason "database migration" --until "Monday 06:00"',
+    );
+  const resume = job
+    .command('resume')
+    .description('resume paused jobs; use job backfill --missing --paused to run the skipped times');
+  for (const command of [pause, resume]) {
+    command
+      .argument('[name...]', 'job names')
+      .option('--label <name=value>', 'all jobs with this label, including those created later')
+      .option('--all', 'all jobs');
+    requestAction<PauseFlags>(
+      command,
+      ({ reason, until, label, all }, name) => {
+        // --label may be combined with --all, and narrows it.
+        if ([name, label ?? all].filter((one) => one !== undefined).length !== 1)
+          throw new CodedError('invalid', 'specify either job names, or --label or --all');
+        return {
+          operation: command === pause ? 'pause' : 'resume',
+          ...(name === undefined ? {} : { name }),
+          query: definedFields({
+            reason,
+            until,
+            ...(label === undefined && all === true ? { all: 'true' } : metadataQuery(label)),
+          }),
+        };
+      },
+      async (reply, session, name) => {
+        const { where, ask } = session;
+        const { label } = command.opts<PauseFlags>();
+        if (name === undefined) {
+          const pauses = parseItems(reply);
+          const isAny = pauses.length > 0;
+          const left = sharedText(pauses) + (isAny && command === pause ? '' : await stillPausedText(session, isAny));
+          const open = command === pause ? await activeRunsText(session, undefined, label) : '';
+          return left + open + (await unmatchedLabelText(ask, label));
+        }
+        const job = parseReply(reply);
+        if (command === pause) return `${jobText(name, job)}\n${await activeRunsText(session, name, undefined)}`;
+        return `${jobText(name, job)}${resumeAdvice(job['paused'], where)}\n`;
+      },
+    );
+  }
+}
+
+/** Warns if no job has the label, which may be a typo. */
+async function unmatchedLabelText(ask: Session['ask'], label: string | undefined): Promise<string> {
+  if (label === undefined) return '';
+  const jobs = parseItems(await ask({ operation: 'list', query: { ...metadataQuery(label), _end: '1' } }));
+  return jobs.length > 0 ? '' : `no job has ${label} now\n`;
+}
+
+/** The job's pause may be a shared one. */
+function jobText(name: string, { paused, zone }: Document): string {
+  const { label } = (paused ?? {}) as Document;
+  return `job ${name}${label === undefined ? '' : ':'} ${pauseText(paused, zone)}`;
+}
+
+/** Resuming a job by name does not lift a shared pause. */
+function resumeAdvice(paused: unknown, where: string): string {
+  if (!isPaused(paused, Date.now())) return '';
+  const { label } = paused as Document;
+  return `; to resume them: carillon job resume ${label === null ? '--all' : `--label ${cellText(label)}`}${where}`;
+}
+
+/** Lists jobs that are still paused individually. `isAny` is true if shared pauses remain too. */
+async function stillPausedText(session: Session, isAny: boolean): Promise<string> {
+  const jobs = parseItems(await fetchList(session, { operation: 'list' }, {}));
+  const isByName = ({ paused }: Document) =>
+    isPaused(paused, Date.now()) && (paused as Document)['label'] === undefined;
+  const names = jobs.filter(isByName).map(({ name }) => cellText(name));
+  if (names.length > 0) return `paused by name, and still so: ${names.join(', ')}\n`;
+  return isAny ? '' : 'no job is paused any more\n';
+}
+
+function sharedText(pauses: readonly Document[]): string {
+  return pauses.map((pause) => `${pauseText(pause)}\n`).join('');
+}
+
+/** Summarizes the active runs: pending runs and retries wait for the pause to end, running ones continue. */
+async function activeRunsText(session: Session, name: string | undefined, label: string | undefined): Promise<string> {
+  const query = {
+    state: 'pending,running',
+    consistent: 'true',
+    ...metadataQuery(label),
+    ...definedFields({ job: name }),
+  };
+  const found = await fetchPages(session, { operation: 'run-list', query }, RUNS_MAX).catch((error: unknown) => {
+    if (!(error instanceof CodedError)) throw error;
+    // The pause itself has succeeded.
+    session.note(`the active runs could not be counted: ${error.message}`);
+  });
+  const items = found?.items ?? [];
+  const waitingCount = items.filter(
+    ({ state, next_try_at: next }) => state === 'pending' || typeof next === 'string',
+  ).length;
+  const runningCount = items.length - waitingCount;
+  const parts = [
+    ...(waitingCount === 0
+      ? []
+      : [`${waitingCount} ${waitingCount === 1 ? 'run that waits is' : 'runs that wait are'} held until then`]),
+    ...(runningCount === 0
+      ? []
+      : [`${runningCount} ${runningCount === 1 ? 'run goes' : 'runs go'} on (carillon run list --state running)`]),
+  ];
+  return parts.length === 0 ? '' : `${parts.join('; ')}\n`;
+}
+
+const RUNS_MAX = 10_000;

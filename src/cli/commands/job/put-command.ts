@@ -1,0 +1,43 @@
+/** Defines `carillon job put`: its options and examples. */
+import type { Command } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
+import { type ClientFlags, type Document, fail, withClientFlags, withSession } from '../common/session.ts';
+import { jobDocuments, QUOTE_SCHEDULE } from './put-documents.ts';
+import { addJobOptions, type JobFlags } from './put-options.ts';
+
+export function addPut(job: Command): void {
+  const put = job
+    .command('put')
+    .alias('create')
+    .description('create a job, or replace an existing one entirely')
+    .argument('[file]', 'JSON or YAML file with one or more jobs, or - for standard input');
+  addJobOptions(put);
+  put.option('--run-on-create', 'also run the job once immediately').addHelpText(
+    'after',
+    `
+Examples:
+  carillon job put backup.yaml
+  carillon job get report --json | carillon job put - --schedule @daily
+  carillon job list --json > all.json; carillon job put all.json
+  echo '{"name":"a","schedule":"@hourly","command":"date"}' | carillon job put -
+  carillon job put --name report --schedule '0 3 * * *' --command ./report.sh --tag my_role=web:1 \\
+    --executor-config timeout=10m
+  carillon job put --name rows --schedule @hourly --executor function --executor-config module=rows.mjs \\
+    --executor-config 'input={"rows": 4}'`,
+  );
+  withClientFlags(put.allowExcessArguments()).action(
+    async (file: string | undefined, flags: ClientFlags & JobFlags & { runOnCreate?: boolean }, { args }: Command) => {
+      let documents: readonly Document[];
+      try {
+        if (args.length > 1)
+          throw new CodedError('invalid', `one file at a time, not ${args.length}; ${QUOTE_SCHEDULE}`);
+        documents = await jobDocuments(file, flags);
+      } catch (error) {
+        return fail(error, flags);
+      }
+      const { putJobs } = await import('./put.ts');
+      const options = { runOnCreate: flags.runOnCreate === true, isPiped: file === '-' };
+      await withSession(flags, (session) => putJobs(session, documents, options));
+    },
+  );
+}

@@ -1,0 +1,113 @@
+/** The flags of `carillon job put`, generated from the table of job fields. */
+import { type Command, Option } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
+import { isJson } from '../../../base/text/decode.ts';
+import type { Json } from '../../../jobs/job.ts';
+import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
+import { pairs } from '../common/name-values.ts';
+import { collect, wholeNumber } from '../common/session.ts';
+
+/** Keyed by commander's attribute names: `startWithin` for `--start-within`. */
+export type JobFlags = Readonly<Record<string, unknown>>;
+
+const OPTIONS = DOCUMENT_FIELDS.flatMap(({ json, kind: { placeholder }, meaning, option }) => {
+  const name = option === undefined ? json.replaceAll('_', '-') : option;
+  return name === null ? [] : [{ json, placeholder, meaning, name }];
+});
+
+export function addJobOptions(command: Command): void {
+  // The longest flag leaves less room for descriptions than commander's default minimum for wrapping.
+  command.configureHelp({ minWidthToWrap: 30 });
+  for (const { placeholder, meaning, name } of OPTIONS) {
+    const isLong = placeholder.length > PLACEHOLDER_MAX;
+    const words = `--${name} ${isLong ? '<word>' : placeholder}`.trim();
+    const help = `${isLong ? `${placeholder.slice(1, -1).replaceAll('|', ', ')}: ` : ''}${plainText(meaning)}`;
+    if (placeholder === '<name=value>')
+      command.option(words, `${help} (repeatable; <name>- removes an entry)`, collect);
+    else if (LISTS.has(placeholder)) command.option(words, help, joined);
+    else command.option(words, help);
+  }
+  for (const [word, { name, placeholder }] of FLAG_ALIASES) {
+    const option = new Option(`--${word} ${placeholder}`).hideHelp().conflicts(keyOf(name));
+    command.addOption(placeholder === '<name=value>' ? option.argParser(collect) : option);
+  }
+  for (const name of EXECUTOR_OPTIONS) command.addOption(new Option(`--${name} <value>`).hideHelp());
+}
+
+/** Longer placeholders move into the description, because the longest flag sets the column width. */
+const PLACEHOLDER_MAX = 30;
+
+/** List flags such as `--after` accumulate when repeated. */
+const LISTS: ReadonlySet<string> = new Set(['<jobs>', '<names>']);
+
+function joined(text: string, earlier: string | undefined): string {
+  return earlier === undefined ? text : `${earlier}, ${text}`;
+}
+
+const FLAG_ALIASES = Object.entries({ cron: 'schedule', tz: 'timezone', label: 'metadata' }).flatMap(([word, meant]) =>
+  OPTIONS.filter(({ name }) => name === meant).map((option) => [word, option] as const),
+);
+
+/** Returns commander's attribute name for a flag. */
+function keyOf(option: string): string {
+  return new Option(`--${option}`).attributeName();
+}
+
+/** Converts Markdown to help text: drops backticks and link targets, and shows objects as `name=value`. */
+function plainText(meaning: string): string {
+  return meaning
+    .replaceAll('`', '')
+    .replace(/\[([^\]]+)\]\([^)]+\)/g, '$1')
+    .replace(/\{"(.+)": (.+)\}/, '$1=$2');
+}
+
+/** Shell executor options that users try as flags. Registered only so that the error can show the right syntax. */
+const EXECUTOR_OPTIONS = ['cwd', 'su'];
+
+export function fieldsOf(flags: JobFlags): Record<string, unknown> {
+  for (const name of EXECUTOR_OPTIONS) {
+    if (flags[name] === undefined) continue;
+    const meant = `--executor-config '${name}=${flags[name]}'`;
+    throw new CodedError('invalid', `--${name} is an option of the executor: write ${meant}`);
+  }
+  const fields: Record<string, unknown> = {};
+  for (const { json, placeholder, name } of OPTIONS) {
+    const synonym = FLAG_ALIASES.find(([, option]) => option.name === name)?.[0] ?? '';
+    const given = flags[keyOf(name)] ?? flags[synonym];
+    if (given === undefined) continue;
+    // Node replaces invalid UTF-8 in arguments with U+FFFD.
+    if (JSON.stringify(given).includes('\ufffd')) {
+      const remedy = 'use a UTF-8 terminal, or read the job from a file';
+      throw new CodedError('invalid', `--${name} ${JSON.stringify(given)}: its text is not UTF-8; ${remedy}`);
+    }
+    fields[json] = fieldValue(`--${name}`, placeholder, given);
+  }
+  return fields;
+}
+
+/** Marks an entry that a flag such as `--tag zone-` removes. It cannot occur in JSON. */
+export const REMOVED = undefined;
+
+/** Processor values are JSON options, such as `files={"log_dir": "/logs"}`, or empty: `log=`. */
+function valuesOf(flag: string, set: readonly string[]): Readonly<Record<string, Json>> {
+  const values = pairs(flag, set);
+  if (flag !== '--processors') return values;
+  const read = ([name, value]: readonly [string, Json]) => {
+    const text = String(value) || '{}';
+    if (isJson(text)) return [name, JSON.parse(text) as Json] as const;
+    throw new CodedError('invalid', `${flag} ${name}=${text}: write options as JSON, such as '${name}={"a": "b"}'`);
+  };
+  return Object.fromEntries(Object.entries(values).map(read));
+}
+
+function fieldValue(flag: string, placeholder: string, given: unknown): unknown {
+  if (placeholder === '<name=value>') {
+    const [gone, set] = [true, false].map((isGone) =>
+      (given as readonly string[]).filter((text) => /^[^=]+-$/.test(text) === isGone),
+    ) as [string[], string[]];
+    return { ...Object.fromEntries(gone.map((text) => [text.slice(0, -1), REMOVED])), ...valuesOf(flag, set) };
+  }
+  // If the flag also accepts keywords, the server validates them.
+  const isNumber = placeholder === '<n>' || (placeholder.endsWith('|n>') && /^[0-9]+$/.test(String(given)));
+  return isNumber ? wholeNumber(flag, String(given)) : given;
+}

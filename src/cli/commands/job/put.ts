@@ -1,0 +1,258 @@
+/** Saves the jobs of `carillon job put` in batches, and reports the results in input order. */
+
+import { unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
+import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../../api/json.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { failureOf, isRequestError, type Problem, parseItems, parseReply } from '../../../client/client.ts';
+import { describeDependencies } from '../../../jobs/dependencies.ts';
+import { relativeTime } from '../common/output.ts';
+import { pausedSuffix } from '../common/pause-text.ts';
+import { cellText, type Document, type Session } from '../common/session.ts';
+import { putPaused, withSharedPauses } from './carry-over-pauses.ts';
+import { lostSettings } from './lost-settings.ts';
+import {
+  conflictError,
+  LOOKUPS_MAX,
+  matchesStored,
+  type StoredJobs,
+  storedJob,
+  storedJobs,
+  versionOf,
+  withVersions,
+} from './stored-jobs.ts';
+
+/** Servers accept a third more; the margin is for the fields they add to each job. */
+const BYTES_PER_CALL = 384 * 1024;
+
+export interface PutOptions {
+  readonly runOnCreate: boolean;
+  /** The input is piped, for example from `carillon job get`, and must not overwrite concurrent changes. */
+  readonly isPiped: boolean;
+}
+
+/** A rejected job does not stop the rest of a list, though its children are rejected too. */
+export async function putJobs(
+  session: Session,
+  documents: readonly Document[],
+  { runOnCreate, isPiped }: PutOptions,
+): Promise<number> {
+  const isRead = isPiped && documents.length > 1 && documents.some((document) => 'modified_index' in document);
+  const context: PutContext = {
+    ...(runOnCreate ? { query: { runoncreate: 'true' } } : {}),
+    isPiped,
+    isLong: documents.length > LOOKUPS_MAX,
+    ...(isRead ? { stored: await storedJobs(session, documents) } : {}),
+    paused: await withSharedPauses(session, documents),
+  };
+  let stored = 0;
+  let refused = 0;
+  try {
+    // One log entry per batch, so that an error can say exactly which jobs were stored.
+    for (const batch of batchesOf(documents, context.paused, JOBS_PER_ENTRY_MAX)) {
+      for (const outcome of await putKnown(session, batch, context)) {
+        if (outcome instanceof CodedError) {
+          if (documents.length === 1 || !isRequestError(outcome)) throw outcome;
+          refused += 1;
+          const subject = subjectOf(documents[stored + refused - 1]);
+          const about = outcome.message.startsWith(subject) ? '' : `${subject}: `;
+          session.fail(new CodedError(outcome.code, `${about}${outcome.message}`));
+        } else {
+          stored += 1;
+          reportStored(session, outcome);
+        }
+      }
+    }
+  } catch (error) {
+    if (documents.length === 1 || !(error instanceof CodedError)) throw error;
+    const next = subjectOf(documents[stored + refused]);
+    const left = `${count(documents.length - stored - refused)} left, from ${next} on: put the list again`;
+    throw new CodedError(error.code, `${error.message}\n${summaryText(stored, refused)}, ${left}`, { cause: error });
+  }
+  if (refused > 0) throw new CodedError('invalid', summaryText(stored, refused));
+  return 0;
+}
+
+/** Splits documents into batches within the server's limits. Each document in `alone` gets its own batch. */
+export function* batchesOf(
+  documents: readonly Document[],
+  alone: ReadonlySet<Document> = new Set(),
+  jobsMax = LIST_JOBS_MAX,
+): Iterable<readonly Document[]> {
+  let batch: Document[] = [];
+  let bytes = 0;
+  for (const document of documents) {
+    const ownBytes = Buffer.byteLength(JSON.stringify(document));
+    const isFull = batch.length === jobsMax || bytes + ownBytes > BYTES_PER_CALL;
+    if (batch.length > 0 && (isFull || alone.has(document) || alone.has(batch[0] as Document))) {
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(document);
+    bytes += ownBytes;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Error codes, over HTTP and NATS, from older servers that do not support batches. */
+const UNSUPPORTED_CODES: ReadonlySet<string> = new Set(['not-found', 'no-leader']);
+
+interface Stored {
+  readonly job: Document;
+  /** The job's JSON as the server sent it. */
+  readonly text: string;
+  readonly isReplaced: boolean;
+  /** Unset for single requests, whose warnings the session has already printed. */
+  readonly warnings?: string;
+  /** Settings that the previous version had and this one lacks. */
+  readonly lost?: readonly string[];
+}
+
+interface PutContext {
+  readonly query?: Readonly<Record<string, string>>;
+  readonly isPiped: boolean;
+  readonly isLong: boolean;
+  readonly paused: ReadonlySet<Document>;
+  /** Set if the list's documents carry versions. */
+  readonly stored?: StoredJobs;
+}
+
+/** Like `putBatch`, but rejects jobs with unknown fields, which the server would silently drop. */
+async function putKnown(
+  session: Session,
+  batch: readonly Document[],
+  context: PutContext,
+): Promise<readonly (Stored | CodedError)[]> {
+  const errors = batch.map((document) => unknownFieldsError(document, subjectOf(document)));
+  const known = batch.filter((_document, place) => errors[place] === undefined);
+  const outcomes = known.length === 0 ? [] : [...(await putBatch(session, known, context))];
+  return errors.map((error) => error ?? (outcomes.shift() as Stored | CodedError));
+}
+
+/** Returns one outcome per job. Throws errors that are not specific to a job. */
+async function putBatch(
+  session: Session,
+  batch: readonly Document[],
+  context: PutContext,
+): Promise<readonly (Stored | CodedError)[]> {
+  const before = await jobsBefore(session, batch, context);
+  const [first = {}] = batch;
+  const outcomes =
+    batch.length === 1 ? [await putSingle(session, first, context)] : await putTogether(session, batch, context);
+  return outcomes.map((outcome, place) => {
+    const [was, wanted] = [before[place], batch[place]];
+    if (outcome instanceof CodedError || was === undefined || wanted === undefined) return outcome;
+    return { ...outcome, lost: lostSettings({ before: was, wanted, after: outcome.job }) };
+  });
+}
+
+async function jobsBefore(
+  session: Session,
+  batch: readonly Document[],
+  { isPiped, isLong }: PutContext,
+): Promise<readonly (Document | undefined)[]> {
+  // Skip the lookups for long lists, where the warnings would not be read.
+  if (session.isJson || isLong) return [];
+  return Promise.all(
+    batch.map(async (document) => {
+      // A setting missing from edited `job get` output was removed on purpose.
+      if (isPiped && document['modified_index'] !== undefined) return undefined;
+      // If the lookup fails, the save will report the problem.
+      return storedJob(session, document).catch(() => undefined);
+    }),
+  );
+}
+
+async function putTogether(
+  session: Session,
+  batch: readonly Document[],
+  context: PutContext,
+): Promise<readonly (Stored | CodedError)[]> {
+  const { query = {}, stored } = context;
+  const versioned = stored && withVersions(batch, stored);
+  const call =
+    versioned === undefined ? ({ operation: 'put-list', query } as const) : ({ operation: 'apply' } as const);
+  // No batch operation supports both version checks and --run-on-create.
+  const isOneByOne = versioned !== undefined && Object.keys(query).length > 0;
+  const reply = isOneByOne
+    ? undefined
+    : await session.ask({ ...call, body: JSON.stringify(versioned ?? batch) }).catch((error: unknown) => {
+        if (!(error instanceof CodedError && UNSUPPORTED_CODES.has(error.code))) throw error;
+      });
+  const outcomes: (Stored | CodedError)[] = [];
+  for (const [place, item] of (reply === undefined ? [] : parseItems(reply)).entries()) {
+    const outcome = readItem(item, session.where);
+    outcomes.push(
+      outcome instanceof CodedError ? await resolveConflict(session, batch[place] ?? {}, outcome) : outcome,
+    );
+  }
+  if (reply === undefined) for (const document of batch) outcomes.push(await putSingle(session, document, context));
+  return outcomes;
+}
+
+/** Treats a version conflict as success if the stored job already matches the document. */
+async function resolveConflict(session: Session, document: Document, error: CodedError): Promise<Stored | CodedError> {
+  if (error.code !== 'changed') return error;
+  const stored = (await matchesStored(session, document)) ? await storedJob(session, document) : undefined;
+  if (stored === undefined) return conflictError(error, document, session.where);
+  return { job: stored, text: JSON.stringify(stored), isReplaced: true };
+}
+
+async function putSingle(session: Session, document: Document, context: PutContext): Promise<Stored | CodedError> {
+  const { query = {}, isPiped, paused } = context;
+  const isRead = isPiped && document['modified_index'] !== undefined;
+  const stored = isRead || paused.has(document) ? await storedJob(session, document) : undefined;
+  const ifMatch = isRead ? versionOf(document, stored) : undefined;
+  const put = async (wanted: Document): Promise<Stored | CodedError> => {
+    const call = { operation: 'put', body: JSON.stringify(wanted), ifMatch } as const;
+    try {
+      // Do not run the temporary disabled version of a paused job.
+      const reply = await session.ask({ ...call, query: wanted === document ? query : {} }, subjectOf(document));
+      const isReplaced = reply.header('Carillon-Replaced') === 'true';
+      return { job: session.isJson ? {} : parseReply(reply), text: reply.text, isReplaced };
+    } catch (error) {
+      if (!(error instanceof CodedError && isRequestError(error))) throw error;
+      return resolveConflict(session, document, error);
+    }
+  };
+  return paused.has(document) && stored === undefined ? putPaused(session, document, put) : put(document);
+}
+
+function readItem({ outcome, job, warnings, problem }: Document, where: string): Stored | CodedError {
+  if (outcome === 'refused') return failureOf(problem as Problem, where);
+  const stored = { job: job as Document, text: JSON.stringify(job), isReplaced: outcome !== 'created' };
+  return Array.isArray(warnings) ? { ...stored, warnings: warnings.join('; ') } : stored;
+}
+
+function reportStored(
+  { isJson, print, warn, where }: Session,
+  { job, text, isReplaced, warnings, lost = [] }: Stored,
+): void {
+  if (warnings !== undefined) warn(`${subjectOf(job)}: ${warnings}`);
+  if (isJson) return print(`${text}\n`);
+  // Make an accidental overwrite visible.
+  const place = isReplaced ? ' in place of the one before' : '';
+  print(`job ${cellText(job['name'])} is stored${place}, ${pausedSuffix(job) || nextText(job, where)}\n`);
+  if (lost.length > 0) warn(`${subjectOf(job)}: the job lost: ${lost.join(', ')}`);
+}
+
+function subjectOf(document: Document | undefined): string {
+  return `job ${cellText(document?.['name'])}`;
+}
+
+function nextText(job: Document, where: string): string {
+  if (job['disabled'] === true) return 'disabled';
+  const next = relativeTime(job['next'], Date.now(), job['zone']);
+  if (next !== '-') return `next ${next}`;
+  const parents = describeDependencies(job);
+  if (parents !== '') return `runs ${parents}`;
+  return `without a next time; to run it: carillon job run ${cellText(job['name'])}${where}`;
+}
+
+function summaryText(stored: number, refused: number): string {
+  return `${stored} ${stored === 1 ? 'job is' : 'jobs are'} stored, ${count(refused)} refused`;
+}
+
+function count(jobs: number): string {
+  return `${jobs} ${jobs === 1 ? 'is' : 'are'}`;
+}

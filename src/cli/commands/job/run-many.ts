@@ -1,0 +1,49 @@
+/** `carillon job run-many`: enqueues one run per input line, and optionally waits for the batch. */
+import type { Command } from 'commander';
+import { parseReply } from '../../../client/client.ts';
+import { type ClientFlags, readText, type Session, sessionAction } from '../common/session.ts';
+import { waitForBatch } from '../run/wait.ts';
+
+interface ManyFlags extends ClientFlags {
+  readonly wait?: boolean;
+  readonly requestId?: string;
+}
+
+export function addRunMany(job: Command): void {
+  const many = job
+    .command('run-many')
+    .description('enqueue up to 10,000 runs of a job, one per input line, and print their IDs')
+    .argument('<name>', 'job name')
+    .argument(
+      '[file]',
+      'JSON objects such as {"payload": "a", "delay": "10m"}, one per line or as an array (default: standard input)',
+    )
+    .option('--wait', 'wait for all runs to finish; exit with status 1 unless all succeed')
+    .option('--request-id <id>', 'idempotency key: a repeat within at least ten minutes starts no new runs')
+    .addHelpText('after', '\nExample:\n  carillon job run-many remind customers.jsonl --wait');
+  sessionAction<ManyFlags>(many, (session, flags, name, file = '-') => runMany(session, flags, { name, file }));
+}
+
+async function runMany(
+  session: Session,
+  { wait = false, requestId = crypto.randomUUID() }: ManyFlags,
+  { name, file }: { readonly name: string; readonly file: string },
+): Promise<number> {
+  const text = readText(file, 'the list of runs in').trim();
+  const lines = text.split(/\r?\n/).filter((line) => line.trim() !== '');
+  const runs = text.startsWith('[') ? text : `[${lines.join(',')}]`;
+  const reply = await session.ask({ operation: 'run-many', name, body: `{"runs":${runs}}`, requestId });
+  if (session.isJson && !wait) session.print(`${reply.text}\n`);
+  const { batch, runs: made } = parseReply(reply) as unknown as {
+    readonly batch: string;
+    readonly runs: readonly { readonly id?: string; readonly problem?: { readonly detail?: string } }[];
+  };
+  let refused = 0;
+  for (const [place, { id, problem }] of made.entries()) {
+    if (id === undefined) refused += 1;
+    if (id === undefined) session.note(`run ${place + 1}: ${problem?.detail ?? 'refused'}`);
+    else if (!session.isJson) session.print(`${id}\n`);
+  }
+  const hasFailed = wait && (await waitForBatch(session, batch)) !== 0;
+  return refused > 0 || hasFailed ? 1 : 0;
+}

@@ -1,0 +1,305 @@
+/** `carillon job run`: starts a run, prints its output, and exits with its exit code. */
+import { type Command, Option } from 'commander';
+import { RawJson, writeJson } from '../../../api/json.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { parseExactly } from '../../../base/json/json-parts.ts';
+import { isJson } from '../../../base/text/decode.ts';
+import { type ClientCall, type ClientReply, isRequestError, parseReply, RUN_TIMEOUT } from '../../../client/client.ts';
+import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
+import { isFinished, type RunState } from '../../../jobs/run.ts';
+import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
+import { exitCodeOfRun, INTERRUPTED } from '../../exit-codes.ts';
+import { pairs } from '../common/name-values.ts';
+import { formatTime } from '../common/output.ts';
+import { type ClientFlags, collect, type Session, sessionAction } from '../common/session.ts';
+import { printFinishedRun, type RunResponse } from '../run/finished-run.ts';
+import { watchRun } from '../run/logs.ts';
+import { readTimeout, stopOnInterrupt, waitForRun, withRetries } from '../run/wait.ts';
+import { noteWaiting, waitText } from '../run/waiting-notes.ts';
+
+export interface OverrideFlags {
+  readonly command?: string;
+  readonly env?: readonly string[];
+  readonly payload?: string;
+  readonly input?: readonly string[];
+  readonly tag?: readonly string[];
+  readonly node?: string;
+}
+
+/** Flags for the run's start time, keys and priority. */
+interface EnqueueFlags {
+  readonly at?: string;
+  readonly delay?: string;
+  readonly key?: string;
+  readonly onSameKey?: string;
+  readonly keyFor?: string;
+  readonly concurrencyKey?: string;
+  readonly priority?: string;
+}
+
+interface RunFlags extends ClientFlags, OverrideFlags, EnqueueFlags {
+  readonly wait: boolean;
+  readonly timeout: string;
+  readonly follow?: boolean;
+  readonly stopOnInterrupt?: boolean;
+  readonly requestId?: string;
+  readonly again?: boolean;
+}
+
+/** Added to the server-side timeout to allow for the response to arrive. */
+const GRACE_MS = 15_000;
+
+export function addRunCommand(job: Command): void {
+  const run = job
+    .command('run')
+    .description('run a job now and print its output (live on a terminal)')
+    .argument('<name>', 'job name')
+    .option('-f, --follow', 'stream the output even when not on a terminal, for example in CI')
+    .option('--no-wait', 'print the run ID and exit without waiting')
+    .addOption(new Option('--wait', 'wait for the run (the default)').hideHelp())
+    .option('--stop-on-interrupt', 'cancel the run on Ctrl-C or SIGTERM')
+    .option('--command <line>', "override the job's command")
+    .option('--env <name=value>', 'set an environment variable (repeatable)', collect)
+    .option('--payload <text>', 'payload for the run: standard input, function input or request body')
+    .option('--input <name=value>', "set one of the job's inputs (repeatable)", collect)
+    .option('--tag <name=value>', "override the job's node tags (repeatable)", collect)
+    .option('--node <name>', 'run on this node, which must match the tags')
+    .option(
+      '--at <time>',
+      'start the run at this time, without waiting for it: 18:00, "Monday 06:00" or 2027-01-31T09:30:00Z',
+    )
+    .option('--delay <duration>', 'start the run after this delay, without waiting for it')
+    .option('--key <text>', 'deduplication key: start no new run while the job has an active run with this key')
+    .option(
+      '--on-same-key <what>',
+      'what to do with an active run that has the key: keep (default), update (its payload, while delayed), postpone (its time too) or replace',
+      (what) => what.toLowerCase(),
+    )
+    .option('--key-for <duration>', 'keep the key reserved for this long, even after the run has finished')
+    .option('--concurrency-key <text>', "run in order (FIFO) with the job's other runs that have this key")
+    .option('--priority <0-9>', "priority among the job's waiting runs; each level is worth one minute of waiting")
+    .option('--timeout <duration>', 'how long to wait for the run; it continues after the timeout', RUN_TIMEOUT)
+    .option(
+      '--request-id <id>',
+      'idempotency key: a repeat starts no new run until ten minutes after the first has finished',
+    )
+    .option('--again', 'with --request-id: run again if the earlier run failed or was cancelled')
+    .addHelpText(
+      'after',
+      `
+Exit status: the job's highest exit code across all nodes; 128+n for signal n, 124 timed out, 130 cancelled, 1 failed
+without an exit code, 125 if the command itself failed. Ctrl-C exits with 130 and leaves the run running, unless
+--stop-on-interrupt is set. If the server goes down, the command exits with 125; on a terminal or with --follow, it
+first retries for 30 seconds. With --no-wait, a printed ID means that the run was accepted.
+
+
+Examples:
+  carillon job run backup
+  carillon job run backup --no-wait
+  carillon job run backup --env LEVEL=full --tag my_role=db:1
+  carillon job run report --input city=Paris
+  carillon job run remind --delay 3d --key customer-7 --payload '{"customer": 7}'
+  carillon job run backup --json --timeout 10m
+  carillon job run deploy --request-id "$CI_PIPELINE_ID" --again`,
+    );
+  sessionAction<RunFlags>(run, (session, flags, name) => runJob(session, name, flags));
+}
+
+interface RunCall extends ClientCall {
+  readonly name: string;
+}
+
+async function runJob(session: Session, name: string, flags: RunFlags): Promise<number> {
+  // Validate before starting the run, so that the command can safely be corrected and repeated.
+  const timeoutMs = readTimeout(flags.timeout);
+  const isLive = flags.follow === true || (process.stdout.isTTY === true && !session.isJson);
+  if (flags.again === true && flags.requestId === undefined)
+    throw new CodedError('invalid', '--again requires --request-id');
+  const mayExist = flags.requestId !== undefined || flags.key !== undefined;
+  const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist);
+  const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};
+  // Only functions and workers take JSON; all other executors get the payload verbatim.
+  const given = overridesOf(flags, takesJson(String(job['executor'])), enqueueOptions(flags));
+  const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
+  const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job['delay']);
+  if (!flags.wait || isLater) return enqueueRun(session, call, flags);
+  // An ephemeral job is deleted with its run, so only the request that started the run can return the result.
+  return isNamed && job['ephemeral'] !== true
+    ? followRun(session, call, flags, isLive)
+    : awaitRun(session, call, flags, timeoutMs);
+}
+
+async function enqueueRun(session: Session, call: RunCall, flags: RunFlags): Promise<number> {
+  const started = await startOnce(session, call, flags);
+  session.print(`${session.isJson ? started.text : runIn(started).id}\n`);
+  return 0;
+}
+
+/** Describes what the request changed in an existing delayed run with the same key. */
+function deduplicatedText(flags: RunFlags, { begins_at: begins }: RunResponse, zone: unknown): string {
+  const { onSameKey = 'keep', at, delay } = flags;
+  const until = begins === undefined ? '' : ` until ${formatTime(Date.parse(begins), zone as string | undefined)}`;
+  const isUpdated = onSameKey !== 'keep' && overridesOf(flags).body !== undefined;
+  const given = isUpdated ? 'it will start with the new input' : 'it will start with its original input';
+  const isTimeKept = onSameKey !== 'postpone' && (at ?? delay) !== undefined && begins !== undefined;
+  return `${until}: ${given}${isTimeKept ? '; to move it to another time: --on-same-key postpone' : ''}`;
+}
+
+/** Starts the run, and notes if the request ID or key matched an existing one. */
+async function startOnce(session: Session, call: RunCall, flags: RunFlags): Promise<ClientReply> {
+  const { requestId, again } = flags;
+  const started = await startRun(session, call);
+  if (parseReply(started)['repeated'] !== true) return started;
+  const { id, state } = runIn(started);
+  if (requestId === undefined) {
+    noteKey(session, started, flags);
+    return started;
+  }
+  const hasFailed = isFinished(state as RunState) && state !== 'succeeded';
+  if (again === true && hasFailed) return startRun(session, call, { again: id });
+  const advice = hasFailed ? '; to run the job once more, add --again' : '';
+  session.note(`run ${id} was already started with this request ID, and is ${state}${advice}`);
+  return started;
+}
+
+/** Reports a deduplicated run. If there is no key, the repeat was this command's own retry after a lost response. */
+function noteKey(session: Session, started: ClientReply, flags: RunFlags): void {
+  const { key = parseReply(started)['key'] } = flags;
+  const run = runIn(started);
+  const news = run.state === 'delayed' ? deduplicatedText(flags, run, parseReply(started)['zone']) : '';
+  if (key) session.note(`run ${run.id} has the key ${key}, and is ${run.state}${news}`);
+}
+
+/** Idempotent: repeating the request returns the same run. */
+function startRun({ ask }: Session, call: RunCall, query: ClientCall['query'] = {}): Promise<ClientReply> {
+  return ask({ ...call, query: { wait: 'false', ...query } }).catch((cause: unknown) => {
+    throw withMayHaveStarted(call.name, cause);
+  });
+}
+
+/** Starts the run and then waits by its ID, which allows streaming the output and stopping the run on Ctrl-C. */
+async function followRun(session: Session, call: RunCall, flags: RunFlags, isLive: boolean): Promise<number> {
+  const patient = withRetries(session);
+  let id: string | undefined;
+  if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name, id));
+  id = runIn(await startOnce(patient, call, flags)).id;
+  if (flags.stopOnInterrupt === true) stopOnInterrupt(session, id);
+  try {
+    return await (isLive ? watchRun(patient, id, flags.timeout) : waitForRun(patient, id, flags.timeout));
+  } catch (cause) {
+    if (!(cause instanceof CodedError) || cause.code === 'deadline' || isRequestError(cause)) throw cause;
+    const text = `${cause.message}\nrun ${id} may still be running; to wait for it: carillon run wait ${id}`;
+    throw new CodedError(cause.code, text, { cause });
+  }
+}
+
+/** Starts the run and waits for it in a single request. */
+async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeoutMs: number): Promise<number> {
+  const startedMs = performance.now();
+  const waiting = noteWaiting(session, call.name);
+  const answer = session.ask({ ...call, query: { timeout: flags.timeout }, timeoutMs: timeoutMs + GRACE_MS });
+  if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name));
+  // Fetch the ID only on the signal: an earlier second request could overtake the first, whose job might then be gone.
+  else stopOnInterrupt(session, async () => runIn(await startRun(session, call)).id);
+  const reply = await answer
+    .catch((cause: unknown) => {
+      throw withMayHaveStarted(call.name, cause);
+    })
+    .finally(() => waiting.end());
+  const run = runIn(reply);
+  if (parseReply(reply)['repeated'] === true) noteKey(session, reply, flags);
+  if (session.isJson) session.print(`${reply.text}\n`);
+  const isOver = performance.now() - startedMs >= timeoutMs;
+  if (run.state === 'delayed' && !isOver && flags.delay === undefined && (await isDelayed(session, call.name))) {
+    if (!session.isJson) session.print(`${run.id}\n`);
+    return 0;
+  }
+  if (run.executions === undefined) return throwUnfinished(session, { name: call.name, run, flags, isOver });
+  if (!session.isJson) printFinishedRun(session, run);
+  return exitCodeOfRun(run.state, run.executions);
+}
+
+/** Whether the job has a default delay. The command does not wait for delayed runs. */
+async function isDelayed({ ask }: Session, name: string): Promise<boolean> {
+  return hasDelay(parseReply(await ask({ operation: 'get', name }))['delay']);
+}
+
+function hasDelay(written: unknown): boolean {
+  return (parseDuration(String(written ?? '')) ?? 0) > 0;
+}
+
+function runIn(reply: ClientReply): RunResponse {
+  const run = parseReply(reply, parseExactly)['run'] as RunResponse | undefined;
+  if (run !== undefined) return run;
+  throw new CodedError('invalid', 'the response contains no run: does --url lead to a Carillon server?');
+}
+
+function enqueueOptions({ at, delay, key, onSameKey, keyFor, concurrencyKey, priority }: EnqueueFlags) {
+  return { at, delay, key, on_same_key: onSameKey, key_for: keyFor, concurrency_key: concurrencyKey, priority };
+}
+
+/** Builds the request body with the per-run overrides. */
+export function overridesOf(
+  { command, env, payload, input, tag, node }: OverrideFlags,
+  isJsonPayload = false,
+  terms: Readonly<Record<string, string | undefined>> = {},
+): Pick<ClientCall, 'body'> {
+  const change = writeJson({
+    command,
+    env: env && pairs('--env', env),
+    payload: isJsonPayload && payload !== undefined && isJson(payload) ? new RawJson(payload) : payload,
+    inputs: input && pairs('--input', input),
+    tags: tag && pairs('--tag', tag),
+    node,
+    ...terms,
+  });
+  return change === '{}' ? {} : { body: change };
+}
+
+/** After a timeout or an unknown outcome, adds that the run may have started anyway. */
+function withMayHaveStarted(name: string, cause: unknown): unknown {
+  const isUnknown = cause instanceof CodedError && (cause.code === 'outcome-unknown' || cause.code === 'deadline');
+  if (!isUnknown) return cause;
+  const hint = `check on any available server with: carillon job executions ${name}`;
+  const text = `${cause.message}\nthe run of job ${name} may have started anyway; ${hint}`;
+  return new CodedError(cause.code, text, { cause });
+}
+
+/** Exits on Ctrl-C, leaving the run running. `id` is set if it is already known. */
+function interrupt({ note, where, isJson }: Session, name: string, id?: string): never {
+  // The newline moves past the terminal's ^C.
+  const text =
+    id === undefined
+      ? `the run of job ${name} continues if it had started; check with: carillon job executions ${name}${where}`
+      : `run ${id} continues; to see its output: carillon run logs ${id} -f${where}`;
+  note(`${isJson ? '' : '\n'}${text}`);
+  process.exit(INTERRUPTED);
+}
+
+/** Throws for a run that is still unfinished. `isOver` means that the timeout has expired. */
+async function throwUnfinished(
+  session: Session,
+  asked: { readonly name: string; readonly run: RunResponse; readonly flags: RunFlags; readonly isOver: boolean },
+): Promise<never> {
+  const { name, run, flags, isOver } = asked;
+  const hint = `carillon run logs ${run.id} -f`;
+  const now = isOver ? await currentState(session, name, run) : run;
+  if (isOver && now.state === 'pending') {
+    const words = `has not started within ${flags.timeout}: it ${waitText(now, session.where)}`;
+    throw new CodedError('deadline', `run ${run.id} of job ${name} ${words}`);
+  }
+  const words = isOver
+    ? `has not finished within ${flags.timeout} and continues; follow it with: ${hint}${session.where}`
+    : `continues, but this server is shutting down; follow it on another server with: ${hint}`;
+  throw new CodedError('deadline', `run ${run.id} of job ${name} ${words}`);
+}
+
+/** Fetches the current state; the response has only the state at the time the run was accepted. */
+async function currentState(
+  session: Session,
+  name: string,
+  run: RunResponse,
+): Promise<Pick<RunResponse, 'state' | 'reason'>> {
+  const seen = await session.ask({ operation: 'run-get', name, id: run.id }).catch(() => undefined);
+  return seen === undefined ? run : (parseReply(seen) as unknown as RunResponse);
+}

@@ -1,0 +1,73 @@
+/** Compares job documents with the stored jobs of the same name, for optimistic concurrency control. */
+import { CodedError } from '../../../base/errors.ts';
+import { parseItems, parseReply } from '../../../client/client.ts';
+import { fetchList } from '../../../client/pagination.ts';
+import { cellText, type Document, type Session } from '../common/session.ts';
+
+export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Document): Promise<Document | undefined> {
+  const name = cellText(document['name']);
+  try {
+    return parseReply(await ask({ operation: 'get', name }));
+  } catch (error) {
+    if (error instanceof CodedError && error.code === 'not-found') return undefined;
+    throw error;
+  }
+}
+
+/** Keyed by name. */
+export type StoredJobs = ReadonlyMap<unknown, Document>;
+
+/** Above this many jobs, listing all is cheaper than individual lookups. */
+export const LOOKUPS_MAX = 100;
+
+export async function storedJobs(session: Session, documents: readonly Document[]): Promise<StoredJobs> {
+  const found =
+    documents.length > LOOKUPS_MAX
+      ? parseItems(await fetchList(session, { operation: 'list' }, {}))
+      : await Promise.all(documents.map((document) => storedJob(session, document)));
+  return new Map(found.flatMap((job) => (job === undefined ? [] : [[job['name'], job]])));
+}
+
+/**
+ * Adds to each document the version that `apply` must find. Returns undefined if no document has a version from this
+ * cluster, as in a handwritten or foreign list.
+ */
+export function withVersions(documents: readonly Document[], stored: StoredJobs): readonly Document[] | undefined {
+  const isSeen = (document: Document) => versionOf(document, stored.get(document['name'])) !== undefined;
+  if (!documents.some(isSeen)) return undefined;
+  return documents.map((document) => {
+    const { id, name, modified_index: seen } = document;
+    const now = stored.get(name)?.['modified_index'] ?? null;
+    // An exported job that no longer exists was deleted since the export.
+    const isGone = now === null && id === name && typeof seen === 'number';
+    return { ...document, modified_index: isSeen(document) || isGone ? seen : now };
+  });
+}
+
+/** Whether saving the document would change nothing. */
+export async function matchesStored({ ask }: Session, document: Document): Promise<boolean> {
+  // Older servers do not support `plan`.
+  const reply = await ask({ operation: 'plan', body: JSON.stringify([document]) }).catch(() => undefined);
+  return reply !== undefined && parseItems(reply)[0]?.['outcome'] === 'unchanged';
+}
+
+/**
+ * Returns the document's version as an `If-Match` value. Returns undefined if the document is handwritten or describes
+ * a different job (renamed, from another cluster, or since deleted).
+ */
+export function versionOf(document: Document, stored: Document | undefined): string | undefined {
+  const index = document['modified_index'];
+  const isSame = ['name', 'uid', 'created_at'].every((field) => document[field] === stored?.[field]);
+  return typeof index === 'number' && isSame ? `"${index}"` : undefined;
+}
+
+/** Adds advice to a version conflict error. */
+export function conflictError(
+  { code, message }: CodedError,
+  document: Document | undefined,
+  where: string,
+): CodedError {
+  const again = `carillon job get ${cellText(document?.['name'])} --json${where} | … | carillon job put -${where}`;
+  const advice = 'To overwrite it anyway, pass a file instead of -. To edit the current version';
+  return new CodedError(code, `${message}: nothing was stored. ${advice}: ${again}`);
+}

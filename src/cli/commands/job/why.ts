@@ -1,0 +1,85 @@
+/** `carillon job why`: explains the outcome of one scheduled time. */
+import type { Command } from 'commander';
+import type { Run } from '../../../api/runs/schemas.ts';
+import { parseItems, parseReply } from '../../../client/client.ts';
+import { formatTime, staleCaveat } from '../common/output.ts';
+import { cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
+
+interface Why {
+  readonly time: string | null;
+  /** The job's time zone. Older servers omit it. */
+  readonly zone?: string;
+  readonly outcome: string;
+  readonly answer: string;
+  readonly steps: readonly { readonly at: string; readonly text: string }[];
+  readonly run: string | null;
+}
+
+export function addWhy(job: Command): void {
+  const why = job
+    .command('why')
+    .description('explain what happened to a scheduled run, or why it did not run')
+    .argument('<name>', 'job name')
+    .argument(
+      '[time...]',
+      "a timestamp, or 03:00 for the most recent 03:00 in the job's time zone (default: the latest scheduled time)",
+    )
+    .addHelpText('after', '\nExamples:\n  carillon job why backup\n  carillon job why backup 03:00');
+  sessionAction(why, async (session, _flags, name = '', ...words) => {
+    const time = words.length === 0 ? undefined : words.join(' ').replace(STEP_TIME, '$1');
+    const reply = await ask(session, name, time);
+    if (session.isJson) session.print(`${reply.text}\n`);
+    else {
+      const why = parseReply(reply) as unknown as Why;
+      session.print(`${await whyText(session, name, why)}${staleCaveat(reply, why.zone)}`);
+    }
+    return 0;
+  });
+}
+
+/** Users paste step times, which have milliseconds; scheduled times never do. */
+const STEP_TIME = /^(\d{1,2}:\d\d:\d\d)\.\d+$/;
+
+function ask(session: Session, name: string, time: string | undefined) {
+  return session.ask({ operation: 'why', name, query: definedFields({ time }) });
+}
+
+async function whyText(session: Session, name: string, why: Why): Promise<string> {
+  const { time, outcome } = why;
+  const run = outcome === 'not-due' && time !== null ? await runAt(session, name, time) : undefined;
+  if (run === undefined || time === null) return answerText(name, why);
+  if (run.scheduled_at === null) {
+    const how = `run ${run.id}, started by ${run.cause}, went on then: ${run.state}`;
+    return answerText(name, { ...why, answer: `${how}; its output: carillon run logs ${run.id}${session.where}` });
+  }
+  const scheduledWhy = parseReply(await ask(session, name, run.scheduled_at)) as unknown as Why;
+  return answerText(name, scheduledWhy, `, whose run went on at ${formatTime(Date.parse(time), why.zone)}`);
+}
+
+const RUNS_MAX = 1_000;
+
+/** Finds the run that was active at a time: users often pass a start or end time instead of the scheduled time. */
+async function runAt(session: Session, name: string, time: string): Promise<Run | undefined> {
+  const reply = await session.ask({ operation: 'runs', name, query: { _end: String(RUNS_MAX) } });
+  const runs = parseItems(reply) as readonly unknown[] as readonly Run[];
+  const atMs = Date.parse(time);
+  return runs.find(
+    ({ created_at: from, finished_at: to }) =>
+      Date.parse(from) < atMs + 1_000 && (to === null || atMs <= Date.parse(to)),
+  );
+}
+
+/** `aside` is inserted after the time. */
+function answerText(name: string, { time, zone = 'UTC', answer, steps, run }: Why, aside = ''): string {
+  const about = time === null ? '' : formatTime(Date.parse(time), zone);
+  const lines = steps.map(({ at, text }) => `  ${stepTime(Date.parse(at), zone, about)}  ${text}`);
+  const id = run === null ? [] : [`  run ${run}`];
+  return `${[`job ${cellText(name)}${about && ` at ${about}`}${aside}: ${answer}`, ...lines, ...id].join('\n')}\n`;
+}
+
+/** Formats a step's time in the job's zone, with the date only if it differs from that of the scheduled time. */
+function stepTime(atMs: number, zone: string, about: string): string {
+  const [date = '', clock = ''] = formatTime(atMs, zone).split('T');
+  const text = `${clock.slice(0, 8)}.${String(atMs % 1_000).padStart(3, '0')}`;
+  return about.startsWith(date) ? text : `${date}T${text}`;
+}

@@ -1,0 +1,64 @@
+/** `carillon message`: lists undelivered notifications and sends test notifications. */
+import type { Command } from 'commander';
+import type { Messages, Tested, WaitingMessage } from '../../api/notifications/schemas.ts';
+import { parseItems, parseReply } from '../../client/client.ts';
+import { relativeTime, table } from './common/output.ts';
+import { type ClientFlags, clientGroup, definedFields, requestAction, sessionAction } from './common/session.ts';
+
+interface TestFlags extends ClientFlags {
+  readonly job?: string;
+}
+
+export function messageCommands(): Command {
+  const message = clientGroup('message', 'inspect and test job notifications').alias('notification');
+  requestAction(
+    message.command('list').description('list undelivered notifications and why they failed'),
+    () => ({ operation: 'message-list' }),
+    (reply) => messagesText(parseReply(reply) as unknown as Messages, Date.now()),
+  );
+  sessionAction<TestFlags>(
+    message
+      .command('test')
+      .description('send a test notification to each receiver, from the server you connect to')
+      .option('--job <name>', "send only to this job's receivers")
+      .addHelpText('after', '\nExample:\n  carillon message test --job backup'),
+    async ({ ask, isJson, print, where }, { job }) => {
+      const reply = await ask({ operation: 'message-test', query: definedFields({ job }) });
+      const tested = parseItems(reply) as unknown as readonly Tested[];
+      print(isJson ? `${reply.text}\n` : testedText(tested, job, where));
+      return tested.length === 0 || tested.some(({ error }) => error !== null) ? 1 : 0;
+    },
+  );
+  return message;
+}
+
+function messagesText({ given_up: givenUp, waiting, items }: Messages, nowMs: number): string {
+  const rows = items.map((item) => [
+    item.job,
+    item.what,
+    relativeTime(item.since, nowMs),
+    nextText(item, nowMs),
+    whyText(item),
+  ]);
+  const more = givenUp + waiting - items.length;
+  const rest = more > 0 ? `and ${more} more\n` : '';
+  return table(['JOB', 'WHAT', 'SINCE', 'NEXT TRY', 'NOT REACHED'], rows, 'every message was delivered') + rest;
+}
+
+function nextText({ next_try_at: next, tries }: WaitingMessage, nowMs: number): string {
+  if (next === null) return `given up after ${tries} tries`;
+  return relativeTime(next, nowMs);
+}
+
+function whyText({ undelivered }: WaitingMessage): string {
+  return undelivered.map(({ receiver, error }) => `${receiver}: ${error}`).join('; ') || '-';
+}
+
+function testedText(tested: readonly Tested[], job: string | undefined, where: string): string {
+  const rows = tested.map(({ receiver, error }) => [receiver, error ?? 'has the message']);
+  const nobody =
+    job === undefined
+      ? `the rules of this server name no receivers (--messages-file); to test the mails to the owner of a job: carillon message test --job NAME${where}`
+      : `nobody receives messages about job ${job}: give it an owner_email or notify, and the servers --mail-host or --messages-file`;
+  return table(['RECEIVER', 'RESULT'], rows, nobody);
+}

@@ -1,0 +1,159 @@
+/** Reads the cluster's jobs, nodes and run history as input for a rehearsal. */
+
+import type { CalendarAnswer } from '../../../api/calendars/schemas.ts';
+import type { Limit, Member } from '../../../api/cluster/schemas.ts';
+import { readCheckedJob } from '../../../api/jobs/job-document.ts';
+import type { ListedRun } from '../../../api/runs/schemas.ts';
+import { parseItems, parseReply } from '../../../client/client.ts';
+import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import { sortParentsFirst } from '../../../jobs/dependencies.ts';
+import type { Job, Json } from '../../../jobs/job.ts';
+import { parseRate } from '../../../jobs/placement/rate-limit.ts';
+import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../../scheduler/state/model/settings.ts';
+import type { Scenario, ScenarioJob } from '../../rehearse/rehearsal.ts';
+import type { JobPlan } from '../apply/plan.ts';
+import { cellText, type Document, type Session } from '../common/session.ts';
+
+export type Cluster = Pick<Scenario, 'zones' | 'settings' | 'limits' | 'calendars'> & {
+  readonly members: readonly Member[];
+  readonly jobs: readonly Document[];
+};
+
+export async function readCluster(session: Session): Promise<Cluster> {
+  const { ask } = session;
+  const [jobs, members, limits, calendars, settings] = await Promise.all([
+    fetchList(session, { operation: 'list' }, {}),
+    ask({ operation: 'members' }),
+    ask({ operation: 'limits' }),
+    ask({ operation: 'calendars' }),
+    ask({ operation: 'settings' }),
+  ]);
+  const { default_zone: defaultZone, default_targets: defaultTargets } = parseReply(settings);
+  return {
+    jobs: parseItems(jobs),
+    members: parseItems(members) as readonly unknown[] as readonly Member[],
+    limits: (parseItems(limits) as readonly unknown[] as readonly Limit[]).map(readLimit),
+    calendars: parseItems(calendars) as readonly unknown[] as readonly CalendarAnswer[],
+    zones: openZones(),
+    settings: {
+      ...DEFAULT_CLUSTER_SETTINGS,
+      defaultZone: String(defaultZone),
+      defaultTargets: defaultTargets === 'all' ? 'all' : Number(defaultTargets),
+    },
+  };
+}
+
+function readLimit({ name, units, rate: written = '' }: Limit): Cluster['limits'][number] {
+  const rate = parseRate(written);
+  return { name, units, ...(rate === undefined ? {} : { rate }) };
+}
+
+/** Returns the cluster's jobs with the plan, if any, applied. */
+export function jobsOf({ jobs, zones, settings }: Cluster, nowMs: number, plan?: JobPlan): readonly ScenarioJob[] {
+  const documents = new Map(jobs.map((job) => [job['name'], job]));
+  for (const { name } of plan?.removals ?? []) documents.delete(name);
+  for (const { found, planned } of plan?.puts ?? []) {
+    const { paused = null, created_at: createdAt = null } = documents.get(planned.name) ?? {};
+    const kept = planned.disabled === true ? { disabled: true } : {};
+    documents.set(planned.name, { ...found.document, ...kept, name: planned.name, paused, created_at: createdAt });
+  }
+  const context = { zones, defaultZone: settings.defaultZone, nowMs };
+  return sortParentsFirst([...documents.values()]).map((document) => ({
+    job: readCheckedJob(document as Readonly<Record<string, Json>>, context),
+    createdMs: timeIn(document['created_at']) ?? nowMs,
+    paused: pauseIn(document['paused']),
+  }));
+}
+
+function pauseIn(value: unknown): ScenarioJob['paused'] {
+  const { since, until, reason } = (value ?? {}) as Document;
+  const sinceMs = timeIn(since);
+  return sinceMs === null ? null : { sinceMs, untilMs: timeIn(until), reason: String(reason) };
+}
+
+function timeIn(value: unknown): number | null {
+  return typeof value === 'string' ? Date.parse(value) : null;
+}
+
+/** More runs would barely improve the duration estimates. */
+const HISTORY_MAX = 50_000;
+/** Assumed duration for a job without successful runs. */
+export const DEFAULT_DURATION_MS = 60_000;
+
+export interface History {
+  readonly tookMs: Scenario['tookMs'];
+  /** Whether the history has a duration for the job. */
+  knows(job: Job): boolean;
+}
+
+/** A simulated run takes as long as the real run for the same time, or else the job's median. */
+export async function readHistory(session: Session, fromMs: number): Promise<History> {
+  const query = { since: new Date(fromMs).toISOString(), state: 'succeeded' };
+  const { items, next } = await fetchPages(session, { operation: 'run-list', query }, HISTORY_MAX);
+  if (next !== null) session.note(`job durations are estimated from the latest ${items.length} runs`);
+  return historyOf(items as readonly unknown[] as readonly Took[]);
+}
+
+type Took = Pick<ListedRun, 'job' | 'scheduled_at' | 'took_ms'>;
+
+export function historyOf(runs: readonly Took[]): History {
+  const known = new Map<unknown, Map<number | null, number>>();
+  for (const { job, scheduled_at: scheduledAt, took_ms: tookMs } of runs) {
+    if (typeof tookMs !== 'number') continue;
+    const took = known.get(job) ?? new Map<number | null, number>();
+    known.set(job, took.set(timeIn(scheduledAt), tookMs));
+  }
+  const medians = new Map([...known].map(([job, took]) => [job, median([...took.values()])]));
+  return {
+    tookMs: ({ name }, { scheduledAtMs }) => {
+      return (
+        (scheduledAtMs === null ? undefined : known.get(name)?.get(scheduledAtMs)) ??
+        medians.get(name) ??
+        DEFAULT_DURATION_MS
+      );
+    },
+    knows: ({ name }) => known.has(name),
+  };
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((left, right) => left - right)[Math.floor(values.length / 2)] ?? 0;
+}
+
+/** Returns the live nodes, plus those that `without` removes at a given time (even if they are down now). */
+export function nodesOf(
+  members: readonly Member[],
+  without: ReadonlyMap<string, number | undefined>,
+): Scenario['nodes'] {
+  return members.flatMap((member) => {
+    const {
+      Name: name,
+      Tags: tags,
+      node,
+      is_server: isServer,
+      is_drained: isDrained,
+      slots,
+      version,
+      executors,
+    } = member;
+    const goneMs = without.get(name);
+    const isIncluded = without.has(name) ? goneMs !== undefined : member.is_alive;
+    if (!isIncluded || slots === 0) return [];
+    const row = {
+      node,
+      name,
+      isServer,
+      tags,
+      slots,
+      version,
+      isDrained,
+      ...(executors.length === 0 ? {} : { executors }),
+    };
+    return [goneMs === undefined ? row : { ...row, goneMs }];
+  });
+}
+
+export function namesOf(members: readonly Member[]): readonly string[] {
+  return members.map(({ Name: name }) => cellText(name));
+}

@@ -1,0 +1,117 @@
+/** Prints a finished run: its output, result and outcome. */
+
+import { type JsonOut, writeJson } from '../../../api/json.ts';
+import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/output-text.ts';
+import { type EndedExecution, lastAttempts } from '../../exit-codes.ts';
+import { outputText } from '../common/output.ts';
+import { cellText, type Session } from '../common/session.ts';
+
+export interface RunResponse extends RunEnd {
+  /** Set for delayed runs. */
+  readonly begins_at?: string;
+  readonly executions?: readonly RunExecution[];
+}
+
+interface RunExecution extends EndedExecution, AttemptEnd, WithOutput {}
+
+/** Prints the job's output to stdout and everything else to stderr. */
+export function printFinishedRun({ print }: Pick<Session, 'print'>, run: RunResponse): void {
+  const last = lastAttempts(run.executions ?? []);
+  const shown = last.map((execution) => ({ node: execution.node_name, ...formatOutput(execution) }));
+  print(outputText(shown.map(({ node, text }) => ({ node, output: text }))));
+  for (const { node, cut } of shown) if (cut !== undefined) process.stderr.write(`${node}: ${cut}\n`);
+  explain(run, last);
+}
+
+/** Reports why the run did not succeed, or that it needed retries. */
+function explain(run: RunResponse, last: readonly RunExecution[]): void {
+  for (const execution of last) process.stderr.write(endText(execution));
+  if (last.length === 0) process.stderr.write(runEndText(run));
+}
+
+interface AttemptEnd {
+  readonly node_name: string;
+  readonly attempt: number;
+  readonly outcome: string | null;
+  readonly exit_code: number | null;
+  readonly signal: string | null;
+  readonly reason?: string;
+}
+
+interface RunEnd {
+  readonly id: string;
+  readonly state: string;
+  readonly reason?: string;
+}
+
+/** Describes how an attempt ended. Empty for a first attempt that succeeded without a reason. */
+export function endText(execution: AttemptEnd): string {
+  const { node_name: node, attempt, outcome, exit_code: exitCode, signal, reason = '' } = execution;
+  if (outcome === 'succeeded') {
+    const tries = attempt > 1 ? ` at attempt ${attempt}` : '';
+    return tries + reason === '' ? '' : `${node}: succeeded${tries}${reason === '' ? '' : `: ${reason}`}\n`;
+  }
+  const code = exitCode === null || exitCode === undefined ? '' : `, exit code ${exitCode}`;
+  const signalled = cellText(signal) === '-' ? '' : `, ${signal}`;
+  const which = attempt > 1 ? ` (attempt ${attempt})` : '';
+  // Omit a reason that only repeats the exit code or signal.
+  const why = reason === '' || /^(exit status|signal) /.test(reason) ? '' : `: ${reason}`;
+  return `${node}: ${cellText(outcome)}${code}${signalled}${which}${why}\n`;
+}
+
+/** Describes how a run without any attempts ended. */
+export function runEndText({ id, state, reason = '' }: RunEnd): string {
+  return state === 'succeeded' ? '' : `run ${id}: ${state}${reason === '' ? '' : `: ${reason}`}\n`;
+}
+
+export interface WithOutput {
+  readonly output?: unknown;
+  readonly output_truncated?: unknown;
+  readonly output_bytes?: unknown;
+  readonly result?: unknown;
+  readonly run?: unknown;
+}
+
+export interface FormattedOutput {
+  /** The output, followed by a `result …` line if there is a result. */
+  readonly text: string;
+  /** A notice to print if the start of the output was truncated. */
+  readonly cut: string | undefined;
+  /** The failure reason as a separate line, or ''. */
+  readonly ending: string;
+}
+
+export function formatOutput(execution: WithOutput & Ended): FormattedOutput {
+  const output = withoutEndingLine(typeof execution.output === 'string' ? execution.output : '', execution);
+  const isCut = execution.output_truncated === true;
+  const kept = isCut ? fromLineStart(output) : output;
+  return {
+    text: withResult(kept, execution.result),
+    cut: isCut
+      ? `output cut: the last ${sizeOf(kept)} of ${Number(execution.output_bytes)} bytes; its node may keep more (keep_output): carillon run logs ${cellText(execution.run)}`
+      : undefined,
+    ending: endingLine(execution),
+  };
+}
+
+/** Drops the partial first line of truncated output, unless it is the only line. */
+function fromLineStart(text: string): string {
+  const end = text.indexOf('\n');
+  return end < 0 || end === text.length - 1 ? text : text.slice(end + 1);
+}
+
+function withResult(output: string, result: unknown): string {
+  if (result === null || result === undefined) return output;
+  const separator = output === '' || output.endsWith('\n') ? '' : '\n';
+  return `${output}${separator}${resultLine(result)}`;
+}
+
+/** The result must come from `parseExactly`, so that large integers are not rounded. */
+export function resultLine(result: unknown): string {
+  return `result ${writeJson(result as JsonOut)}\n`;
+}
+
+/** Counts each U+FFFD as the one invalid byte it replaced, so that the size never exceeds the original's. */
+function sizeOf(text: string): number {
+  return Buffer.byteLength(text.replaceAll('\ufffd', '?'), 'utf8');
+}

@@ -1,0 +1,114 @@
+/** `carillon run list`: active and finished runs across all jobs. */
+import type { Command } from 'commander';
+import { parseItems } from '../../../client/client.ts';
+import { fetchPages } from '../../../client/pagination.ts';
+import { metadataQuery } from '../common/name-values.ts';
+import { duration, pastTime, relativeTime, table } from '../common/output.ts';
+import {
+  type ClientFlags,
+  cellText,
+  collect,
+  type Document,
+  definedFields,
+  noteMore,
+  type Session,
+  sessionAction,
+  wholeNumber,
+} from '../common/session.ts';
+import { didYouMean } from '../common/suggestions.ts';
+import { nextTryText } from './waiting-notes.ts';
+
+export interface ListFlags extends ClientFlags {
+  readonly active?: boolean;
+  readonly failed?: boolean;
+  readonly delayed?: boolean;
+  readonly since?: string;
+  readonly job?: string;
+  readonly node?: string;
+  readonly key?: string;
+  readonly label?: readonly string[];
+  readonly limit?: string;
+}
+
+const ACTIVE = ['pending', 'running'];
+const DELAYED = ['delayed'];
+const FAILED = ['failed', 'partially-failed', 'missed'];
+const LIMIT = '20';
+
+export function addRunList(run: Command): void {
+  const list = run
+    .command('list')
+    .description('list the runs of all jobs: active runs first, then finished ones, newest first')
+    .option('--active', 'show only pending and running runs')
+    .option('--delayed', 'show only delayed runs, soonest first')
+    .option('--failed', 'show only runs that were missed or failed on at least one node')
+    .option(
+      '--since <time>',
+      'only runs that are active or finished since: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
+    )
+    .option('--job <name>', 'filter by job')
+    .option('--node <name>', 'filter by node')
+    .option('--key <key>', 'filter by deduplication key, including delayed runs')
+    .option('--label <name=value>', 'filter by job label (repeatable)', collect)
+    .option('--limit <n>', `maximum number of runs (default: ${LIMIT})`)
+    .addHelpText('after', '\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h');
+  sessionAction<ListFlags>(list, async (session, flags) => {
+    const { ask, isJson, print } = session;
+    const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
+    const { items, next, text } = await fetchPages(session, { operation: 'run-list', query: listQuery(flags) }, limit);
+    print(isJson ? `${text}\n` : runTable(items, Date.now()));
+    if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
+    const way = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
+    if (next !== null) noteMore(session, `there may be more: ${way}`, flags.limit);
+    return 0;
+  });
+}
+
+/** Returns '' if the node exists or the lookup fails. */
+async function unknownNodeText(ask: Session['ask'], node: string): Promise<string> {
+  const reply = await ask({ operation: 'members' }).catch(() => undefined);
+  if (reply === undefined) return '';
+  const names = parseItems(reply).map((member) => cellText(member['Name']));
+  return names.includes(node) ? '' : `there is no node '${node}'${didYouMean(node, names)}\n`;
+}
+
+export function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
+  const { active = false, failed = false, delayed = false, since, job, node, key, label } = flags;
+  const states = [...(active ? ACTIVE : []), ...(failed ? FAILED : []), ...(delayed ? DELAYED : [])];
+  return {
+    ...definedFields({
+      since: since && pastTime('--since', since),
+      job,
+      node,
+      key,
+      state: states.length === 0 ? undefined : states.join(),
+    }),
+    ...metadataQuery(label),
+  };
+}
+
+function runTable(runs: readonly Document[], nowMs: number): string {
+  const rows = runs.map((run) => [
+    cellText(run['id']),
+    cellText(run['job']),
+    stateText(run, nowMs),
+    cellText(run['cause']),
+    nodesText(run['nodes'] as readonly string[]),
+    relativeTime(run['started_at'] ?? run['begins_at'] ?? run['created_at'], nowMs),
+    typeof run['took_ms'] === 'number' ? duration(run['took_ms']) : '-',
+  ]);
+  return table(['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK'], rows, 'no runs');
+}
+
+function stateText(run: Document, nowMs: number): string {
+  const [state, reason] = [cellText(run['state']), cellText(run['reason'])];
+  return nextTryText(run, nowMs) ?? (reason === '-' ? state : `${state}: ${reason}`);
+}
+
+const NAMES_MAX = 3;
+
+function nodesText(nodes: readonly string[]): string {
+  if (nodes.length === 0) return '-';
+  const more = nodes.length > NAMES_MAX ? ` and ${nodes.length - NAMES_MAX} more` : '';
+  return `${nodes.slice(0, NAMES_MAX).join(', ')}${more}`;
+}

@@ -1,0 +1,28 @@
+/** The `carillon run` command group. */
+import type { Command } from 'commander';
+import { type CommandLoaders, commandGroup } from '../common/command-group.ts';
+
+export function runCommands(typed?: string): Promise<Command> {
+  const description = 'list, inspect, wait for, retry and cancel runs';
+  return commandGroup({ name: 'run', description, adders: LOADERS, meant: SUGGESTIONS }, typed);
+}
+
+const again = async () => (await import('./retry.ts')).addRunRetry;
+const stop = async () => (await import('./stop.ts')).addRunStop;
+
+const LOADERS: CommandLoaders = {
+  list: async () => (await import('./list.ts')).addRunList,
+  show: async () => (await import('./show.ts')).addRunShow,
+  failures: async () => (await import('./failures.ts')).addRunFailures,
+  wait: async () => (await import('./wait.ts')).addRunWait,
+  again,
+  retry: again,
+  stop,
+  cancel: stop,
+  logs: async () => (await import('./logs.ts')).addRunLogs,
+};
+
+const SUGGESTIONS: Readonly<Record<string, string>> = {
+  get: 'carillon run show ID shows a run',
+  why: 'carillon job why NAME explains the outcome of a scheduled run',
+};

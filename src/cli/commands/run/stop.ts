@@ -1,0 +1,112 @@
+/** `carillon run stop` cancels individual runs; `carillon job stop` cancels all runs of a job. */
+import type { Command } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
+import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import {
+  type ClientFlags,
+  cellText,
+  type Document,
+  definedFields,
+  forEachItem,
+  type Session,
+  sessionAction,
+} from '../common/session.ts';
+import { STOP_WAIT } from './wait.ts';
+
+/** Maximum number of concurrent stop requests. */
+const STOPS_MAX = 1_000;
+
+interface StopFlags extends ClientFlags {
+  readonly key?: string;
+  readonly job?: string;
+}
+
+export function addRunStop(run: Command): void {
+  const stop = run
+    .command('stop')
+    .alias('cancel')
+    .description(
+      "cancel runs: running ones get SIGTERM, then SIGKILL after the job's grace period; waiting ones never start",
+    )
+    .argument('[run...]', 'run IDs, as shown by carillon run list')
+    .option('--key <key>', 'cancel the runs with this deduplication key, including delayed ones')
+    .option('--job <name>', 'with --key: only runs of this job');
+  sessionAction<StopFlags>(stop, async (session, { key, job }, ...ids) => {
+    if ((key === undefined) === (ids.length === 0)) throw new CodedError('invalid', 'specify either run IDs or --key');
+    if (key === undefined && job !== undefined)
+      throw new CodedError(
+        'invalid',
+        `--job can only be used with --key; to cancel all runs of the job, use carillon job stop ${job}`,
+      );
+    return key === undefined ? stopRuns(session, ids) : stopKeyed(session, definedFields({ key, job }));
+  });
+}
+
+async function stopKeyed(session: Session, which: Readonly<Record<string, string>>): Promise<number> {
+  const query = { ...which, state: OPEN.join(), consistent: 'true' };
+  const { items } = await fetchPages(session, { operation: 'run-list', query }, STOPS_MAX);
+  if (items.length === 0) session.note(`no active run has the key ${which['key']}`);
+  return stopRuns(
+    session,
+    items.map(({ id }) => cellText(id)),
+  );
+}
+
+const OPEN = ['delayed', 'pending', 'running'];
+
+interface JobStopFlags extends ClientFlags {
+  readonly delayed?: boolean;
+}
+
+export function addJobStop(job: Command): void {
+  const stop = job
+    .command('stop')
+    .description('cancel all pending and running runs of the given jobs')
+    .argument('<name...>', 'job names')
+    .option('--delayed', 'also cancel delayed runs');
+  sessionAction<JobStopFlags>(stop, async (session, { delayed = false }, ...names) => {
+    let exitCode = 0;
+    const ofNames = await forEachItem(session, names, async (name) => {
+      const runs = parseItems(await fetchList(session, { operation: 'runs', name }, {}));
+      const open = runs.filter(({ state }) => state === 'pending' || state === 'running');
+      const later = await delayedRuns(session, name, delayed ? Number.POSITIVE_INFINITY : STOPS_MAX);
+      const ids = [...open, ...(delayed ? later : [])].map(({ id }) => cellText(id));
+      if (ids.length === 0 && !session.isJson) session.print(`job ${name} has no run to stop\n`);
+      for (let from = 0; from < ids.length; from += STOPS_MAX)
+        exitCode = Math.max(exitCode, await stopRuns(session, ids.slice(from, from + STOPS_MAX)));
+      if (delayed || later.length === 0) return;
+      const count = `${later.length === STOPS_MAX ? 'at least ' : ''}${pluralize(later.length, 'delayed run')}`;
+      const way = `carillon job stop ${name} --delayed${session.where}`;
+      session.note(`${count} of job ${name} will still start; to cancel them: ${way}`);
+    });
+    return Math.max(exitCode, ofNames);
+  });
+}
+
+async function delayedRuns(session: Session, job: string, limit: number): Promise<readonly Document[]> {
+  const query = { job, state: 'delayed', consistent: 'true' };
+  const { items } = await fetchPages(session, { operation: 'run-list', query }, limit).catch((error: unknown) => {
+    // Older servers reject the `delayed` state; they have no delayed runs.
+    if (error instanceof CodedError && error.code === 'invalid') return { items: [] };
+    throw error;
+  });
+  return items;
+}
+
+/** Sends all requests concurrently, because each run may take its full grace period to exit. */
+function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
+  const stopping = ids.map((id) => session.ask({ operation: 'run-stop', id, query: { timeout: STOP_WAIT } }));
+  for (const one of stopping) one.catch(() => undefined);
+  return forEachItem(session, stopping, async (one) => {
+    const reply = await one;
+    session.print(session.isJson ? `${reply.text}\n` : stateText(reply));
+  });
+}
+
+/** A run that had already finished keeps its state. */
+function stateText(reply: ClientReply): string {
+  const run = parseReply(reply)['run'] as { readonly id: string; readonly state: string };
+  return reply.status === 202 ? `run ${run.id} is being stopped\n` : `run ${run.id}: ${run.state}\n`;
+}

@@ -1,0 +1,142 @@
+/** Notes that explain to a waiting user why a run is not making progress. */
+import { parseItems, parseReply } from '../../../client/client.ts';
+import type { OutputHolder } from '../../../executors/executor.ts';
+import { type Blocker, describeOutputHolder } from '../../../jobs/runs/describe-outcome.ts';
+import { blockerOf, describeWait, type WaitContext } from '../../../jobs/runs/describe-wait.ts';
+import { duration } from '../common/output.ts';
+import { cellText, type Document, type Session } from '../common/session.ts';
+
+/** Explains why a run is pending, and suggests a command that shows more. */
+export function waitText(
+  {
+    reason,
+    why,
+    blocked_by: blocker,
+  }: { readonly reason?: unknown; readonly why?: unknown; readonly blocked_by?: unknown },
+  where: string,
+): string {
+  // Older servers send only the reason code.
+  const words = typeof why === 'string' ? why : `waits ${describeWait(String(reason), UNKNOWN)}`;
+  const command = COMMANDS[(blocker as Blocker | undefined) ?? blockerOf(String(reason), UNKNOWN)];
+  return command === undefined ? words : `${words}; see: ${command}${where}`;
+}
+
+/** The command to suggest for each kind of wait. Others, such as a pause, have no further details. */
+const COMMANDS: Readonly<Partial<Record<Blocker, string>>> = {
+  limit: 'carillon limit list',
+  rate: 'carillon limit list',
+  blackout: 'carillon calendar list',
+  executor: 'carillon node list',
+  node: 'carillon cluster members',
+  slot: 'carillon cluster members',
+};
+
+const UNKNOWN: WaitContext = { lack: undefined, tags: null, nodes: null };
+
+/** Returns undefined unless the run is waiting for a retry. */
+export function nextTryText({ next_try_at: next }: Document, nowMs: number): string | undefined {
+  if (typeof next !== 'string') return undefined;
+  const waitMs = Date.parse(next) - nowMs;
+  return waitMs > 0 ? `next try in ${duration(waitMs)}` : 'next try is due';
+}
+
+/** Delay before the first note. A run can wait ten minutes for a free slot. */
+const FIRST_NOTE_MS = 3_000;
+
+/** The poll interval doubles up to this limit. */
+const POLL_MS_MAX = 60_000;
+
+/** Call `end` when the run has finished. */
+export function noteWaiting(
+  session: Pick<Session, 'ask' | 'note' | 'where'>,
+  name: string,
+  silentMs = FIRST_NOTE_MS,
+): { end(): void } {
+  let isOver = false;
+  let lastNote: string | undefined;
+  let delayMs = silentMs;
+  const poll = async () => {
+    // Ignore errors: the main request is still open and will report them.
+    const why = await whyWaiting(session, name).catch(() => undefined);
+    if (isOver) return;
+    if (why !== undefined && why !== lastNote) session.note(why);
+    lastNote = why ?? lastNote;
+    delayMs = Math.min(2 * delayMs, POLL_MS_MAX);
+    timer = setTimeout(poll, delayMs).unref();
+  };
+  let timer = setTimeout(poll, silentMs).unref();
+  return {
+    end() {
+      isOver = true;
+      clearTimeout(timer);
+    },
+  };
+}
+
+async function whyWaiting(session: Pick<Session, 'ask' | 'where'>, name: string): Promise<string | undefined> {
+  const runs = parseItems(await session.ask({ operation: 'runs', name, query: { _end: '100' } }));
+  const manual = runs.filter(({ cause }) => cause === 'hand');
+  const open = manual.find(({ state }) => state === 'pending') ?? manual.find(({ state }) => state === 'running');
+  if (open === undefined) return undefined;
+  const id = cellText(open['id']);
+  const run = parseReply(await session.ask({ operation: 'run-get', id }));
+  const why = run['state'] === 'pending' ? waitText(run, session.where) : holderText(run, id, session.where);
+  return why && `run ${id} ${why}`;
+}
+
+/** Explains that a leftover process keeps an execution's output open. Returns undefined if none does. */
+function holderText(run: Readonly<Record<string, unknown>>, id: string, where: string): string | undefined {
+  const executions = run['executions'] as readonly {
+    readonly waits_for?: OutputHolder;
+    readonly node_name?: unknown;
+  }[];
+  const blocked = executions.find(({ waits_for: holder }) => holder !== undefined);
+  if (blocked?.waits_for === undefined) return undefined;
+  const remedy = `stop the run with: carillon run stop ${id}${where}; or let that process write elsewhere`;
+  return `is still running on ${cellText(blocked.node_name)}: ${describeOutputHolder(blocked.waits_for)}; ${remedy}`;
+}
+
+/** Long enough for the cluster to detect a failed node. */
+const UNREACHABLE_MS = 10_000;
+
+/**
+ * While following output, notes once if the run is silent because it has not started or its node is unreachable. Call
+ * the returned function on every event.
+ */
+export function noteSilence(
+  session: Pick<Session, 'ask' | 'note' | 'where'>,
+  id: string,
+  silentMs = UNREACHABLE_MS,
+): () => void {
+  let isNoted = false;
+  const poll = async () => {
+    // Ignore errors: the main request is still open and will report them.
+    const why = await whySilent(session, id).catch(() => undefined);
+    isNoted = why !== undefined;
+    if (isNoted) session.note(`run ${id} ${why}`);
+    else {
+      // An event may have rearmed the timer in the meantime.
+      clearTimeout(timer);
+      timer = pollAfter(silentMs);
+    }
+  };
+  // The timer must not keep the process alive.
+  const pollAfter = (ms: number) => setTimeout(poll, ms).unref();
+  let timer = pollAfter(Math.min(silentMs, FIRST_NOTE_MS));
+  return () => void (isNoted || timer.refresh());
+}
+
+async function whySilent({ ask, where }: Pick<Session, 'ask' | 'where'>, id: string): Promise<string | undefined> {
+  const run = parseReply(await ask({ operation: 'run-get', id }));
+  if (run['state'] === 'pending') return waitText(run, where);
+  const blocked = holderText(run, id, where);
+  if (blocked !== undefined) return blocked;
+  const executions = run['executions'] as readonly { readonly outcome: unknown; readonly node: unknown }[];
+  const nodes = executions.filter(({ outcome }) => outcome === null).map(({ node }) => node);
+  if (nodes.length === 0) return undefined;
+  const members = parseItems(await ask({ operation: 'members' }));
+  const gone = members.find((member) => nodes.includes(member['node']) && member['is_alive'] === false);
+  return (
+    gone && `was running on ${cellText(gone['Name'])}, which is unreachable: it will be marked lost in about a minute`
+  );
+}

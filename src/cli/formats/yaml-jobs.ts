@@ -1,0 +1,111 @@
+/** Converts YAML 1.2 job files to JSON. `no` and `on` are strings, and numbers keep their exact digits. */
+import { type JsonOut, RawJson, writeJson } from '../../api/json.ts';
+import { CodedError, messageOf } from '../../base/errors.ts';
+import type { ParsedText } from '../../base/text/decode.ts';
+import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
+
+export interface YamlValue extends ParsedText {
+  /** Zero-based index of the YAML document. */
+  readonly document: number;
+  /** Warnings, with line numbers, about values that may have been cut short. */
+  readonly warnings: readonly string[];
+}
+
+/** Throws `invalid` with the line number, prefixed by `what`. Empty documents are skipped. */
+export async function parseYamlTexts(written: string, what: string): Promise<readonly YamlValue[]> {
+  const [{ parseAllDocuments, visit, LineCounter }, { adviceFor, findMistakes }] = await Promise.all([
+    import('yaml'),
+    import('./yaml-mistakes.ts'),
+  ]);
+  // The library does not accept a lone carriage return as a line ending.
+  const text = written.replaceAll(/\r\n?/g, '\n');
+  const lines = new LineCounter();
+  const refuse = (offset: number, message: string, cause: unknown): never => {
+    const { line } = lines.linePos(offset);
+    const advice = message.startsWith('Excessive') ? undefined : adviceFor(text.split('\n')[line - 1] ?? '');
+    const reason = advice ?? message.replace(/\s+/g, ' ');
+    throw new CodedError('invalid', `${what} is not YAML: line ${line}: ${reason}`, { cause });
+  };
+  const documents = [...parseAllDocuments(text, { lineCounter: lines, merge: true, prettyErrors: false })];
+  return documents.flatMap((document, place) => {
+    // Treat warnings as errors: an unknown tag is only a warning, but would drop its value.
+    const [fault] = [...document.errors, ...document.warnings].sort((left, right) => left.pos[0] - right.pos[0]);
+    if (fault !== undefined) return refuse(fault.pos[0], fault.message, fault);
+    const slips = findMistakes(document, text).map((slip) => ({
+      ...slip,
+      at: `line ${lines.linePos(slip.offset).line}`,
+    }));
+    const sure = slips.find(({ isDefinite }) => isDefinite);
+    if (sure !== undefined) throw new CodedError('invalid', `${what}: ${sure.at}: ${sure.message}`);
+    const warnings = slips.map(({ at, message }) => `${what}: ${at}: ${message}`);
+    const aliases = new Map<string, number>();
+    visit(document, {
+      Alias: (_key, { source, range }) => void (aliases.has(source) || aliases.set(source, range?.[0] ?? 0)),
+      Scalar: (key, node) => {
+        const { value, source } = node;
+        if (key !== 'key' && (typeof value === 'number' || typeof value === 'boolean'))
+          node.value = new SourceScalar(value, source ?? String(value));
+      },
+    });
+    let value: unknown;
+    try {
+      value = document.toJS({ maxAliasCount: ALIASES_MAX });
+    } catch (cause) {
+      const message = messageOf(cause);
+      const alias = [...aliases].find(([name]) => message.endsWith(`: ${name}`)) ?? [...aliases][0];
+      return refuse(alias?.[1] ?? 0, message, cause);
+    }
+    if (value === null || value === undefined) return [];
+    const json = writeJson(Array.isArray(value) ? value.map(jobOf) : jobOf(value));
+    return [{ value: JSON.parse(json), text: json, document: place, warnings }];
+  });
+}
+
+/** A number or boolean with its source text. */
+class SourceScalar {
+  readonly value: number | boolean;
+  readonly source: string;
+
+  constructor(value: number | boolean, source: string) {
+    this.value = value;
+    this.source = source;
+  }
+}
+
+/** Bounds the exponential expansion of nested aliases. */
+const ALIASES_MAX = 100_000;
+
+/** In string fields, scalars such as `1.10` keep their source text. */
+function jobOf(value: unknown): JsonOut {
+  if (!isMap(value)) return jsonOf(value);
+  return Object.fromEntries(
+    Object.entries(value).map(([name, own]) => [name, jsonOf(own, STRING_FIELDS.has(name.toLowerCase()))]),
+  );
+}
+
+const STRING_FIELDS: ReadonlySet<string> = new Set(
+  DOCUMENT_FIELDS.filter(({ kind }) => kind.type === 'string' || kind.type === 'object of strings').map(
+    ({ json }) => json,
+  ),
+);
+
+const JSON_NUMBER = /^-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?$/;
+
+function jsonOf(value: unknown, isText = false, isInput = false): JsonOut {
+  if (value instanceof SourceScalar) {
+    if (isText) return value.source;
+    if (typeof value.value === 'boolean') return value.value;
+    if (JSON_NUMBER.test(value.source)) return new RawJson(value.source);
+    // Keep the source text, or the mode 0644 would become 644. Only a function's input accepts all YAML number formats.
+    return isInput ? value.value : value.source;
+  }
+  if (Array.isArray(value)) return value.map((item) => jsonOf(item, isText, isInput));
+  if (!isMap(value)) return value as JsonOut;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, own]) => [name, jsonOf(own, isText, isInput || name === 'input')]),
+  );
+}
+
+function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
+  return value !== null && typeof value === 'object' && !Array.isArray(value) && !(value instanceof SourceScalar);
+}

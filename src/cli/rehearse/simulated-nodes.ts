@@ -1,0 +1,108 @@
+/**
+ * Simulated nodes for a rehearsal, on which work only takes time. They replace the dispatcher
+ * (`dispatcher/dispatcher.ts`) and reuse its rules for failed nodes.
+ */
+import { abandonedFinish } from '../../dispatcher/abandoned.ts';
+import { rowsOf } from '../../dispatcher/orders.ts';
+import { openNames } from '../../dispatcher/sessions.ts';
+import { type Finish, UNKNOWN_FINISH } from '../../jobs/execution.ts';
+import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';
+import type { Job } from '../../jobs/job.ts';
+import type { Dispatching, Leader } from '../../scheduler/leader/leader.ts';
+import type { State } from '../../scheduler/state/core/state.ts';
+import type { StateEvent } from '../../scheduler/state/model/event.ts';
+import type { RunRow } from '../../scheduler/state/model/rows.ts';
+
+/** The node fails permanently. */
+export interface NodeGone {
+  readonly type: 'node-gone';
+  readonly node: string;
+}
+
+export interface NodesOptions {
+  readonly state: State;
+  readonly leader: Leader;
+  readonly tookMs: (job: Job, run: RunRow) => number;
+  /** How long a node may be silent before its session is closed. */
+  readonly downMs: number;
+}
+
+/** Matches the interval at which the dispatcher reviews executions on failed nodes. */
+const REVIEW_MS = 5_000;
+
+export class SimulatedNodes implements Dispatching<NodeGone> {
+  readonly isLeftToNext = false;
+  readonly #options: NodesOptions;
+  readonly #gone = new Set<string>();
+  readonly #startedMs = new Map<string, number>();
+
+  constructor(options: NodesOptions) {
+    this.#options = options;
+  }
+
+  awake(): void {}
+
+  restart(): void {}
+
+  hear(event: StateEvent): void {
+    if (event.type === 'assigned') this.#start(event.execution, event.node);
+    else if (event.type === 'stopped') this.#end(event.execution, { outcome: 'cancelled' });
+    else if (event.type === 'session-closed') this.#abandon(event.node);
+  }
+
+  take({ node }: NodeGone): void {
+    const { leader, downMs } = this.#options;
+    const row = leader.picture.roster.row(node);
+    if (row === undefined) return;
+    this.#gone.add(node);
+    for (const [execution, open] of leader.picture.open) if (open.node === node) this.#startedMs.delete(execution);
+    leader.picture.roster.setLive(node, false);
+    leader.after(downMs, () => {
+      leader.propose({ type: 'close-session', nowMs: leader.nowMs, node, session: row.session, hasLeft: false });
+    });
+  }
+
+  review(): void {
+    const { roster } = this.#options.leader.picture;
+    for (const { node } of roster.rows) roster.setLive(node, !this.#gone.has(node));
+  }
+
+  #start(execution: string, node: string): void {
+    const { state, leader, tookMs } = this.#options;
+    const found = rowsOf(state, execution);
+    if (found === undefined || this.#gone.has(node)) return;
+    const { job } = found.job;
+    const wantedMs = tookMs(job, found.run);
+    const limitMs = timeLimitMs(job) || Number.POSITIVE_INFINITY;
+    this.#startedMs.set(execution, leader.nowMs);
+    leader.after(Math.min(wantedMs, limitMs), () => {
+      this.#end(execution, { outcome: wantedMs > limitMs ? 'timed-out' : 'succeeded' });
+    });
+  }
+
+  #end(execution: string, how: Pick<Finish, 'outcome'>): void {
+    const startedAtMs = this.#startedMs.get(execution);
+    if (startedAtMs === undefined) return;
+    this.#startedMs.delete(execution);
+    this.#finish([{ ...UNKNOWN_FINISH, ...how, execution, startedAtMs, finishedAtMs: this.#options.leader.nowMs }]);
+  }
+
+  /** Abandons a failed node's executions, repeating until none is left. */
+  #abandon(gone: string): void {
+    const { state, leader } = this.#options;
+    const { roster, open } = leader.picture;
+    const left = [...open].filter(([, { node }]) => node === gone);
+    if (left.length === 0) return;
+    const [node, present] = [roster.row(gone), openNames(roster.rows)];
+    const finishes = left.flatMap(([execution, { session }]) => {
+      return abandonedFinish(state, { execution, session, node, present }, leader.nowMs) ?? [];
+    });
+    if (finishes.length > 0) this.#finish(finishes);
+    leader.after(REVIEW_MS, () => this.#abandon(gone));
+  }
+
+  #finish(finishes: readonly Finish[]): void {
+    const { leader } = this.#options;
+    leader.propose({ type: 'finish', nowMs: leader.nowMs, finishes });
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Parsers for setting values. Each returns undefined for invalid input. Surrounding whitespace is ignored unless it
+ * could be significant, as in a path.
+ */
+import { parseNatsAddress } from '../../api/transports/nats-address.ts';
+import { parseNatsUrl } from '../../base/net/nats-url.ts';
+import { isNodeName } from '../../jobs/ids.ts';
+import { parseDuration } from '../../jobs/schedule/time/duration.ts';
+
+export function readName(text: string): string | undefined {
+  const name = text.trim();
+  return isNodeName(name) ? name : undefined;
+}
+
+export function readBoolean(text: string): boolean | undefined {
+  const word = oneOf(['true', 'false'])(text);
+  return word === undefined ? undefined : word === 'true';
+}
+
+/** An IPv6 host is written in brackets. An empty host (`:8080`) means all interfaces, as in Go. */
+export function readAddress(text: string): { readonly host: string; readonly port: number } | undefined {
+  const match = /^(?:\[([0-9a-fA-F:]+)\]|([^:\s]*)):([0-9]{1,5})$/.exec(text.trim());
+  const port = Number(match?.[3]);
+  const host = match?.[1] ?? match?.[2];
+  return host === undefined || port > 65_535 ? undefined : { host: host || '::', port };
+}
+
+/** Requires an explicit host and a nonzero port. */
+export function readReachableAddress(text: string): ReturnType<typeof readAddress> {
+  const address = readAddress(text);
+  return address?.port === 0 || text.trim().startsWith(':') ? undefined : address;
+}
+
+/** Tags are separated by newlines or commas. */
+export function readTags(text: string): Readonly<Record<string, string>> | undefined {
+  const tags: [string, string][] = [];
+  for (const part of text.split(/[\n,]/)) {
+    if (part.trim() === '') continue;
+    const [name = '', ...value] = part.split('=').map((piece) => piece.trim());
+    if (name === '' || value.length === 0) return undefined;
+    tags.push([name, value.join('=')]);
+  }
+  return Object.fromEntries(tags);
+}
+
+/** Parses an HTTP or HTTPS URL and drops trailing slashes. */
+export function readWebAddress(text: string): string | undefined {
+  const address = text.trim().replace(/\/+$/, '');
+  return address === '' || (/^https?:\/\//i.test(address) && URL.canParse(address)) ? address : undefined;
+}
+
+/** Accepts `env:prod` or `env=prod`, separated by newlines or commas. */
+export function readDatadogTags(text: string): readonly string[] | undefined {
+  const tags = text.split(/[\n,]/).flatMap((part) => part.trim() || []);
+  if (tags.some((tag) => /[|#\s]/.test(tag))) return undefined;
+  return tags.map((tag) => (tag.includes(':') ? tag : tag.replace('=', ':')));
+}
+
+/** URLs are separated by commas, or by newlines if they come from a list in the settings file. */
+export function readNatsUrl(text: string): string | undefined {
+  const url = text.replaceAll('\n', ',');
+  try {
+    if (url !== '') parseNatsAddress(url);
+    return url;
+  } catch {
+    // Drop the parser's message, which could reveal a password in the URL.
+    return undefined;
+  }
+}
+
+/** Differs from the NATS default, because Debian's package starts a `nats-server` on that port. */
+export const JOIN_PORT = 4_280;
+
+/** Like `readPeers`, but defaults to `JOIN_PORT`. */
+export function readJoin(text: string): readonly string[] | undefined {
+  const hosts = hostsIn(text).map((host) => (/^([^:]+|\[.*\])$/.test(host) ? `${host}:${JOIN_PORT}` : host));
+  return readPeers(hosts.join());
+}
+
+function hostsIn(text: string): string[] {
+  return text.split(/[\s,]+/).filter((host) => host !== '');
+}
+
+/** Returns each peer's `host:port`. The port defaults to 4222. */
+export function readPeers(text: string): readonly string[] | undefined {
+  const hosts = hostsIn(text);
+  if (hosts.length === 0) return [];
+  const { servers, user } = parseNatsUrl(hosts.map((host) => `nats://${host}`).join()) ?? { servers: undefined };
+  return user === undefined && !hosts.some((host) => host.includes('/')) ? servers : undefined;
+}
+
+/** Case-insensitive. */
+export function oneOf<const Value extends string>(values: readonly Value[]): (text: string) => Value | undefined {
+  return (text) => values.find((value) => value === text.trim().toLowerCase());
+}
+
+export function integer(low: number, high: number): (text: string) => number | undefined {
+  return (text) => {
+    const value = /^\s*[0-9]{1,9}\s*$/.test(text) ? Number(text) : Number.NaN;
+    return value >= low && value <= high ? value : undefined;
+  };
+}
+
+/** Returns milliseconds. Both bounds are inclusive. */
+export function duration(lowMs: number, highMs: number): (text: string) => number | undefined {
+  return (text) => {
+    const ms = parseDuration(text.trim());
+    return ms !== undefined && ms >= lowMs && ms <= highMs ? ms : undefined;
+  };
+}

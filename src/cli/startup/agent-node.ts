@@ -1,0 +1,135 @@
+/** Starts `carillon agent`, a node that only executes jobs. With an HTTP address, it also serves probes and metrics. */
+import { askPromise } from '../../actors/ask.ts';
+import { systemTurns } from '../../actors/system-turns.ts';
+import { diskSpaceCheck } from '../../api/backend/state-checks.ts';
+import { SystemClock } from '../../base/system-clock.ts';
+import { LeaderlessFailover } from '../../cluster/nats/leaderless-failover.ts';
+import { openZones } from '../../jobs/schedule/time/system-zones.ts';
+import { openWorkTransport } from '../../node/nats-connections.ts';
+import { type RunningNode, startNode } from '../../node/node.ts';
+import { joinAsMember, presenceCheck } from './cluster-member.ts';
+import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
+import type { LoadedConfig } from './config-reload.ts';
+import { MainMetrics } from './main-metrics.ts';
+import { ownHost } from './nats/join-servers.ts';
+import { openPeers, withPeerAddresses } from './nats/nats-peers.ts';
+import { createExecutors } from './node-executors.ts';
+import { advertisedAddress, clusterSecretKey, mint } from './node-parts.ts';
+
+const GRACE_MS = 1_000;
+const INSPECT_MS = 2_000;
+const POLL_MS = 2_000;
+
+/** Returns null if a signal arrives before the node has joined a cluster. */
+export async function startAgentNode(
+  loaded: LoadedConfig,
+  version: string,
+  load: () => Promise<LoadedConfig>,
+): Promise<ClusterNode | null> {
+  const { settings, secrets } = loaded;
+  const { nodeName } = settings;
+  const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('agent', loaded, version, load);
+  const { apiToken, certificate } = renewal;
+  const probing = { nodeName, apiToken, certificate, log, metrics };
+  // Load the HTTP server only if it is needed.
+  const waiting =
+    settings.http === null
+      ? null
+      : await (await import('./startup-server.ts')).openStartupServer(settings.http, probing);
+  const onWaiting = (reason: string) => waiting?.setReason(reason);
+  const hooks = { onStopProcess, stopAsked: stop.asked, onWaiting };
+  const peers = openPeers(settings);
+  const door = withPeerAddresses(secrets.nats, peers);
+  const member = await joinAsMember({ settings, secrets, door, peers, isServer: false, log, metrics, ...hooks });
+  if (member === null) {
+    await waiting?.close();
+    return null;
+  }
+  waiting?.setReason('it has found its cluster, and opens its store');
+  const { directory, disk, way, natsHealth } = member;
+  const clock = new SystemClock();
+  const host = waiting !== null && settings.join.length > 0 ? await ownHost(settings) : undefined;
+  const address = waiting === null ? '' : advertisedAddress(settings, waiting.address, host);
+  const secretKey = clusterSecretKey(secrets);
+  const node = await startNode(
+    {
+      ...clusterConfig(settings, member, version),
+      isServer: false,
+      address,
+    },
+    {
+      clock,
+      random: Math.random,
+      turns: systemTurns,
+      log: plainLog,
+      metrics,
+      disk,
+      zones: openZones(),
+      ...createExecutors(settings, version, log, directory),
+      ...(secretKey === undefined ? {} : { secretBox: secretKey.box }),
+      mint,
+      connect: (self) => openWorkTransport(way, self, { clock, log, metrics }, { ...member, hearsAll: false }),
+      servers: () => member.presence.identity.voters ?? member.formation.voters,
+      onStopProcess,
+    },
+  );
+  const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'agent' });
+  mainMetrics.begin(node);
+  const endPushing = mainMetrics.push(settings, () => mainMetrics.text(), log);
+  const lonely = new LeaderlessFailover();
+  const poll = async () => {
+    // Schedule before awaiting, so that a shutdown in the meantime can cancel the timer and the process can exit.
+    pollTimer = clock.after(POLL_MS, () => void poll(), POLL_MS / 10);
+    if (lonely.shouldMove((await leaderCheck(node)).isOk, clock.monotonic())) member.connection.tryOther();
+  };
+  let pollTimer = clock.after(POLL_MS, () => void poll());
+  let isDraining = false;
+  const checks = async () => [
+    natsHealth.check(clock.monotonic()),
+    await leaderCheck(node),
+    { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
+    diskSpaceCheck(null, node.shortage()),
+    presenceCheck(member),
+  ];
+  const http =
+    waiting === null
+      ? null
+      : (await import('../../api/transports/fastify-probes.ts')).createProbeServer({
+          context: {
+            backend: {
+              health: async () => ({ checks: await checks() }),
+              metrics: () => mainMetrics.text(),
+            },
+            clock,
+            log,
+            metrics,
+          },
+          nodeName,
+          apiToken,
+          certificate,
+        });
+  const url = http === null || waiting === null ? '' : await waiting.handOver(http);
+  const close = async () => {
+    isDraining = true;
+    pollTimer.cancel();
+    await stop.drain(node);
+    await http?.close(GRACE_MS);
+    await endPushing();
+    await node.stop();
+    await member.close();
+    log.info('agent has stopped');
+  };
+  return { url, address, directory, nats: member.connection.server, ended: stop.asked.then(close) };
+}
+
+/** No job starts on this node unless a leader has responded within the lease. */
+async function leaderCheck({ work }: RunningNode) {
+  const outcome = await askPromise(work.executor, { type: 'inspect' }, INSPECT_MS);
+  const state = outcome.type === 'answer' && outcome.answer.type === 'state' ? outcome.answer : undefined;
+  const isOk = state?.mayStart === true;
+  return {
+    name: 'leader',
+    isOk,
+    detail: isOk ? '' : 'no leader has responded within the lease: this node starts no jobs',
+  };
+}

@@ -1,0 +1,96 @@
+/** Start-up banners of `server` and `agent`: addresses, and the commands to run next. */
+import { isLoopbackHost } from '../../api/transports/http-guard.ts';
+import { redactUrl } from '../../client/address-text.ts';
+import { shellQuote } from '../../jobs/options/split-words.ts';
+import { URL_DEFAULT } from '../commands/common/server-address.ts';
+import { JOIN_PORT } from '../settings/parsers.ts';
+import type { NodeSettings } from '../settings/table.ts';
+import type { ClusterNode } from './cluster-node.ts';
+import { splitHostPort } from './nats/managed-nats-config.ts';
+import { hasDerivedToken } from './secrets.ts';
+
+type Shown = Pick<
+  NodeSettings,
+  | 'nodeName'
+  | 'cluster'
+  | 'natsUrl'
+  | 'natsPeers'
+  | 'join'
+  | 'clusterKeyFile'
+  | 'apiTokenFile'
+  | 'bootstrapExpect'
+  | 'insecureNoAuth'
+>;
+
+export function describeUp(
+  kind: 'server' | 'agent',
+  settings: Shown,
+  version: string,
+  { url, address, directory, nats }: Omit<ClusterNode, 'ended'>,
+): string {
+  const { nodeName, cluster, natsUrl, natsPeers } = settings;
+  const isJoined = settings.join.length > 0;
+  const shownUrl = isJoined ? url.replace(/(?<=\/\/).*/, address) : url;
+  return text(
+    `carillon ${version}: ${kind} ${nodeName} of cluster ${cluster} is up`,
+    '',
+    ...(isJoined && kind === 'server' ? [`Page   ${shownUrl}/ui/`] : []),
+    ...(url === '' ? [] : [`HTTP   ${shownUrl}`]),
+    // Prefer the connected server: the configured peers may have been replaced.
+    `NATS   ${natsPeers.length === 0 ? redactUrl(natsUrl) : (nats ?? natsPeers.join(', '))}`,
+    `Data   ${directory}`,
+    '',
+    // A certificate is valid for the host name, not for loopback.
+    ...(isJoined && kind === 'server' ? firstSteps(settings, url.startsWith('https:') ? shownUrl : url) : []),
+    'Ctrl-C stops it.',
+  );
+}
+
+/** The banner of a new server started with `join`, while it looks for the others. */
+export function describeSearch(settings: Shown, version: string, directory: string): string {
+  const { nodeName, cluster, bootstrapExpect } = settings;
+  const found = `carillon ${version}: server ${nodeName} looks for cluster ${cluster}; its data is in ${directory}`;
+  if (bootstrapExpect === 1 || isOnOneMachine(settings)) return text(found);
+  return text(
+    found,
+    '',
+    `A new cluster begins with ${bootstrapExpect} servers. On the next machine, with a copy of the key, type:`,
+    `  ${commandFor('server', settings)}`,
+  );
+}
+
+function firstSteps(settings: Shown, url: string): readonly string[] {
+  const { apiTokenFile, clusterKeyFile } = settings;
+  const here = url.replace(/0\.0\.0\.0|\[::\]/, '127.0.0.1');
+  const [command, file] = hasDerivedToken(settings)
+    ? ['carillon cluster token', clusterKeyFile]
+    : ['cat', apiTokenFile];
+  return [
+    'The cluster is ready. Begin here with:',
+    ...(here === URL_DEFAULT ? [] : [`  export CARILLON_URL=${here}`]),
+    ...(file === ''
+      ? []
+      : [`  export CARILLON_TOKEN=$(${command} ${shellQuote(file)})     # the page asks for it, too`]),
+    '  carillon cluster status',
+    "  carillon job put --name first --schedule '@every 5s' --command date",
+    '',
+    ...(isOnOneMachine(settings) ? [] : ['More machines run jobs after:', `  ${commandFor('agent', settings)}`, '']),
+  ];
+}
+
+/** The command is the same on every machine. */
+function commandFor(kind: 'server' | 'agent', { join, clusterKeyFile, cluster, bootstrapExpect }: Shown): string {
+  const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
+  const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];
+  if (cluster !== 'carillon') words.push('--cluster', cluster);
+  if (kind === 'server' && bootstrapExpect !== 3) words.push('--bootstrap-expect', String(bootstrapExpect));
+  return words.join(' ');
+}
+
+function isOnOneMachine({ join }: Shown): boolean {
+  return join.every((address) => isLoopbackHost(splitHostPort(address)[0]));
+}
+
+function text(...lines: readonly string[]): string {
+  return ['', ...lines, '', ''].map((line) => (line === '' ? '' : `  ${line}`)).join('\n');
+}

@@ -1,0 +1,50 @@
+/** Types and start-up code shared by servers and agents. */
+import { createPinoLog } from '../../base/log/pino-log.ts';
+import { createPromMetrics } from '../../base/metrics/prom-metrics.ts';
+import type { ServerSettings } from '../settings/read-settings.ts';
+import type { Member } from './cluster-member.ts';
+import { ConfigReloader, type LoadedConfig } from './config-reload.ts';
+import { nodeConfig, stopProcessWith } from './node-parts.ts';
+import { StopSignals } from './stop-signals.ts';
+
+export interface ClusterNode {
+  /** Empty without HTTP. */
+  readonly url: string;
+  /** The advertised HTTP `host:port`; empty without HTTP. */
+  readonly address: string;
+  readonly directory: string;
+  /** The NATS server (`host:port`) connected at start-up; undefined if disconnected at that moment. */
+  readonly nats: string | undefined;
+  /** Resolves when the node has stopped after a signal. */
+  readonly ended: Promise<void>;
+}
+
+/** Sets up logging, signal handling, configuration reload and metrics. */
+export function initProcess(
+  kind: 'server' | 'agent',
+  loaded: LoadedConfig,
+  version: string,
+  load: () => Promise<LoadedConfig>,
+) {
+  const { settings, secrets } = loaded;
+  // The node adds its own name to log lines.
+  const plainLog = createPinoLog({ level: settings.logLevel });
+  const log = plainLog.with({ node: settings.nodeName });
+  log.info(`${kind} starts`, { version, cluster: settings.cluster, pid: process.pid });
+  for (const warning of secrets.warnings) log.warn(warning);
+  const stop = new StopSignals(settings.drainMs, log);
+  const renewal = new ConfigReloader(load, loaded, log);
+  const metrics = createPromMetrics({ process: true });
+  renewal.certificate?.watch(metrics);
+  return { plainLog, log, stop, renewal, metrics, onStopProcess: stopProcessWith(log) };
+}
+
+export function clusterConfig(
+  settings: Omit<ServerSettings, 'http'>,
+  { identity, formation }: Pick<Member, 'identity' | 'formation'>,
+  version: string,
+) {
+  const { leaseMs, leaseMarginMs: marginMs, removeGoneAfterMs } = settings;
+  const timing = { leaseMs, marginMs, removeGoneAfterMs };
+  return { ...nodeConfig(settings, version), timing, formation, identity };
+}

@@ -1,0 +1,124 @@
+/**
+ * Configuration reload on SIGHUP: rereads the settings and the files they refer to, and applies those that can change
+ * at run time. On error, logs it and changes nothing. NATS credentials need no reload, because they are read on every
+ * connection.
+ */
+import { isatty } from 'node:tty';
+import { messageOf } from '../../base/errors.ts';
+import { type LogLevel, setLogLevel } from '../../base/log/pino-log.ts';
+import { SystemClock } from '../../base/system-clock.ts';
+import type { Log } from '../../base/telemetry.ts';
+import type { NotificationConfig } from '../../messages/sender.ts';
+import { type NodeSettings, SETTINGS, type SettingRow } from '../settings/table.ts';
+import { HttpCertificate } from './http-certificate.ts';
+import type { Secrets } from './secrets.ts';
+
+export interface LoadedConfig<Read extends NodeSettings = NodeSettings> {
+  readonly settings: Read;
+  readonly secrets: Secrets;
+  /** The notification configuration. */
+  readonly post: NotificationConfig;
+}
+
+const STDERR = 2;
+let hasEarlySighup = false;
+
+/**
+ * Call before reading the settings. By default SIGHUP would kill a starting node, and systemd would treat that as a
+ * clean exit. On a terminal, the default is kept.
+ */
+export function deferEarlySighup(): void {
+  if (isatty(STDERR)) return;
+  process.on('SIGHUP', () => {
+    hasEarlySighup = true;
+  });
+}
+
+export class ConfigReloader {
+  readonly #load: () => Promise<LoadedConfig>;
+  readonly #log: Log;
+  readonly #hadTerminal = isatty(STDERR);
+  readonly #started: NodeSettings;
+  /** Null if the node was started without TLS; a reload cannot enable it. */
+  readonly certificate: HttpCertificate | null;
+  #apiToken: string | null;
+  #setThreadLogLevel: (level: LogLevel) => void = () => {};
+  #post: NotificationConfig;
+  #renewPost: (post: NotificationConfig) => void = () => {};
+
+  /** Installs the SIGHUP handler. */
+  constructor(load: () => Promise<LoadedConfig>, { settings, secrets, post }: LoadedConfig, log: Log) {
+    this.#load = load;
+    this.#log = log;
+    this.#started = settings;
+    const { certificate } = secrets;
+    const clock = new SystemClock({ unref: true });
+    this.certificate = certificate === undefined ? null : new HttpCertificate(settings, certificate, { log, clock });
+    this.#apiToken = secrets.apiToken;
+    this.#post = post;
+    process.on('SIGHUP', () => {
+      if (this.#hadTerminal && !isatty(STDERR)) endWithTerminal();
+      else void this.#reload();
+    });
+    if (hasEarlySighup) void this.#reload();
+  }
+
+  /** Returns a getter for the current API token, or null if the node was started without one. */
+  get apiToken(): (() => string) | null {
+    return this.#apiToken === null ? null : () => this.#apiToken ?? '';
+  }
+
+  /** The consensus thread has its own logger. */
+  onLogLevel(listener: (level: LogLevel) => void): void {
+    this.#setThreadLogLevel = listener;
+  }
+
+  get post(): NotificationConfig {
+    return this.#post;
+  }
+
+  onPost(renew: (post: NotificationConfig) => void): void {
+    this.#renewPost = renew;
+  }
+
+  async #reload(): Promise<void> {
+    let loaded: LoadedConfig;
+    try {
+      loaded = await this.#load();
+    } catch (error) {
+      this.#log.error(`SIGHUP: nothing has changed, since the settings cannot be read: ${messageOf(error)}`);
+      return;
+    }
+    const { settings, secrets } = loaded;
+    for (const warning of secrets.warnings) this.#log.warn(warning);
+    if (this.#apiToken !== null && secrets.apiToken !== null) this.#apiToken = secrets.apiToken;
+    await this.certificate?.reload();
+    setLogLevel(settings.logLevel);
+    this.#setThreadLogLevel(settings.logLevel);
+    this.#post = loaded.post;
+    this.#renewPost(loaded.post);
+    this.#log.info(
+      'SIGHUP: reloaded the log level, API token, certificate and notification settings; NATS files are read on the next connection',
+    );
+    const waiting = this.#changesForRestart(settings);
+    if (waiting !== '') this.#log.warn(`SIGHUP: these changed settings require a restart: ${waiting}`);
+  }
+
+  #changesForRestart(settings: NodeSettings): string {
+    const rows = Object.entries(SETTINGS) as readonly [string, SettingRow][];
+    const changed = rows.filter(
+      ([, { key, isLive }]) => !isLive && JSON.stringify(settings[key]) !== JSON.stringify(this.#started[key]),
+    );
+    return changed.map(([name]) => name).join(', ');
+  }
+}
+
+/** The terminal was closed: drain, then exit by SIGHUP as other programs do. */
+function endWithTerminal(): void {
+  process.once('exit', () => {
+    // Node's normal exit resets the terminal, and would abort without one.
+    process.removeAllListeners('SIGHUP');
+    process.kill(process.pid, 'SIGHUP');
+  });
+  process.kill(process.pid, 'SIGTERM');
+}

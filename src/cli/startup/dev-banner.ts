@@ -1,0 +1,119 @@
+/** What `carillon dev` shows once it is up: its banner and the sample job. */
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { CodedError } from '../../base/errors.ts';
+import { pauseFor } from '../../base/system-clock.ts';
+import { findProgram } from '../../executors/hosts/system-environment.ts';
+import { URL_DEFAULT } from '../commands/common/server-address.ts';
+import type { ServerSettings } from '../settings/read-settings.ts';
+
+export interface DevNode {
+  readonly url: string;
+  readonly natsUrl: string | null;
+  readonly directory: string;
+  readonly isTemporary: boolean;
+  readonly version: string;
+  /** Time from start-up to the API's first response. */
+  readonly startMs: number;
+  /** Resolves when the node has stopped after a signal. */
+  readonly ended: Promise<void>;
+}
+
+/** The start-up banner of `carillon dev`: addresses and commands to try. `command` is how to invoke this program. */
+export function describeStart(
+  settings: Pick<ServerSettings, 'nodeName' | 'cluster' | 'apiTokenFile'>,
+  node: Omit<DevNode, 'ended'>,
+  hasSample: boolean,
+  command: string,
+): string {
+  const lines = [
+    '',
+    `  carillon ${node.version}: node ${settings.nodeName} of cluster ${settings.cluster} is up after ${node.startMs} ms`,
+    '',
+    `  Page   ${node.url}/ui/`,
+    `  HTTP   ${node.url}`,
+    node.natsUrl === null
+      ? '  NATS   none: install a nats-server or give --nats-url to use the API over NATS too'
+      : `  NATS   ${node.natsUrl}`,
+    node.isTemporary
+      ? `  Data   ${node.directory} (temporary: it is removed at the stop; give --data-dir to keep it)`
+      : `  Data   ${node.directory}`,
+    '',
+    '  Try:',
+  ];
+  const { apiTokenFile } = settings;
+  if (node.url !== URL_DEFAULT) lines.push(`    export CARILLON_URL=${node.url}`);
+  if (apiTokenFile !== '') lines.push(`    export CARILLON_TOKEN="$(cat '${apiTokenFile}')"`);
+  if (hasSample) {
+    lines.push(
+      `    ${command} job executions ${SAMPLE_JOB}      what it did so far`,
+      `    ${command} job fires ${SAMPLE_JOB}           each nominal time with its outcome`,
+      `    curl ${tokenHeader(apiTokenFile)}${node.url}/v1/jobs/${SAMPLE_JOB}/executions`,
+    );
+  }
+  lines.push(`    ${command} job put --name first --schedule '@every 5s' --command 'date' && ${command} job run first`);
+  if (node.natsUrl !== null) {
+    lines.push(
+      `    nats req --server '${node.natsUrl}' carillon.${settings.cluster}.api.job.list '{}'      with the nats CLI`,
+    );
+  }
+  lines.push('', '  Ctrl-C stops it.', '', '');
+  return lines.join('\n');
+}
+
+function tokenHeader(apiTokenFile: string): string {
+  return apiTokenFile === '' ? '' : '-H "Authorization: Bearer $CARILLON_TOKEN" ';
+}
+
+const SAMPLE_JOB = 'hello';
+
+/** Calls the node's HTTP API in-process, because its certificate may not be valid for the local address. */
+export type LocalRequest = (request: {
+  readonly method: 'GET' | 'POST';
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly payload?: string;
+}) => Promise<{ readonly statusCode: number; readonly body: string }>;
+
+/** Statuses to retry: a server on a busy machine returns them for a while. */
+const RETRY_STATUSES: ReadonlySet<number> = new Set([429, 503, 504]);
+const RETRY_MS = 100;
+
+/** Creates a sample job that fires every second, unless a job with that name exists. */
+export async function putSampleJob(send: LocalRequest, token: string | null): Promise<void> {
+  const headers: Record<string, string> = token === null ? {} : { Authorization: `Bearer ${token}` };
+  const withRetry: LocalRequest = async (request) => {
+    for (;;) {
+      const response = await send(request);
+      if (!RETRY_STATUSES.has(response.statusCode)) return response;
+      await pauseFor(RETRY_MS);
+    }
+  };
+  let response = await withRetry({ method: 'GET', url: `/v1/jobs/${SAMPLE_JOB}?consistent=true`, headers });
+  if (response.statusCode === 404) {
+    const payload = JSON.stringify({
+      name: SAMPLE_JOB,
+      displayname: 'Says hello every second',
+      // A cron expression fires at the next full second, sooner than `@every 1s` would.
+      schedule: '* * * * * *',
+      command: 'echo "hello from $CARILLON_JOB, due at $CARILLON_SCHEDULED_AT"',
+      targets: 1,
+    });
+    response = await withRetry({ method: 'POST', url: '/v1/jobs', headers, payload });
+  }
+  if (response.statusCode >= 300) {
+    throw new CodedError('internal', `the sample job was refused: ${response.statusCode} ${response.body}`);
+  }
+}
+
+/** Returns the command that invokes this program from the user's shell. */
+export function ownCommand(program = process.argv[1] ?? '', environment = process.env): string {
+  const { PATH = '', npm_command: npmCommand } = environment;
+  // In a release archive, the launcher in `bin/` starts `dist/main.js`.
+  const launcher = resolve(dirname(program), '../bin/carillon');
+  const isPackaged = existsSync(launcher);
+  // Under npm, PATH has extra directories that the user's shell lacks.
+  const found = npmCommand === undefined ? findProgram('carillon', PATH) : undefined;
+  if (found !== undefined && realpathSync(found) === realpathSync(isPackaged ? launcher : program)) return 'carillon';
+  return isPackaged ? launcher : 'npx carillon';
+}

@@ -1,0 +1,54 @@
+/** The main thread's metrics. Sampled gauges are refreshed on each scrape. */
+import type { StateMetrics } from '../../api/telemetry/state-metrics.ts';
+import type { PromMetrics } from '../../base/metrics/prom-metrics.ts';
+import { pushMetrics, type StatsdTarget } from '../../base/metrics/statsd-push.ts';
+import { reportLoopDelay } from '../../base/system-clock.ts';
+import type { Log } from '../../base/telemetry.ts';
+import type { RunningNode } from '../../node/node.ts';
+import { DataSize } from '../../store/system-data-size.ts';
+import type { NodeSettings } from '../settings/table.ts';
+
+type PushSettings = Pick<NodeSettings, 'nodeName' | 'dkronMetrics' | 'statsd' | 'dogStatsd' | 'dogStatsdTags'>;
+
+export class MainMetrics {
+  readonly #metrics: PromMetrics;
+  readonly #size: DataSize;
+  #node: RunningNode | undefined;
+  #state: StateMetrics | undefined;
+
+  constructor(
+    metrics: PromMetrics,
+    { version, directory, cluster, kind }: Readonly<Record<'version' | 'directory' | 'cluster' | 'kind', string>>,
+  ) {
+    this.#metrics = metrics;
+    this.#size = new DataSize(directory, metrics);
+    metrics.gauge('carillon_build_info', 1, { version });
+    metrics.gauge('carillon_cluster_info', 1, { cluster_name: cluster, kind });
+  }
+
+  /** Call once the node is running. Only servers pass `state`. */
+  begin(node: RunningNode, state?: StateMetrics): void {
+    this.#node = node;
+    this.#size.look();
+    this.#state = state;
+  }
+
+  /** Starts pushing to StatsD and returns a function that stops it. `read` returns the metrics of all threads. */
+  push(settings: PushSettings, read: () => Promise<string>, log: Log): () => Promise<void> {
+    const { nodeName: node, dkronMetrics: hasDkronNames, statsd, dogStatsd, dogStatsdTags } = settings;
+    const targets: StatsdTarget[] = [];
+    if (statsd !== null) targets.push({ ...statsd, format: { node, hasDkronNames, tags: null } });
+    if (dogStatsd !== null) targets.push({ ...dogStatsd, format: { node, hasDkronNames, tags: dogStatsdTags } });
+    return targets.length === 0 ? async () => {} : pushMetrics({ targets, read, metrics: this.#metrics, log });
+  }
+
+  /** Returns the Prometheus text format. */
+  async text(): Promise<string> {
+    this.#size.look();
+    this.#node?.system.sample();
+    reportLoopDelay(this.#metrics, 'main');
+    // A state read error stops the node elsewhere; until then, keep the last values.
+    await this.#state?.refresh().catch(() => {});
+    return this.#metrics.text();
+  }
+}

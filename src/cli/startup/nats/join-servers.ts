@@ -1,0 +1,95 @@
+/**
+ * Identifies the servers at the `--join` addresses by querying each `nats-server` until it responds. A new cluster
+ * forms only with one of these servers. Connection errors are kept for the operator.
+ */
+
+import { createSocket } from 'node:dgram';
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { hostname } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
+import type { JoinProbe } from '../../../cluster/formation/formation-rules.ts';
+import { describeDialError, dialNats } from '../../../cluster/nats/nats-dial.ts';
+import type { NatsEndpoint } from '../../../cluster/nats/nats-endpoint.ts';
+import type { NodeSettings } from '../../settings/table.ts';
+import { ownerOf, splitHostPort } from './managed-nats-config.ts';
+
+const RETRY_MS = 1_000;
+const LOOKUP_MS = 2_000;
+
+export class JoinedServers {
+  readonly #settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>;
+  readonly #endpoint: NatsEndpoint;
+  readonly #abort = new AbortController();
+  /** Keyed by address. */
+  readonly #names = new Map<string, string>();
+  readonly #errors = new Map<string, string>();
+
+  constructor(settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>, door: NatsEndpoint) {
+    this.#settings = settings;
+    this.#endpoint = door;
+    for (const address of settings.join) void this.#poll(address);
+  }
+
+  readonly meeting = (): JoinProbe => {
+    const trouble = [...this.#errors].map(([address, why]) => `${address}: ${why}`).join('; ');
+    return { addresses: this.#settings.join, names: new Set(this.#names.values()), trouble };
+  };
+
+  close(): void {
+    this.#abort.abort();
+  }
+
+  async #poll(address: string): Promise<void> {
+    const { signal } = this.#abort;
+    while (!signal.aborted && !this.#names.has(address)) {
+      await this.#identify(address).catch((error: unknown) => this.#errors.set(address, describeDialError(error)));
+      await pause(RETRY_MS, undefined, { ref: false });
+    }
+  }
+
+  async #identify(address: string): Promise<void> {
+    const { nodeName, cluster } = this.#settings;
+    const onFailed = (_server: string, error: unknown) => void this.#errors.set(address, describeDialError(error));
+    const door = { ...this.#endpoint, servers: [address] };
+    const client = await dialNats(door, `${nodeName}/join`, this.#abort.signal, undefined, onFailed);
+    const { server_name: name = '', cluster: theirs = cluster } = client.info ?? {};
+    await client.close();
+    if (theirs !== cluster) {
+      this.#errors.set(address, `it belongs to cluster ${theirs}, and this server to ${cluster}`);
+      return;
+    }
+    this.#errors.delete(address);
+    this.#names.set(address, ownerOf(name));
+  }
+}
+
+/**
+ * Returns the address at which other machines reach this one: its source address towards the `--join` hosts. The first
+ * server joins itself, so it uses the name given there.
+ */
+export async function ownHost({ join }: Pick<NodeSettings, 'join'>): Promise<string> {
+  const hosts = join.map((address) => splitHostPort(address)[0]);
+  for (const host of hosts) {
+    const own = await addressTowards(host).catch(() => undefined);
+    if (own !== undefined && !isLoopbackHost(own)) return own;
+  }
+  return hosts.find((host) => !isLoopbackHost(host)) ?? hostname();
+}
+
+/** Connecting a UDP socket selects the source address without sending a packet. */
+async function addressTowards(host: string): Promise<string> {
+  const late = pause(LOOKUP_MS, undefined, { ref: false }).then(() =>
+    Promise.reject(new Error('no name server answers')),
+  );
+  const { address, family } = await Promise.race([lookup(host.replace(/^\[|\]$/g, '')), late]);
+  const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
+  try {
+    socket.connect(9, address);
+    await once(socket, 'connect');
+    return socket.address().address;
+  } finally {
+    socket.close();
+  }
+}

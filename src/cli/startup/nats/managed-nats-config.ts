@@ -1,0 +1,99 @@
+/**
+ * Configuration and permissions for the `nats-server` that a server manages. All passwords are derived from the cluster
+ * key. During key rotation, a node connects with its own key and accepts both.
+ */
+import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
+import type { NatsEndpoint } from '../../../cluster/nats/nats-endpoint.ts';
+import type { Channel } from '../../../cluster/transport/transport.ts';
+import { account, publisherLogin } from '../../nats-logins.ts';
+import type { NodeSettings } from '../../settings/table.ts';
+
+/** Offset of the route port from the client port, as 6222 is from 4222. */
+const ROUTE_PORT_OFFSET = 2_000;
+
+export interface ClusterKeys {
+  readonly clusterKey: Uint8Array;
+  readonly otherClusterKey?: Uint8Array;
+}
+
+export type PeerSettings = Pick<
+  NodeSettings,
+  'natsPeers' | 'natsPublishers' | 'nodeName' | 'cluster' | 'natsTlsCa' | 'natsTlsCert' | 'natsTlsKey'
+>;
+
+/** Returns the addresses and credentials with which a node connects. */
+export function peerEndpoint(peers: readonly string[], clusterKey: Uint8Array): NatsEndpoint {
+  return { servers: peers, ...account('node', clusterKey) };
+}
+
+/** Renders the configuration file. `apiToken` is the client password, if any; `instanceId` is random per process. */
+export function natsConfig(
+  settings: PeerSettings,
+  { clusterKey, otherClusterKey }: ClusterKeys,
+  apiToken: string | null,
+  port: number,
+  instanceId: string,
+): string {
+  const { natsPeers, natsPublishers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
+  const clusterKeys = otherClusterKey === undefined ? [clusterKey] : [clusterKey, otherClusterKey];
+  // A NATS server accepts only one route password, so the connecting side tries both keys.
+  const routes = clusterKeys.flatMap((key) => {
+    const { user, password } = account('route', key);
+    return natsPeers.map((peer) => {
+      const [host, clientPort] = splitHostPort(peer);
+      return `nats://${user}:${password}@${host}:${clientPort + ROUTE_PORT_OFFSET}`;
+    });
+  });
+  const files = { cert_file: natsTlsCert, key_file: natsTlsKey, ...(natsTlsCa === '' ? {} : { ca_file: natsTlsCa }) };
+  const tls = natsTlsCert === '' ? {} : { tls: files };
+  const host = natsPeers.every((peer) => isLoopbackHost(splitHostPort(peer)[0])) ? '127.0.0.1' : '0.0.0.0';
+  const client = apiToken === null ? [] : [{ user: 'client', password: apiToken, permissions: CLIENT_PERMISSIONS }];
+  const publishers = clusterKeys.flatMap((key) =>
+    natsPublishers.map((name) => {
+      const { inboxPrefix, ...login } = publisherLogin(name, key);
+      const publish = { deny: ['carillon.>', '$SRV.>', ...NATS_SUBJECTS] };
+      return { ...login, permissions: { publish, subscribe: [`${inboxPrefix}.>`] } };
+    }),
+  );
+  const authorization = account('route', clusterKey);
+  // NATS accepts JSON as configuration.
+  return JSON.stringify({
+    // NATS servers with the same name do not connect, which would hide a duplicate node name.
+    server_name: `${nodeName}.${instanceId}`,
+    listen: `${host}:${port}`,
+    // Detect dead machines quickly: NATS keeps routing requests to them until it does.
+    ping_interval: '3s',
+    ping_max: 2,
+    ...tls,
+    authorization: { users: [...clusterKeys.map((key) => account('node', key)), ...client, ...publishers] },
+    cluster: { name: cluster, listen: `${host}:${port + ROUTE_PORT_OFFSET}`, authorization, routes, ...tls },
+  });
+}
+
+/** Returns the name of the node that manages this `nats-server`. */
+export function ownerOf(serverName: string): string {
+  return serverName.replace(/\..*$/s, '');
+}
+
+/** The third token of every subject between nodes. A new channel does not compile until it is listed here. */
+const NODE_TOKENS: Readonly<Record<Channel | 'unheard', true>> = {
+  ...{ raft: true, bulk: true, exec: true, alive: true },
+  ...{ leader: true, forward: true, report: true, unheard: true },
+};
+const NODE_SUBJECTS = Object.keys(NODE_TOKENS).flatMap((token) => [`carillon.*.${token}`, `carillon.*.${token}.>`]);
+/** Inboxes and NATS system subjects. */
+const NATS_SUBJECTS = ['_INBOX.>', '_R_.>', '$SYS.>', '$JS.>'];
+
+/**
+ * Clients call the API and publish on job subjects, but cannot pose as a node. `deny` takes precedence over `allow` in NATS, so
+ * denying all of `carillon.>` would also deny the API.
+ */
+const CLIENT_PERMISSIONS = {
+  publish: { deny: [...NODE_SUBJECTS, 'carillon.*.events.>', ...NATS_SUBJECTS] },
+  subscribe: ['_INBOX.>', 'carillon.*.events.>'],
+};
+
+export function splitHostPort(peer: string): readonly [host: string, port: number] {
+  const colon = peer.lastIndexOf(':');
+  return [peer.slice(0, colon), Number(peer.slice(colon + 1))];
+}

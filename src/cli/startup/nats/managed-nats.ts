@@ -1,0 +1,143 @@
+/**
+ * Managed NATS (`--join` or `--nats-peers`): each server runs a local `nats-server`, and these form a NATS cluster.
+ * Agents connect to any of them. All credentials are derived from the cluster key, so it is the only secret to
+ * distribute.
+ *
+ *   server s1 ── nats-server ══ routes ══ nats-server ── server s2
+ *                     └── agents, clients
+ */
+import { randomBytes } from 'node:crypto';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { join, resolve } from 'node:path';
+import { CodedError, messageOf } from '../../../base/errors.ts';
+import { rateLimited } from '../../../base/log/rate-limited.ts';
+import { pauseFor, SystemClock } from '../../../base/system-clock.ts';
+import type { Log } from '../../../base/telemetry.ts';
+import type { NodeSettings } from '../../settings/table.ts';
+import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from './managed-nats-config.ts';
+import type { NatsPeers } from './nats-peers.ts';
+import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats-server.ts';
+
+const RESTART_MS = 1_000;
+const POLL_MS = 10_000;
+const ERRORS_PER_MINUTE = 6;
+/** How long to wait for the previous `nats-server` to release the port, which can take seconds under load. */
+const PORT_MS = 15_000;
+const PORT_RETRY_MS = 200;
+const FILE = 'nats.conf';
+const INSTANCE_ID = randomBytes(4).toString('hex');
+
+interface ManagedNatsOptions {
+  readonly peers: NatsPeers;
+  readonly settings: PeerSettings & Pick<NodeSettings, 'dataDir' | 'join'>;
+  readonly secrets: ClusterKeys;
+  /** Returns the current API token. Null disables the client login. */
+  readonly apiToken: (() => string) | null;
+  readonly log: Log;
+}
+
+/**
+ * Starts the `nats-server` and returns its port. Restarts it if it exits, and reloads it when the peers, API token or
+ * certificate change. Throws `settings` if it is not installed.
+ */
+export async function startManagedNats(options: ManagedNatsOptions): Promise<number> {
+  const { settings, log } = options;
+  const binary = findNatsServer();
+  if (binary === undefined) {
+    const message = `${nameOf(settings)}: there is no nats-server on the PATH; install it (Debian: nats-server), or give --nats-url`;
+    throw new CodedError('settings', message);
+  }
+  const directory = resolve(settings.dataDir);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const file = join(directory, FILE);
+  const port = await ownPort(settings);
+  let written = await readDesired(options, port);
+  await writeFile(file, written.config, { mode: 0o600 });
+  // Rejected clients retry every second.
+  const faults = rateLimited(log, new SystemClock(), ERRORS_PER_MINUTE);
+  const start = () => {
+    const started = startNatsServer(binary, ['--config', file]);
+    started.stderr?.setEncoding('utf8').on('data', (text: string) => logErrors(text, faults));
+    started.once('exit', (code) => {
+      log.warn(`nats-server exited: restarting it in ${RESTART_MS / 1_000} s`, { code });
+      setTimeout(() => {
+        child = start();
+      }, RESTART_MS).unref();
+    });
+    return started;
+  };
+  let child = start();
+  const reloadIfChanged = async (): Promise<void> => {
+    const wanted = await readDesired(options, port);
+    if (wanted.config === written.config && wanted.certificate === written.certificate) return;
+    await writeFile(file, wanted.config, { mode: 0o600 });
+    written = wanted;
+    reloadNatsServer(child);
+    log.info('reloading nats-server: its peers, the API token or its certificate have changed');
+  };
+  // Neither the child nor this timer keeps the process alive.
+  const clock = new SystemClock({ unref: true });
+  const scheduleReload = (): void => {
+    const round = () =>
+      reloadIfChanged()
+        .catch((error: unknown) => log.warn(`nats-server keeps its old configuration: ${messageOf(error)}`))
+        .finally(scheduleReload);
+    clock.after(POLL_MS, () => void round(), POLL_MS / 10);
+  };
+  scheduleReload();
+  log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
+  return port;
+}
+
+interface DesiredConfig {
+  readonly config: string;
+  /** The contents of the TLS files, to detect changes. */
+  readonly certificate: string;
+}
+
+async function readDesired(
+  { settings, peers, secrets, apiToken }: ManagedNatsOptions,
+  port: number,
+): Promise<DesiredConfig> {
+  const { natsTlsCa, natsTlsCert, natsTlsKey } = settings;
+  const paths = [natsTlsCa, natsTlsCert, natsTlsKey].filter((path) => path !== '');
+  const files = await Promise.all(paths.map((path) => readFile(path, 'latin1')));
+  return {
+    config: natsConfig({ ...settings, natsPeers: peers.addresses }, secrets, apiToken?.() ?? null, port, INSTANCE_ID),
+    certificate: files.join('\n'),
+  };
+}
+
+/** Peers on one machine have different ports; this server takes the first free one. */
+async function ownPort({ natsPeers, join: joined }: ManagedNatsOptions['settings']): Promise<number> {
+  const ports = [...new Set(natsPeers.map((peer) => splitHostPort(peer)[1]))];
+  const isJoining = joined.length > 0;
+  const endMs = performance.now() + (isJoining ? PORT_MS : 0);
+  do {
+    for (const port of ports) if ((ports.length === 1 && !isJoining) || (await isFree(port))) return port;
+    await pauseFor(PORT_RETRY_MS);
+  } while (performance.now() < endMs);
+  const taken = ports.length === 1 ? `port ${ports[0]} is` : `all of the ports ${ports.join(', ')} are`;
+  const why = `${taken} taken on this machine: does another server run here?`;
+  throw new CodedError('address-in-use', `${nameOf({ join: joined })}: ${why}`);
+}
+
+/** Returns the name of the setting that enabled managed NATS. */
+function nameOf({ join: joined }: Pick<NodeSettings, 'join'>): string {
+  return joined.length > 0 ? 'join' : 'nats-peers';
+}
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((done) => {
+    const server = createServer();
+    server.once('error', () => done(false));
+    server.listen(port, () => server.close(() => done(true)));
+  });
+}
+
+function logErrors(text: string, log: Pick<Log, 'warn'>): void {
+  // Skip route errors: the node itself reports unreachable peers.
+  for (const [, line] of text.matchAll(/\[(?:ERR|FTL)\] (?!Error trying to connect to route)(.*)/g))
+    log.warn(`nats-server: ${line}`);
+}

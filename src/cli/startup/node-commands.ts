@@ -1,0 +1,133 @@
+/** The commands that start a node: `carillon dev`, `carillon server` and `carillon agent`. */
+import { isatty } from 'node:tty';
+import { Command } from 'commander';
+import { CodedError } from '../../base/errors.ts';
+import { exitWithCode } from '../../base/process/system-native-work.ts';
+import { NODE_EXIT_CODES } from '../exit-codes.ts';
+import type { NodeCommand } from '../settings/definition.ts';
+import type { ServerSettings } from '../settings/read-settings.ts';
+import type { NodeSettings } from '../settings/table.ts';
+import { describeSearch, describeUp } from './banners.ts';
+import type { ClusterNode } from './cluster-node.ts';
+import { deferEarlySighup, type LoadedConfig } from './config-reload.ts';
+import { addSettingOptions, loadSettings, type NodeOptions } from './setting-options.ts';
+
+export function devCommand(version: string): Command {
+  return nodeCommand(
+    'dev',
+    'start a single-node cluster; NATS is optional, and nats-server is started if installed',
+    '$ carillon dev --data-dir ./data --tag my_role=web',
+    async (loaded, load, options) => {
+      const [{ startDevNode }, { describeStart, ownCommand, putSampleJob }] = await Promise.all([
+        import('./dev-node.ts'),
+        import('./dev-banner.ts'),
+      ]);
+      const hasSample = options['sample'] === true;
+      const node = await startDevNode(loaded, version, load, async (ask) => {
+        if (hasSample) await putSampleJob(ask, loaded.secrets.apiToken);
+      });
+      printBanner(describeStart(loaded.settings, node, hasSample, ownCommand()));
+      await node.ended;
+    },
+  ).option('--sample', 'create a sample job that runs every second');
+}
+
+export function serverCommand(version: string): Command {
+  return nodeCommand(
+    'server',
+    'start a server, which takes part in consensus, stores the state, serves clients and can run jobs',
+    '$ carillon cluster key carillon.key                             # once; copy it to all machines\n' +
+      '  $ carillon server --join s1 --cluster-key-file carillon.key     # the same on s1, s2 and s3',
+    async (loaded, load) => {
+      const { startServerNode } = await import('./server-node.ts');
+      const { settings } = loaded;
+      const onFresh = (directory: string) => {
+        if (settings.join.length > 0) printBanner(describeSearch(settings, version, directory));
+      };
+      await runUntilStopped('server', settings, version, startServerNode(loaded, version, load, onFresh));
+    },
+  );
+}
+
+export function agentCommand(version: string): Command {
+  return nodeCommand(
+    'agent',
+    'start an agent, which runs the jobs that the servers assign to it',
+    '$ carillon agent --join s1 --cluster-key-file carillon.key --tag my_role=web',
+    async (loaded, load) => {
+      const { startAgentNode } = await import('./agent-node.ts');
+      await runUntilStopped('agent', loaded.settings, version, startAgentNode(loaded, version, load));
+    },
+  );
+}
+
+function nodeCommand(
+  kind: NodeCommand,
+  description: string,
+  example: string,
+  start: (
+    loaded: LoadedConfig<ServerSettings>,
+    load: () => Promise<LoadedConfig<ServerSettings>>,
+    options: NodeOptions,
+  ) => Promise<void>,
+): Command {
+  const command = new Command(kind)
+    .description(description)
+    .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : NODE_EXIT_CODES.settings));
+  return addSettingOptions(command, kind)
+    .addHelpText('after', `\nExample:\n  ${example}`)
+    .action(async (options: NodeOptions) => {
+      deferEarlySighup();
+      try {
+        const load = () => loadSettings<ServerSettings>(kind, options);
+        const loaded = await load();
+        exportLogSettings(loaded.settings);
+        if (kind !== 'agent' && loaded.settings.threads > 1)
+          (await import('../../node/consensus-prestart.ts')).startWorkerEarly();
+        await start(loaded, load, options);
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error;
+        await reportStartFailure(kind, error);
+        exitWithCode(NODE_EXIT_CODES[error.code] ?? 1);
+      }
+    });
+}
+
+/**
+ * Reports a start-up failure: as plain text on a terminal, for `dev` and for invalid settings, otherwise as a
+ * structured log line.
+ */
+async function reportStartFailure(kind: NodeCommand, { code, message }: CodedError): Promise<void> {
+  if (kind === 'dev' || code === 'settings' || isatty(STDERR))
+    return void process.stderr.write(`carillon ${kind}: ${message}\n`);
+  const { createPinoLog } = await import('../../base/log/pino-log.ts');
+  const log = createPinoLog({ level: 'error' }).with({ node: process.env['CARILLON_NODE_NAME'] });
+  log.error(`the ${kind} failed to start: ${message}`, { code });
+}
+
+const STDERR = 2;
+
+/** Other threads configure their loggers from these variables. */
+function exportLogSettings({ logLevel, nodeName }: Pick<NodeSettings, 'logLevel' | 'nodeName'>): void {
+  process.env['CARILLON_LOG_LEVEL'] = logLevel;
+  process.env['CARILLON_NODE_NAME'] = nodeName;
+}
+
+async function runUntilStopped(
+  kind: 'server' | 'agent',
+  settings: NodeSettings,
+  version: string,
+  starting: Promise<ClusterNode | null>,
+): Promise<void> {
+  const node = await starting;
+  if (node === null) return;
+  printBanner(describeUp(kind, settings, version, node));
+  await node.ended;
+}
+
+/** Prints a start-up banner, ignoring write errors such as a full disk or a closed pipe. */
+export function printBanner(text: string): void {
+  // An unhandled asynchronous write error would crash the node.
+  process.stdout.on('error', () => {});
+  process.stdout.write(text);
+}

@@ -1,0 +1,229 @@
+/** Starts and gracefully stops `carillon server`. */
+import type { HealthView } from '../../api/backend/backend.ts';
+import type { ServerBackend } from '../../api/backend/server-backend.ts';
+import { API } from '../../api/dispatch.ts';
+import { createHttpTransport } from '../../api/transports/fastify-http.ts';
+import type { HttpTransport } from '../../api/transports/fastify-server.ts';
+import { QueueGroupMembership } from '../../api/transports/nats-queue-group.ts';
+import { type NatsService, startNatsService, startWaitingNatsService } from '../../api/transports/nats-service.ts';
+import type { Clock } from '../../base/clock.ts';
+import { SystemClock } from '../../base/system-clock.ts';
+import type { Log } from '../../base/telemetry.ts';
+import { watchJobs } from '../../cluster/discovery/had-jobs.ts';
+import { watchRemoval } from '../../cluster/discovery/removal-watch.ts';
+import { LeaderlessFailover } from '../../cluster/nats/leaderless-failover.ts';
+import { openWorkTransport } from '../../node/nats-connections.ts';
+import type { RunningNode } from '../../node/node.ts';
+import { serversOf } from '../../raft/model/membership.ts';
+import { readMeta } from '../../scheduler/state/core/state.ts';
+import { NODE_EXIT_CODES } from '../exit-codes.ts';
+import type { ServerSettings } from '../settings/read-settings.ts';
+import { heardName, heardNodes, joinAsMember, type Member, presenceCheck, waitingServers } from './cluster-member.ts';
+import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
+import type { LoadedConfig } from './config-reload.ts';
+import { LeadershipLog } from './leadership-log.ts';
+import { ownHost } from './nats/join-servers.ts';
+import { startManagedNats } from './nats/managed-nats.ts';
+import { openPeers, ownPeerAddress, withPeerAddresses } from './nats/nats-peers.ts';
+import { advertisedAddress, clusterSecretKey } from './node-parts.ts';
+import { startServing } from './serving-node.ts';
+import { openStartupServer, type Waiting } from './startup-server.ts';
+import type { StopSignals } from './stop-signals.ts';
+
+/** How long clients have to receive their responses after the drain. */
+const GRACE_MS = 1_000;
+/** Timeout for the leadership transfer, longer than an election. After it, the others elect a leader themselves. */
+const TRANSFER_MS = 2_000;
+
+/** Returns null if a signal arrives before the node has joined a cluster. */
+export async function startServerNode(
+  loaded: LoadedConfig<ServerSettings>,
+  version: string,
+  load: () => Promise<LoadedConfig>,
+  onFresh: (directory: string) => void,
+): Promise<ClusterNode | null> {
+  const { settings, secrets } = loaded;
+  const { nodeName } = settings;
+  const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('server', loaded, version, load);
+  const { cluster } = settings;
+  const { apiToken, certificate } = renewal;
+  const peers = openPeers(settings);
+  const peerPort = peers === null ? undefined : await startManagedNats({ settings, peers, secrets, apiToken, log });
+  const host = settings.advertise?.host ?? (settings.join.length > 0 ? await ownHost(settings) : undefined);
+  const door = withPeerAddresses(secrets.nats, peers, peerPort);
+  const startNats = ({ context, ...own }: Waiting) =>
+    startWaitingNatsService({ door, cluster, version, ...own, context: { ...context, operations: API } });
+  const waiting = await openStartupServer(settings.http, { nodeName, apiToken, certificate, log, metrics, startNats });
+  const onWaiting = waiting.setReason;
+  const member = await joinAsMember({
+    ...{
+      settings,
+      secrets,
+      door,
+      peers,
+      isServer: true,
+      log,
+      metrics,
+      onStopProcess,
+      stopAsked: stop.asked,
+      onWaiting,
+      onFresh,
+    },
+    ...(peerPort === undefined ? {} : { natsPeer: ownPeerAddress(peerPort, settings.natsPeers, host) }),
+  });
+  if (member === null) {
+    await waiting.close();
+    return null;
+  }
+  waiting.setReason('it has found its cluster, and opens its log and state');
+  const { directory, disk, way, natsHealth } = member;
+  const clock = new SystemClock();
+  const address = advertisedAddress(settings, waiting.address, host);
+  let isMember = () => true;
+  const { node, backend, context, keepFresh, tryOtherNats } = await startServing({
+    settings,
+    version,
+    log: plainLog,
+    metrics,
+    renewal,
+    onStopProcess,
+    disk,
+    directory,
+    secretKey: clusterSecretKey(secrets),
+    nats: way,
+    findNats: () => Promise.resolve(way.door),
+    config: {
+      ...clusterConfig(settings, member, version),
+      address,
+    },
+    platform: {
+      clock,
+      connect: (self) =>
+        openWorkTransport(way, self, { clock, log, metrics }, { ...member, hearsAll: settings.threads === 1 }),
+      checks: () => [natsHealth.check(clock.monotonic()), presenceCheck(member), memberCheck(isMember())],
+      onNatsProblem: (purpose, problem) => natsHealth.onProblem(purpose, problem),
+      waitingServers: () => waitingServers(member, clock.monotonic()),
+      heardName: (id) => heardName(member, id),
+      heardNodes: () => heardNodes(member, clock.monotonic()),
+      isMember: () => isMember(),
+      onConfiguration: ({ configuration, index }) => {
+        const learners = configuration.learners.map(({ node: learner }) => learner);
+        member.presence.setServers({ voters: configuration.voters, learners, index });
+      },
+    },
+  });
+  const endJobsWatch = watchJobs({ presence: member.presence, files: disk, log, look: () => hadJobs(node) });
+  let resolveRemoved: () => void = () => {};
+  const removed = new Promise<void>((resolve) => {
+    resolveRemoved = resolve;
+  });
+  isMember = watchRemoval({
+    presence: member.presence,
+    clock,
+    ownIndex: () => node.configuration()?.index ?? 0,
+    isNamed: () => {
+      const heard = node.configuration();
+      return heard !== null && serversOf(heard.configuration).includes(node.self.node);
+    },
+    onRemoved: (error) => {
+      log.error(error.message, { code: error.code });
+      process.exitCode = NODE_EXIT_CODES[error.code] ?? 1;
+      resolveRemoved();
+    },
+  });
+  const http = createHttpTransport({ context, nodeName, version, apiToken, certificate });
+  const url = await waiting.handOver(http);
+  const endRefreshing = keepFresh(log);
+  const service = startNatsService({ context, cluster, nodeName, version, door: way.door });
+  // The service joins the queue group as soon as NATS is reachable.
+  service.connected.catch(() => {});
+  const moveOn = () => {
+    member.connection.tryOther();
+    tryOtherNats();
+  };
+  const endWatching = watchHealth({ service, backend, clock, log, moveOn });
+  const parts = { http, service, node, member, endRefreshing, endWatching, endJobsWatch, stop, log };
+  const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
+  return { url, address, directory, nats: member.connection.server, ended };
+}
+
+/** Returns undefined until the genesis entry has been applied. */
+function hadJobs({ consensus }: RunningNode): boolean | undefined {
+  if (consensus === null) return undefined;
+  const { cluster, namesIndex, restoring } = readMeta(consensus.reader());
+  return cluster === '' ? undefined : namesIndex > 0 || restoring !== undefined;
+}
+
+/** A removed server is about to stop, and serves no reads until then. */
+function memberCheck(isOk: boolean): HealthView['checks'][number] {
+  return { name: 'member', isOk, detail: isOk ? '' : 'the other servers do not count this one among them' };
+}
+
+const POLL_MS = 250;
+/** The poll interval once the server is ready. */
+const READY_POLL_MS = 1_000;
+
+/**
+ * Polls health to join or leave the NATS queue group and to log leader changes. Calls `moveOn` to switch NATS servers
+ * if no leader is reachable.
+ */
+function watchHealth(parts: {
+  readonly service: NatsService;
+  readonly backend: ServerBackend;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly moveOn: () => void;
+}): () => void {
+  const { service, backend, clock, log, moveOn } = parts;
+  const lonely = new LeaderlessFailover();
+  const group = new QueueGroupMembership(clock.monotonic());
+  const leadership = new LeadershipLog(log);
+  let isReady = false;
+  const schedulePoll = () => {
+    const pauseMs = isReady ? READY_POLL_MS : POLL_MS;
+    return clock.after(pauseMs, () => void poll(), pauseMs / 10);
+  };
+  const poll = async () => {
+    timer = schedulePoll();
+    const health = await backend.health();
+    isReady = group.belongs(health.checks, clock.monotonic());
+    service.setReady(isReady);
+    leadership.observe(health, clock.monotonic());
+    if (lonely.shouldMove(health.leader !== null, clock.monotonic())) moveOn();
+  };
+  service.setReady(false);
+  let timer = schedulePoll();
+  return () => timer.cancel();
+}
+
+async function close(parts: {
+  readonly stop: StopSignals;
+  readonly log: Log;
+  readonly http: HttpTransport;
+  readonly service: NatsService;
+  readonly node: RunningNode;
+  readonly member: Member;
+  readonly endRefreshing: () => Promise<void>;
+  readonly endWatching: () => void;
+  readonly endJobsWatch: () => Promise<void>;
+}): Promise<void> {
+  const { node, service, http, member, log } = parts;
+  parts.endWatching();
+  service.setReady(false);
+  const isLeading = node.progress()?.leader === node.self.node;
+  const next = await node.transfer(TRANSFER_MS);
+  if (isLeading && next !== null && next !== node.self.node) {
+    const known = (await node.backend?.servers())?.known ?? [];
+    const name = known.find((server) => server.node === next)?.name || next;
+    log.info('leadership is handed over', { leader: name });
+  }
+  await parts.stop.drain(node);
+  // Close after the drain, so that clients waiting for a run get its result.
+  await Promise.all([service.stop(GRACE_MS), http.close(GRACE_MS)]);
+  await parts.endRefreshing();
+  // The watcher reads the state, so stop it before the node closes the store.
+  await parts.endJobsWatch();
+  await node.stop();
+  await member.close();
+  log.info('server has stopped');
+}

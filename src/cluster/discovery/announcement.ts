@@ -1,0 +1,115 @@
+import { areVoters, type GenesisPromise, isPromise } from '../identity.ts';
+import { isId } from '../transport/envelope.ts';
+import { decodeFrame, encodeFrame } from '../transport/json-frame.ts';
+
+/**
+ * The start-up stage of an incarnation (one process of a node). `starting`: checking for conflicts. `forming`: waiting
+ * for its cluster. `running`: working as a member of the cluster.
+ */
+export type Stage = 'starting' | 'forming' | 'running';
+
+/** The body of every discovery message: a node's description of itself. Its ID and boot are in the envelope. */
+export interface Announcement {
+  /** Random ID of this incarnation. It distinguishes a node from a copy of its directory with the same boot. */
+  readonly life: string;
+  readonly name: string;
+  readonly isServer: boolean;
+  /** The highest feature level that the sender's build supports. */
+  readonly knownLevel: number;
+  readonly stage: Stage;
+  /** Asks the other nodes to announce themselves now. */
+  readonly asks: boolean;
+  readonly clusterUuid: string | null;
+  /** The voters' node IDs, ascending. */
+  readonly voters: readonly string[] | null;
+  /** The node IDs of non-voting servers, ascending. */
+  readonly learners: readonly string[];
+  /** Log index of that membership. 0 if the sender has not read its log yet, so the lists may be stale. */
+  readonly membershipIndex: number;
+  /** In the order of `voters`; '' for an unknown name. */
+  readonly voterNames: readonly string[];
+  /** The number of founding servers that the sender expects; null if it does not bootstrap. */
+  readonly expect: number | null;
+  readonly promise: GenesisPromise | null;
+  /** Whether its cluster has ever had jobs. Absent if the sender does not know yet or is an older build. */
+  readonly hadJobs?: boolean;
+  /** Replies to the nodes that have asked since the previous announcement. */
+  readonly answers: readonly Answer[];
+  /** `host:port` of the sender's embedded `nats-server`. */
+  readonly natsPeer?: string;
+  /** The sender's wall clock. Older builds omit it. */
+  readonly wallMs?: number;
+}
+
+export interface Answer {
+  readonly nodeId: string;
+  /** The incarnation that asked. An answer proves to it that the sender was alive after it started. */
+  readonly life: string;
+  /** The highest boot of the asking node that the sender has seen past the starting stage; 0 if none. */
+  readonly known: number;
+}
+
+/** Further nodes ask again and are answered in a later announcement. */
+export const ANSWERS_MAX = 64;
+
+export function encodeAnnouncement(announcement: Announcement): Uint8Array {
+  return encodeFrame({ type: 'here', ...announcement });
+}
+
+/** Returns undefined for an invalid announcement. Every field is validated, since discovery may be unauthenticated. */
+export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
+  const value = decodeFrame(body);
+  if (typeof value !== 'object' || value === null) return undefined;
+  const fields = value as Record<string, unknown>;
+  const { type, life, name, isServer, stage, asks, clusterUuid, voters, voterNames, expect, promise, answers } = fields;
+  const { hadJobs } = fields;
+  // Older builds omit these fields.
+  const { learners = [], membershipIndex = 0, knownLevel = 1 } = fields;
+  const isValid =
+    type === 'here' &&
+    isIdText(life) &&
+    isName(name) &&
+    typeof isServer === 'boolean' &&
+    isCount(knownLevel) &&
+    (stage === 'starting' || stage === 'forming' || stage === 'running') &&
+    typeof asks === 'boolean' &&
+    (clusterUuid === null || isIdText(clusterUuid)) &&
+    (voters === null || areVoters(voters)) &&
+    (isListOf(learners, 0, isIdText) || areVoters(learners)) &&
+    (membershipIndex === 0 || (Number.isSafeInteger(membershipIndex) && (membershipIndex as number) > 0)) &&
+    isListOf(voterNames, voters?.length ?? 0, (entry) => entry === '' || isName(entry)) &&
+    (expect === null || isCount(expect)) &&
+    (promise === null || isPromise(promise)) &&
+    (hadJobs === undefined || typeof hadJobs === 'boolean') &&
+    isListOf(answers, ANSWERS_MAX, isAnswer) &&
+    (fields['wallMs'] === undefined || Number.isFinite(fields['wallMs'])) &&
+    (fields['natsPeer'] === undefined || isPeerAddress(fields['natsPeer']));
+  return isValid ? ({ ...fields, learners, membershipIndex, knownLevel } as unknown as Announcement) : undefined;
+}
+
+export function isPeerAddress(value: unknown): value is string {
+  return typeof value === 'string' && /^[^\s/@,]{1,255}:\d{1,5}$/.test(value);
+}
+
+function isAnswer(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  const { nodeId, life, known } = value as Record<string, unknown>;
+  return isIdText(nodeId) && isIdText(life) && (known === 0 || isCount(known));
+}
+
+function isIdText(value: unknown): boolean {
+  return typeof value === 'string' && isId(value);
+}
+
+/** Enforce the node name syntax, since these names are written to logs. */
+function isName(value: unknown): boolean {
+  return typeof value === 'string' && /^[a-z0-9_-]{1,63}$/.test(value);
+}
+
+function isCount(value: unknown): boolean {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 0xffff_ffff;
+}
+
+function isListOf(value: unknown, lengthMax: number, isEntry: (entry: unknown) => boolean): boolean {
+  return Array.isArray(value) && value.length <= lengthMax && value.every(isEntry);
+}

@@ -1,0 +1,286 @@
+/**
+ * Announces this node through discovery, answers other nodes, and detects conflicts with them.
+ *
+ *     starting, forming   announces every 250 ms and asks for answers (a forming agent only if a server is running);
+ *                         `formation.ts` reads the results and decides
+ *     running             announces every 2 s (agents: 5 s), and when asked
+ *
+ * The conflict rules are in `conflict-rules.ts`, the known peers in `peers.ts`.
+ */
+
+import type { Clock, Timer } from '../../base/clock.ts';
+import { CodedError } from '../../base/errors.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
+import type { Log } from '../../base/telemetry.ts';
+import type { Identity } from '../identity.ts';
+import {
+  ANSWERS_MAX,
+  type Announcement,
+  type Answer,
+  decodeAnnouncement,
+  encodeAnnouncement,
+  type Stage,
+} from './announcement.ts';
+import type { BootHistory } from './boot-history.ts';
+import { checkRunning, type LocalIncarnation } from './conflict-rules.ts';
+import type { Discovery, DiscoveryMessage } from './discovery.ts';
+import { type Peer, Peers } from './peers.ts';
+
+export interface PresenceOptions {
+  readonly discovery: Discovery;
+  readonly identity: Identity;
+  readonly isServer: boolean;
+  readonly knownLevel: number;
+  readonly expect: number | null;
+  /** See `Announcement`. */
+  readonly natsPeer?: string;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The unique ID of this incarnation: 32 random hex characters. */
+  readonly life: string;
+  /** Called once if this incarnation has been replaced and must stop. */
+  readonly onMustStop: (error: CodedError) => void;
+  /** Servers only. Without it, peers' boots are forgotten at a restart. */
+  readonly heardBoots?: BootHistory;
+  /**
+   * Called when a peer is heard past the starting stage, so that frames can be addressed to that boot. A starting peer
+   * may be a copy that is about to be rejected, and trusting its boot would lock out the real node.
+   */
+  readonly onPeerBoot?: (nodeId: string, boot: number) => void;
+}
+
+/** Node IDs, ascending. */
+export interface ServerList {
+  readonly voters: readonly string[];
+  readonly learners: readonly string[];
+  /** Log index of this membership. */
+  readonly index: number;
+}
+
+const ASK_MS = 250;
+const SERVER_HEARTBEAT_MS = 2_000;
+const AGENT_HEARTBEAT_MS = 5_000;
+/** Lets the heartbeat share a wake-up with the leader's beacon. */
+const HEARTBEAT_LOOSE_MS = 200;
+/** Answers are batched for this long, so that a burst of starting nodes needs few announcements. */
+const ANSWER_PAUSE_MS = 50;
+/** Covers two server heartbeats. */
+const PEER_SERVER_MS = 5_000;
+/** A peer that has been silent this long no longer counts as a conflict. */
+const SERVER_SILENT_MS = 3_500;
+const AGENT_SILENT_MS = 16_000;
+const WARNINGS_PER_MINUTE = 4;
+
+export class Presence {
+  readonly peers = new Peers();
+  /** Returns whether this server's cluster has ever had jobs, or undefined if that is not known yet. */
+  hadJobs: () => boolean | undefined = () => this.#identity.hadJobs;
+  /** Until the state is open, `hadJobs` returns a cached value that is too unreliable to stop a server for. */
+  isStateOpen = false;
+  readonly #options: PresenceOptions;
+  readonly #log: Log;
+  /** The nodes that have asked since the last announcement, by incarnation. */
+  readonly #askers = new Map<string, Answer>();
+  #identity: Identity;
+  #stage: Stage = 'starting';
+  #servers: ServerList | undefined;
+  #knownBoot = 0;
+  #announcedMs = Number.NEGATIVE_INFINITY;
+  #echoMs = Number.NEGATIVE_INFINITY;
+  #heartbeatTimer: Timer | undefined;
+  #onBeat: (() => void) | undefined;
+  #answerTimer: Timer | undefined;
+  #isReplaced = false;
+  #isClosed = false;
+
+  constructor(options: PresenceOptions) {
+    this.#options = options;
+    this.#identity = options.identity;
+    this.#log = rateLimited(options.log, options.clock, WARNINGS_PER_MINUTE);
+    options.discovery.onMessage((message) => this.#onMessage(message));
+    this.#sendHeartbeat();
+  }
+
+  get identity(): Identity {
+    return this.#identity;
+  }
+
+  get standing(): LocalIncarnation {
+    const { isServer, life } = this.#options;
+    const own = { identity: this.#identity, isServer, life, stage: this.#stage, knownBoot: this.#knownBoot };
+    return { ...own, isEmpty: this.isStateOpen && this.hadJobs() === false };
+  }
+
+  /** When this incarnation last received its own announcement (monotonic), which proves a round trip. */
+  get echoMs(): number {
+    return this.#echoMs;
+  }
+
+  /** Applies the change and announces it immediately. */
+  update(change: { readonly identity?: Identity; readonly stage?: Stage }): void {
+    this.#identity = change.identity ?? this.#identity;
+    this.#stage = change.stage ?? this.#stage;
+    this.#sendHeartbeat();
+  }
+
+  /** Sets the membership from this server's log and announces it immediately. */
+  setServers(servers: ServerList): void {
+    this.#servers = servers;
+    this.#sendHeartbeat();
+  }
+
+  /** Returns a description of each current conflict with another node. */
+  conflicts(): readonly string[] {
+    const nowMs = this.#options.clock.monotonic();
+    const messages = this.peers
+      .incarnationsWithin(AGENT_SILENT_MS, nowMs)
+      .filter(({ here, heardMs }) => !here.isServer || nowMs - heardMs <= SERVER_SILENT_MS)
+      .flatMap((peer) => checkRunning(this.standing, peer)?.message ?? []);
+    return [...new Set(messages)];
+  }
+
+  /** The recently heard running servers of this node's cluster. */
+  get peerServers(): readonly Peer[] {
+    const { clusterUuid } = this.#identity;
+    return this.peers
+      .heardWithin(PEER_SERVER_MS, this.#options.clock.monotonic())
+      .filter(({ here }) => here.isServer && here.stage === 'running' && here.clusterUuid === clusterUuid);
+  }
+
+  /** Sets the one listener that is called on each heartbeat while the node is running. */
+  onBeat(listener: () => void): void {
+    this.#onBeat = listener;
+  }
+
+  /** Stops sending and receiving, but leaves discovery open. */
+  close(): void {
+    this.#isClosed = true;
+    this.#heartbeatTimer?.cancel();
+    this.#answerTimer?.cancel();
+  }
+
+  #sendHeartbeat(): void {
+    if (this.#isClosed) return;
+    this.#heartbeatTimer?.cancel();
+    const isRunning = this.#stage === 'running';
+    this.#announce(this.#mustAsk());
+    if (isRunning) this.#onBeat?.();
+    const pauseMs = isRunning ? (this.#options.isServer ? SERVER_HEARTBEAT_MS : AGENT_HEARTBEAT_MS) : ASK_MS;
+    this.#heartbeatTimer = this.#options.clock.after(
+      pauseMs,
+      () => this.#sendHeartbeat(),
+      isRunning ? HEARTBEAT_LOOSE_MS : 0,
+    );
+  }
+
+  /**
+   * A forming agent asks only while a running server is still unproven. Every agent receives every answer, so a
+   * thousand agents that asked constantly would flood the network.
+   */
+  #mustAsk(): boolean {
+    const { isServer, clock } = this.#options;
+    if (isServer || this.#stage !== 'forming') return this.#stage !== 'running';
+    return this.peers
+      .heardWithin(SERVER_SILENT_MS, clock.monotonic())
+      .some(({ here, isProven }) => here.isServer && here.stage === 'running' && !isProven);
+  }
+
+  #announce(asks: boolean): void {
+    const { discovery, isServer, knownLevel, life, expect, natsPeer, clock } = this.#options;
+    this.#answerTimer?.cancel();
+    this.#answerTimer = undefined;
+    const answers = [...this.#askers.values()];
+    this.#askers.clear();
+    const { nodeName: name, clusterUuid, promise } = this.#identity;
+    const { voters, learners, index } = this.#servers ?? { voters: this.#identity.voters, learners: [], index: 0 };
+    const voterNames = (voters ?? []).map((nodeId) => this.#nameOf(nodeId));
+    const hadJobs = this.hadJobs();
+    const here: Announcement = {
+      life,
+      name,
+      isServer,
+      knownLevel,
+      stage: this.#stage,
+      asks,
+      clusterUuid,
+      voters,
+      learners,
+      membershipIndex: index,
+      voterNames,
+      expect: isServer ? expect : null,
+      promise,
+      answers,
+      wallMs: clock.now(),
+      ...(natsPeer === undefined ? {} : { natsPeer }),
+      ...(hadJobs === undefined ? {} : { hadJobs }),
+    };
+    this.#announcedMs = clock.monotonic();
+    discovery.broadcast(encodeAnnouncement(here));
+  }
+
+  #nameOf(nodeId: string): string {
+    return nodeId === this.#identity.nodeId ? this.#identity.nodeName : (this.peers.get(nodeId)?.here.name ?? '');
+  }
+
+  #onMessage({ from, fromBoot, body }: DiscoveryMessage): void {
+    if (this.#isClosed) return;
+    const { clock, life } = this.#options;
+    const here = decodeAnnouncement(body);
+    if (here === undefined) {
+      this.#log.warn('ignoring an invalid discovery message from another node', { peer: from });
+      return;
+    }
+    const nowMs = clock.monotonic();
+    if (here.life === life) {
+      this.#echoMs = nowMs;
+      return;
+    }
+    const answer = here.answers.find((entry) => entry.life === life);
+    this.#knownBoot = Math.max(this.#knownBoot, answer?.known ?? 0);
+    const peer: Peer = { nodeId: from, boot: fromBoot, here, heardMs: nowMs, isProven: answer !== undefined };
+    // Answer before recording the peer: the answer must contain the boot that was known before this message.
+    if (this.#mustAnswer(peer)) this.#answerSoon(peer, nowMs);
+    const known = this.peers.hear(peer);
+    if (here.stage !== 'starting') this.#options.onPeerBoot?.(from, fromBoot);
+    const isPeerServer = here.isServer && here.clusterUuid !== null && here.clusterUuid === this.#identity.clusterUuid;
+    if (isPeerServer && here.stage === 'running') this.#options.heardBoots?.hear(from, fromBoot);
+    if (this.#stage === 'running') this.#checkConflict(known);
+  }
+
+  /** Agents leave answering to the servers, unless the peer has their own ID or name. */
+  #mustAnswer({ nodeId, boot, here }: Peer): boolean {
+    const { nodeId: own, nodeName } = this.#identity;
+    // A stalled earlier incarnation of this node must learn that it has been replaced.
+    if (!here.asks) return nodeId === own && boot < this.#identity.boot && this.#stage === 'running';
+    return this.#options.isServer || nodeId === own || here.name === nodeName;
+  }
+
+  #answerSoon({ nodeId, here }: Peer, nowMs: number): void {
+    // A node that does not fit will ask again.
+    if (this.#askers.size >= ANSWERS_MAX && !this.#askers.has(here.life)) return;
+    this.#askers.set(here.life, { nodeId, life: here.life, known: this.#bootOf(nodeId) });
+    if (this.#answerTimer !== undefined) return;
+    const waitMs = Math.max(0, this.#announcedMs + ANSWER_PAUSE_MS - nowMs);
+    this.#answerTimer = this.#options.clock.after(waitMs, () => this.#announce(false));
+  }
+
+  #bootOf(nodeId: string): number {
+    const { boot = 0, laterBoot = 0 } = this.peers.get(nodeId) ?? {};
+    const heard = Math.max(boot, laterBoot, this.#options.heardBoots?.of(nodeId) ?? 0);
+    const isOwn = nodeId === this.#identity.nodeId && this.#stage !== 'starting';
+    return isOwn ? Math.max(heard, this.#identity.boot) : heard;
+  }
+
+  #checkConflict(peer: Peer): void {
+    const collision = checkRunning(this.standing, peer);
+    if (collision === undefined) return;
+    if (collision.type === 'conflict') {
+      this.#log.warn(collision.message, { peer: peer.here.name });
+      return;
+    }
+    if (this.#isReplaced) return;
+    this.#isReplaced = true;
+    this.#log.error(collision.message);
+    this.#options.onMustStop(new CodedError('foreign-directory', collision.message));
+  }
+}

@@ -1,0 +1,346 @@
+/**
+ * Node start-up: checks that no other node conflicts with this one (`conflict-rules.ts`), founds or joins a cluster
+ * (`formation-rules.ts`), and then keeps listening for the life of the process (`presence.ts`).
+ *
+ *     open discovery → listen for 300 ms and one round trip → [no cluster yet: form one] → run
+ *
+ * A loop polls every 50 ms and takes at most one step, so at most one write is in flight, and state is announced only
+ * after it is durable. Only `signal` ends the wait; the log tells the operator what to do.
+ */
+
+import { type Clock, pauseOn } from '../../base/clock.ts';
+import { CodedError, unreachable } from '../../base/errors.ts';
+import type { Log } from '../../base/telemetry.ts';
+import { openBootHistory } from '../discovery/boot-history.ts';
+import { checkStart } from '../discovery/conflict-rules.ts';
+import type { Discovery } from '../discovery/discovery.ts';
+import { Presence } from '../discovery/presence.ts';
+import { isSuccessor } from '../discovery/successor.ts';
+import { FORMER_MAX, type Identity, type IdentityFiles, joinCluster, saveIdentity, savePromise } from '../identity.ts';
+import {
+  bootstrappingServers,
+  type Decision,
+  decideAgent,
+  decideServer,
+  type FormationView,
+  type JoinProbe,
+  RECENT_PEER_MS,
+} from './formation-rules.ts';
+
+export interface Formation {
+  readonly clusterUuid: string;
+  /** The voters' node IDs, ascending. On a server, these are the founding voters. */
+  readonly voters: readonly string[];
+}
+
+export interface FormationOptions {
+  /** Used only by this boot of this node. The caller closes it. */
+  readonly discovery: Discovery;
+  /** Freshly opened, so its boot counter is new. */
+  readonly identity: Identity;
+  readonly files: IdentityFiles;
+  readonly isServer: boolean;
+  /** The highest feature level that this build knows. */
+  readonly knownLevel: number;
+  /** The NATS address, for use in messages. */
+  readonly natsAddress: string;
+  /** Returns why NATS is unreachable, if known. */
+  readonly natsProblem?: () => string | undefined;
+  /** The number of founding servers; null if this node does not bootstrap. Ignored once it belongs to a cluster. */
+  readonly expect: number | null;
+  /** See `Announcement`. */
+  readonly natsPeer?: string;
+  /** Returns the current result; see `FormationView`. */
+  readonly meeting?: () => JoinProbe;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Returns a new random ID of 32 hex characters. */
+  readonly mint: () => string;
+  /** Called repeatedly with what the node is waiting for. `isAlone`: no member of a cluster is reachable. */
+  readonly onWaiting?: (reason: string, isAlone: boolean) => void;
+  /** Aborts the wait. */
+  readonly signal: AbortSignal;
+  /** Called once if the process must stop after start-up, because a newer incarnation runs or the disk failed. */
+  readonly onMustStop: (error: unknown) => void;
+  /** See `PresenceOptions`. Active from the first announcement. */
+  readonly onPeerBoot?: (nodeId: string, boot: number) => void;
+}
+
+export interface Formed {
+  readonly identity: Identity;
+  readonly formation: Formation;
+  readonly presence: Presence;
+}
+
+/**
+ * Resolves once the node knows its cluster and may run in it. Rejects if it may not (`foreign-directory`,
+ * `directory-unusable`), if its disk fails, or if `signal` is aborted.
+ */
+export async function formOrJoin(options: FormationOptions): Promise<Formed> {
+  const { isServer, files } = options;
+  const onMustStop = once(options.onMustStop);
+  const remembered = isServer ? { heardBoots: await openBootHistory(files, onMustStop) } : {};
+  const presence = new Presence({ ...options, ...remembered, life: options.mint(), onMustStop });
+  // A new cluster must announce from the start that it has no jobs, or a starting server with jobs would yield to it.
+  if (options.identity.clusterUuid === null) presence.hadJobs = () => false;
+  try {
+    await listen(options, presence).catch((error: unknown) => undoBoot(options, presence, error));
+    const formation = knownFormation(presence.identity, isServer) ?? (await form(options, presence));
+    presence.update({ stage: 'running' });
+    if (!isServer) watchVoters({ ...options, onMustStop }, presence);
+    return { identity: presence.identity, formation, presence };
+  } catch (error) {
+    presence.close();
+    throw error;
+  }
+}
+
+const POLL_MS = 50;
+const LISTEN_MS = 300;
+const CONNECT_MS = 1_000;
+/** How often the waiting reason is logged, if it is unchanged and if it has changed. */
+const LOG_REPEAT_MS = 5_000;
+const LOG_CHANGED_MS = 1_000;
+
+/** A server that founded a single-server cluster may have no stored voters. */
+function knownFormation({ clusterUuid, voters, nodeId }: Identity, isServer: boolean): Formation | undefined {
+  if (clusterUuid === null) return undefined;
+  if (voters !== null) return { clusterUuid, voters };
+  return isServer ? { clusterUuid, voters: [nodeId] } : undefined;
+}
+
+/**
+ * Undoes the boot increment of a start that was rejected. Otherwise repeated starts would let a rolled-back directory
+ * catch up and be admitted, and let a copy overtake the original.
+ */
+async function undoBoot({ files }: FormationOptions, { identity }: Presence, error: unknown): Promise<never> {
+  if (error instanceof CodedError && identity.boot > 1)
+    await saveIdentity(files, { ...identity, boot: identity.boot - 1 });
+  throw error;
+}
+
+/** Listens until every live node has had time to answer. Starts over if the connection drops. */
+async function listen(options: FormationOptions, presence: Presence): Promise<void> {
+  const { discovery, clock, natsAddress } = options;
+  const waiting = new WaitLogger(options);
+  const sinceMs = clock.monotonic();
+  let openSinceMs: number | undefined;
+  for (;;) {
+    const nowMs = clock.monotonic();
+    await followSuccessor(options, presence, nowMs);
+    rejectOnConflict(presence, nowMs);
+    if (!discovery.isOpen) openSinceMs = undefined;
+    else if (openSinceMs === undefined) {
+      openSinceMs = nowMs;
+      // Announce again now: anything sent before the connection was up is lost.
+      presence.update({});
+    }
+    if (openSinceMs !== undefined && nowMs - openSinceMs >= LISTEN_MS && presence.echoMs >= openSinceMs) return;
+    // Log only unusual delays, not the first connection or the normal 300 ms.
+    if (openSinceMs === undefined) {
+      if (nowMs - sinceMs >= CONNECT_MS) waiting.report(describeNatsOutage(options), true);
+    } else if (nowMs - openSinceMs >= LOG_REPEAT_MS)
+      waiting.report(`no messages arrive from NATS at ${natsAddress}, not even this node's own`, true);
+    await pause(options);
+  }
+}
+
+/** Moves an agent to the successor cluster if its own was recovered from one server. */
+async function followSuccessor(
+  { isServer, files, log }: FormationOptions,
+  presence: Presence,
+  nowMs: number,
+): Promise<void> {
+  const { identity } = presence;
+  const heard = presence.peers.incarnationsWithin(RECENT_PEER_MS, nowMs);
+  const peer = isServer
+    ? undefined
+    : heard.find(({ isProven, here }) => isProven && here.stage === 'running' && isSuccessor(identity, here));
+  if (peer === undefined) return;
+  log.info('the cluster was recovered from one of its servers; joining the recovered cluster', {
+    peer: peer.here.name,
+  });
+  const { clusterUuid, voters } = peer.here;
+  const formerUuids = [identity.clusterUuid ?? '', ...(identity.formerUuids ?? [])].slice(0, FORMER_MAX);
+  presence.update({ identity: await saveIdentity(files, { ...identity, clusterUuid, formerUuids, voters }) });
+}
+
+async function form(options: FormationOptions, presence: Presence): Promise<Formation> {
+  const { discovery, clock } = options;
+  const waiting = new WaitLogger(options);
+  const settling = new StabilityTimer();
+  const sinceMs = clock.monotonic();
+  presence.update({ stage: 'forming' });
+  for (;;) {
+    const nowMs = clock.monotonic();
+    rejectOnConflict(presence, nowMs);
+    const decision: Decision = discovery.isOpen
+      ? decide(options, presence, { settling, sinceMs, nowMs })
+      : { type: 'wait', message: describeNatsOutage(options), needsHelp: true };
+    if (decision.type === 'wait') {
+      const others = presence.peers.heardWithin(RECENT_PEER_MS, nowMs);
+      waiting.report(decision.message, decision.needsHelp, !others.some(({ here }) => here.clusterUuid !== null));
+    } else {
+      const identity = await act(options, presence, decision);
+      presence.update({ identity });
+      const formation = decision.type === 'join' ? knownFormation(identity, options.isServer) : undefined;
+      if (formation !== undefined) return formation;
+    }
+    await pause(options);
+  }
+}
+
+function rejectOnConflict(presence: Presence, nowMs: number): void {
+  const refusal = checkStart(presence.standing, presence.peers.incarnationsWithin(RECENT_PEER_MS, nowMs));
+  if (refusal !== undefined) throw new CodedError(refusal.code, refusal.message);
+}
+
+interface Progress {
+  readonly settling: StabilityTimer;
+  readonly sinceMs: number;
+  readonly nowMs: number;
+}
+
+function decide(options: FormationOptions, presence: Presence, { settling, sinceMs, nowMs }: Progress): Decision {
+  const { nodeId, nodeName, clusterName, clusterUuid, promise } = presence.identity;
+  const peers = presence.peers.heardWithin(RECENT_PEER_MS, nowMs);
+  if (!options.isServer) return decideAgent(peers, clusterName, clusterUuid);
+  const fresh = bootstrappingServers(peers).map((peer) => `${peer.nodeId} ${peer.here.expect}`);
+  const view: FormationView = {
+    nodeId,
+    name: nodeName,
+    clusterName,
+    promise,
+    expect: options.expect,
+    ...(options.meeting === undefined ? {} : { meeting: options.meeting() }),
+    directory: options.files.label,
+    peers,
+    lastOf: (other) => presence.peers.get(other),
+    settledMs: settling.since(fresh.join(), nowMs),
+    nowMs,
+    sinceMs,
+  };
+  return decideServer(view);
+}
+
+function act(
+  { files, log, mint, isServer }: FormationOptions,
+  { identity }: Presence,
+  decision: Exclude<Decision, { readonly type: 'wait' }>,
+): Promise<Identity> {
+  switch (decision.type) {
+    case 'propose': {
+      const { voters } = decision;
+      log.info(`proposing a cluster of size ${voters.length}`);
+      return savePromise(files, identity, { clusterUuid: mint(), voters, proposer: identity.nodeId });
+    }
+    case 'promise':
+      return savePromise(files, identity, decision.promise);
+    case 'join':
+      log.info(`joining cluster ${identity.clusterName} (${decision.clusterUuid})`);
+      // Write `hadJobs` together with the uuid, so that an empty cluster is known to be empty after any restart.
+      return joinCluster(
+        files,
+        isServer ? { ...identity, hadJobs: false } : identity,
+        decision.clusterUuid,
+        decision.voters,
+      );
+    case 'refuse':
+      throw new CodedError(decision.refusal.code, decision.refusal.message);
+    default:
+      return unreachable(decision);
+  }
+}
+
+async function pause({ clock, signal }: FormationOptions): Promise<void> {
+  signal.throwIfAborted();
+  await pauseOn(clock, POLL_MS);
+  signal.throwIfAborted();
+}
+
+function describeNatsOutage({ natsAddress, natsProblem }: FormationOptions): string {
+  const problem = natsProblem?.();
+  const why = problem === undefined ? '' : `: ${problem}`;
+  return `NATS at ${natsAddress} is not reachable; retrying${why}`;
+}
+
+function once(run: (error: unknown) => void): (error: unknown) => void {
+  let isCalled = false;
+  return (error) => {
+    if (isCalled) return;
+    isCalled = true;
+    run(error);
+  };
+}
+
+/** Measures how long a value has been unchanged. */
+class StabilityTimer {
+  #key: string | undefined;
+  #sinceMs = 0;
+
+  since(key: string, nowMs: number): number {
+    if (key !== this.#key) {
+      this.#key = key;
+      this.#sinceMs = nowMs;
+    }
+    return nowMs - this.#sinceMs;
+  }
+}
+
+/** Logs what the node is waiting for, at a limited rate. */
+class WaitLogger {
+  readonly #log: Log;
+  readonly #clock: Clock;
+  readonly #onWaiting: (reason: string, isAlone: boolean) => void;
+  #lastMessage = '';
+  #loggedMs = Number.NEGATIVE_INFINITY;
+
+  constructor({ log, clock, onWaiting = () => {} }: FormationOptions) {
+    this.#log = log;
+    this.#clock = clock;
+    this.#onWaiting = onWaiting;
+  }
+
+  report(message: string, needsHelp: boolean, isAlone = false): void {
+    this.#onWaiting(message, isAlone);
+    const silentMs = this.#clock.monotonic() - this.#loggedMs;
+    if (silentMs < (message === this.#lastMessage ? LOG_REPEAT_MS : LOG_CHANGED_MS)) return;
+    this.#lastMessage = message;
+    this.#loggedMs = this.#clock.monotonic();
+    if (needsHelp) this.#log.warn(message);
+    else this.#log.info(message);
+  }
+}
+
+/** Persists the current voters on a running agent. Checks once per heartbeat, so peers cannot force more writes. */
+function watchVoters({ files, onMustStop }: FormationOptions, presence: Presence): void {
+  let isChecking = false;
+  check();
+  presence.onBeat(check);
+
+  function check(): void {
+    if (isChecking) return;
+    isChecking = true;
+    saveVoters()
+      .catch(onMustStop)
+      .finally(() => {
+        isChecking = false;
+      });
+  }
+
+  async function saveVoters(): Promise<void> {
+    const { identity } = presence;
+    const { clusterUuid } = identity;
+    const voters = announcedVoters(presence);
+    if (clusterUuid === null || voters === undefined || voters.join() === identity.voters?.join()) return;
+    presence.update({ identity: await joinCluster(files, identity, clusterUuid, voters) });
+  }
+}
+
+/** Returns the voters according to the server with the newest membership; ties go to the latest announcement. */
+function announcedVoters({ peerServers }: Presence): readonly string[] | undefined {
+  const [newest] = peerServers.toSorted(
+    (left, right) => right.here.membershipIndex - left.here.membershipIndex || right.heardMs - left.heardMs,
+  );
+  return newest?.here.voters ?? undefined;
+}

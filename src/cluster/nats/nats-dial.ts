@@ -1,0 +1,316 @@
+/** Replaces the NATS library's `connect`, working around bugs that lose connections, leak memory or crash. */
+import { once } from 'node:events';
+import { createConnection, type Socket } from 'node:net';
+import { type SecureContextOptions, TLSSocket } from 'node:tls';
+import {
+  AuthorizationError,
+  type NatsConnection,
+  NatsConnectionImpl,
+  ProtocolHandler,
+  type ServerInfo,
+  setTransportFactory,
+} from 'nats';
+import { NodeTransport } from 'nats/lib/node_transport.js';
+import type { Timer } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { trustedCas } from '../../base/net/system-outgoing.ts';
+import { SystemClock } from '../../base/system-clock.ts';
+import { resolveHost } from './nats-dns.ts';
+import { clientOptions, type NatsEndpoint } from './nats-endpoint.ts';
+import { BusyServers } from './reconnect-backoff.ts';
+
+/**
+ * `name` is the connection name that NATS shows. An aborted dial releases its resources, but may never settle. Pass the
+ * same `busy` to repeated dials. `onFailed` reports each failed dial for the lifetime of the connection.
+ */
+export async function dialNats(
+  endpoint: NatsEndpoint,
+  name: string,
+  signal?: AbortSignal,
+  busy = new BusyServers(),
+  onFailed: (server: string, error: unknown) => void = () => {},
+): Promise<NatsConnection> {
+  signal?.throwIfAborted();
+  setTransportFactory({ factory: () => new PatchedTransport(), dnsResolveFn: resolveHost });
+  // Same as the library's `connect`, but its types make the constructor private.
+  const client: NatsConnectionImpl = Reflect.construct(NatsConnectionImpl, [clientOptions(endpoint, name, busy)]);
+  const protocol = new PatchedProtocol(client.options, client);
+  protocol.busy = busy;
+  protocol.onFailed = onFailed;
+  client.protocol = protocol;
+  // The library calls only `start` and `cancel`.
+  protocol.heartbeats = new Heartbeats(protocol) as unknown as ProtocolHandler['heartbeats'];
+  // `close` throws if no socket has been opened yet.
+  const giveUp = (): void => void protocol.close().catch(() => {});
+  signal?.addEventListener('abort', giveUp);
+  await protocol.dialLoop().finally(() => signal?.removeEventListener('abort', giveUp));
+  protocol.hasConnected = true;
+  // The library permanently drops servers that failed before the first successful dial, so add them back. If NATS has
+  // gossiped one since, mark it as configured, or it would be dropped again when the gossip changes.
+  const pool = protocol.servers.getServers();
+  for (const server of endpoint.servers) {
+    const known = pool.find(({ src }) => src === server);
+    if (known === undefined) protocol.servers.addServer(server);
+    else known.gossiped = false;
+  }
+  return client as NatsConnection;
+}
+
+/**
+ * Replaces the library's heartbeats with a check every second that sends fewer pings, since each ping wakes this thread
+ * twice and the server once. There is no ping if data has arrived since the last check. Pings are less frequent if
+ * another connection on this thread is receiving from the same server, because then only this socket can be broken.
+ */
+class Heartbeats {
+  readonly #protocol: ProtocolHandler;
+  /** Only the socket should keep the process alive. */
+  readonly #clock = new SystemClock({ unref: true });
+  #timer: Timer | undefined;
+  #receivedBytes = 0;
+  #silentSeconds = 0;
+  #unanswered = 0;
+
+  constructor(protocol: ProtocolHandler) {
+    this.#protocol = protocol;
+  }
+
+  /** Called for each new socket. */
+  start(): void {
+    this.cancel();
+    this.#schedule();
+  }
+
+  cancel(): void {
+    this.#timer?.cancel();
+    this.#unanswered = 0;
+    this.#silentSeconds = 0;
+  }
+
+  #schedule(): void {
+    this.#timer = this.#clock.after(PING_MS, () => this.#check(), PING_LOOSE_MS);
+  }
+
+  #check(): void {
+    this.#protocol.dispatchStatus({ type: 'ping', pendingPings: this.#unanswered + 1 });
+    if (this.#unanswered === PINGS_OUT_MAX) {
+      this.cancel();
+      return this.#protocol.disconnect();
+    }
+    this.#schedule();
+    if (!this.#isNeeded()) return;
+    this.#unanswered += 1;
+    this.#protocol.flush().then(
+      () => {
+        this.#unanswered = 0;
+      },
+      () => {
+        // The connection broke; `start` resets the count.
+      },
+    );
+  }
+
+  #isNeeded(): boolean {
+    const { inBytes, servers } = this.#protocol;
+    const server = servers.getCurrentServer().listen;
+    const nowMs = performance.now();
+    const isSilent = inBytes === this.#receivedBytes;
+    this.#receivedBytes = inBytes;
+    if (!isSilent) {
+      lastHeard.set(server, { by: this, atMs: nowMs });
+      this.#silentSeconds = 0;
+      return false;
+    }
+    this.#silentSeconds += 1;
+    const heard = lastHeard.get(server);
+    const isServerAlive = heard !== undefined && heard.by !== this && nowMs - heard.atMs < 2 * PING_MS;
+    return !isServerAlive || this.#unanswered > 0 || this.#silentSeconds % RELAXED_PING_SECONDS === 0;
+  }
+}
+
+/** For each server address: which connection on this thread last received data from it, and when (monotonic). */
+const lastHeard = new Map<string, { readonly by: Heartbeats; readonly atMs: number }>();
+
+/** A stalled server is dropped if two pings are unanswered when the third is due: 3 to 4 s after its last data. */
+const PING_MS = 1_000;
+const PING_LOOSE_MS = 100;
+const PINGS_OUT_MAX = 2;
+const RELAXED_PING_SECONDS = 5;
+
+class PatchedProtocol extends ProtocolHandler {
+  busy: BusyServers | undefined;
+  onFailed: (server: string, error: unknown) => void = () => {};
+  hasConnected = false;
+
+  /** If closed during a DNS lookup, the library would still dial and leave the connection open. */
+  override async dial(server: Parameters<ProtocolHandler['dial']>[0]): Promise<void> {
+    if (this.isClosed()) throw new Error('closed');
+    const startedMs = performance.now();
+    try {
+      await super.dial(server);
+      this.busy?.clear();
+      const { transport } = this;
+      if (transport instanceof PatchedTransport) transport.readBy((bytes) => this.#read(transport, bytes));
+    } catch (error) {
+      const nowMs = performance.now();
+      // A server that rejects quickly is not overloaded.
+      const isBusy =
+        nowMs - startedMs >= SLOW_MS && this.transport instanceof PatchedTransport && this.transport.isAnswered;
+      if (isBusy) this.busy?.failed(this.servers.getCurrentServer().listen, nowMs);
+      const { tls } = this.options;
+      // Stop on bad credentials. All servers have the same users and gossip each other before rejecting, so the library
+      // would cycle through them forever.
+      if (!this.hasConnected && error instanceof AuthorizationError) this.abortReconnect = true;
+      if (!tls || tls.handshakeFirst === false || !isLateGreeting(error)) {
+        const explained = this.transport instanceof PatchedTransport ? this.transport.explain(error) : error;
+        this.onFailed(this.servers.getCurrentServer().listen, explained);
+        throw explained;
+      }
+      tls.handshakeFirst = false;
+      await this.dial(server);
+    }
+  }
+
+  /** After a parse error the rest of the stream is unusable, so reconnect. */
+  #read(transport: PatchedTransport, bytes: Uint8Array): void {
+    try {
+      this.parser.parse(bytes);
+    } catch (error) {
+      this.dispatchStatus({ type: 'error', error: error instanceof Error ? error : new Error(String(error)) });
+      transport.disconnect();
+    }
+  }
+
+  /**
+   * If the server hangs up during a dial, the library keeps waiting for its reply, loses the error, and leaks memory
+   * until a dial succeeds. It also keeps the old connection's pings running, which then abort the next dial.
+   */
+  override disconnected(error?: Error): Promise<void> {
+    if (this.connectError === undefined) {
+      this.heartbeats.cancel();
+      return super.disconnected(error);
+    }
+    this.connectError(error ?? new Error('the server hung up'));
+    return Promise.resolve();
+  }
+
+  /** The library leaves pending flushes unsettled forever. */
+  override async close(error?: Error): Promise<void> {
+    try {
+      await super.close(error);
+    } finally {
+      // Without a socket, the library throws before it cancels the delay for a busy server.
+      this.dialDelay?.cancel();
+    }
+    this.resetOutbound();
+  }
+}
+
+/** Most NATS servers send INFO immediately. Rejects if the connection breaks. */
+async function isSilent(socket: Socket): Promise<boolean> {
+  const signal = AbortSignal.timeout(SILENT_MS);
+  try {
+    await once(socket, 'readable', { signal });
+    return false;
+  } catch (error) {
+    if (signal.aborted) return true;
+    throw error;
+  }
+}
+
+const SILENT_MS = 500;
+
+/** The server was slow rather than TLS-first: its INFO arrived in place of the handshake reply. */
+function isLateGreeting(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
+}
+
+/** Shorter than the NATS authentication timeout. */
+const SLOW_MS = 1_000;
+
+class PatchedTransport extends NodeTransport {
+  /** True once the server has sent INFO. */
+  isAnswered = false;
+
+  /** A server at its connection limit sends an error and hangs up before the error can be read. */
+  explain(error: unknown): unknown {
+    if (!this.isAnswered || !(error instanceof Error && /EPIPE|ECONNRESET/.test(error.message))) return error;
+    return new Error(`${error.message} after its greeting: its max_connections may be too low`, { cause: error });
+  }
+
+  /** The library does not expose the socket until it connects, which can take minutes if the host does not answer. */
+  override dial({ hostname, port }: { readonly hostname: string; readonly port: number }): Promise<Socket> {
+    const socket = createConnection(port, hostname);
+    socket.setNoDelay(true);
+    this.socket = socket;
+    return new Promise((resolve, reject) => {
+      socket.once('error', reject);
+      socket.once('connect', () => {
+        socket.removeAllListeners();
+        resolve(socket);
+      });
+    });
+  }
+
+  /**
+   * The library upgrades to TLS whenever it is offered, and then accepts only the default CAs. It also waits for INFO,
+   * which deadlocks with a `handshake_first` server.
+   */
+  override async peekInfo(): Promise<ServerInfo> {
+    const { tls } = this.options;
+    if (tls && tls.handshakeFirst !== false && (await isSilent(this.socket))) this.socket = await this.startTLS();
+    const info = await super.peekInfo();
+    this.isAnswered = true;
+    return this.options.tls === undefined ? { ...info, tls_available: false } : info;
+  }
+
+  /** By default the library trusts only Node's bundled CAs, not the system's. */
+  override async loadClientCerts(): Promise<SecureContextOptions> {
+    return { ca: trustedCas().certificates, ...(await super.loadClientCerts()) };
+  }
+
+  /** The library has no error listener while it reads certificates, so a broken connection would crash the process. */
+  override startTLS(): Promise<TLSSocket> {
+    const { socket } = this;
+    if (socket instanceof TLSSocket) return Promise.resolve(socket);
+    const broken = new Promise<never>((_resolve, reject) => void socket.on('error', reject));
+    return Promise.race([super.startTLS(), broken]);
+  }
+
+  /** Bypasses the library's async iterator, whose promises take a fifth of the CPU time for a small frame. */
+  readBy(read: (bytes: Uint8Array) => void): void {
+    if (this.isClosed) return;
+    this.socket.removeAllListeners('data');
+    this.socket.on('data', read);
+  }
+
+  /** The library creates an unused promise for each write. A failed write closes the socket anyway. */
+  override send(frame: Uint8Array): void {
+    if (!this.isClosed) this.socket.write(frame);
+  }
+
+  /** The library waits for the socket to drain, so a stalled server would prevent failover. */
+  override disconnect(): void {
+    void this.close();
+  }
+
+  /** The library leaks the socket of an abandoned dial. */
+  override async close(error?: Error): Promise<void> {
+    if (this.connected) await super.close(error);
+    else this.discard();
+  }
+}
+
+/** Describes a failed NATS dial, adding the likely cause if the error is a known one. */
+export function describeDialError(error: unknown): string {
+  const text = messageOf(error).replace(/^connection refused: /, '');
+  const known = REASONS.find(([sign]) => sign.test(text));
+  return known === undefined ? text : `${known[1]} (${text})`;
+}
+
+const REASONS: readonly (readonly [RegExp, string])[] = [
+  [/ENOTFOUND|EAI_AGAIN|DNS lookup of/, 'the host name cannot be resolved'],
+  [/ECONNREFUSED/, 'nothing listens there: no server runs on that machine'],
+  [/EHOSTUNREACH|ENETUNREACH/, 'there is no route to that machine'],
+  [/authorization/i, 'it refuses the credentials of this node: do all nodes have the same key?'],
+  [/timeout/i, 'it does not answer: the machine is down, or a firewall blocks the port'],
+];

@@ -1,0 +1,42 @@
+/**
+ * Resolves the host names of NATS servers. A failing DNS lookup can take many seconds and the lookup thread pool is
+ * small, so repeated dials could starve other lookups. Each name therefore has at most one lookup in flight, and a
+ * result that arrives too late for its dial is cached for the next ones.
+ */
+import { nodeResolveHost } from 'nats/lib/node_transport.js';
+import { DIAL_MS } from './nats-endpoint.ts';
+
+interface Lookup {
+  readonly found: Promise<string[]>;
+  /** A dial has timed out waiting for this lookup. */
+  isLate: boolean;
+}
+
+const KEEP_MS = 30_000;
+const lookups = new Map<string, Lookup>();
+
+/** Rejects after `DIAL_MS`. */
+export async function resolveHost(name: string): Promise<string[]> {
+  const lookup = lookups.get(name) ?? startLookup(name);
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => {
+      lookup.isLate = true;
+      reject(new Error(`the DNS lookup of ${name} timed out`));
+    }, DIAL_MS);
+  });
+  try {
+    return await Promise.race([lookup.found, timeout]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function startLookup(name: string): Lookup {
+  const lookup: Lookup = { found: nodeResolveHost(name), isLate: false };
+  lookups.set(name, lookup);
+  const forget = (): void => void lookups.delete(name);
+  const end = (): void => (lookup.isLate ? void setTimeout(forget, KEEP_MS).unref() : forget());
+  lookup.found.then(end, end);
+  return lookup;
+}

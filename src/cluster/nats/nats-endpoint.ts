@@ -1,0 +1,107 @@
+import { readFileSync, statSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { type ConnectionOptions, credsAuthenticator, type Server, usernamePasswordAuthenticator } from 'nats';
+import { decodeText } from '../../base/text/decode.ts';
+import { BusyServers, RedialDelay } from './reconnect-backoff.ts';
+
+/** NATS addresses and credentials. Plain data, so that it can be passed to another thread. */
+export interface NatsEndpoint {
+  /** `host:port` of each configured server. The client discovers the others. */
+  readonly servers: readonly string[];
+  readonly user?: string;
+  readonly password?: string;
+  /** The file that the password came from. Reread at each dial, to pick up a rotated password. */
+  readonly passwordFile?: string;
+  readonly token?: string;
+  /** The content of a credentials file. */
+  readonly creds?: Uint8Array;
+  /** The path of the credentials file. Reread at each dial. */
+  readonly credsFile?: string;
+  /** If present, TLS is required. The PEM files are reread at each dial, to pick up renewed certificates. */
+  readonly tls?: {
+    /** The CA of the server's certificate. Default: the system's CAs. */
+    readonly caFile?: string;
+    readonly certFile?: string;
+    readonly keyFile?: string;
+  };
+}
+
+/** Returns client options that reconnect indefinitely. `name` is the connection name that NATS shows. */
+export function clientOptions(endpoint: NatsEndpoint, name: string, busy = new BusyServers()): ConnectionOptions {
+  const { servers, user, password = '', passwordFile, token, creds, credsFile, tls } = endpoint;
+  const redial = new RedialDelay();
+  const readPassword = (): string => readTextFile(passwordFile)?.replace(/[\r\n]+$/, '') ?? password;
+  return {
+    servers: [...servers],
+    name,
+    timeout: DIAL_MS,
+    // Keep retrying: an operator may fix the credentials.
+    ignoreAuthErrorAbort: true,
+    maxReconnectAttempts: -1,
+    reconnectDelayHandler: () => redial.next(Date.now(), performance.now()),
+    // Try the server that was just lost last: if it is stalled, dialling it costs a full timeout.
+    reconnectToServer(known) {
+      const nowMs = performance.now();
+      const waitMs = ({ listen }: Server): number => busy.waitMs(listen, nowMs);
+      const [server] = [...known].sort(
+        (left, right) => waitMs(left) - waitMs(right) || lastDialMs(left) - lastDialMs(right),
+      );
+      if (server === undefined) return null;
+      const delay = waitMs(server);
+      return delay === 0 ? server : { server, delay };
+    },
+    ...(user === undefined ? {} : { authenticator: usernamePasswordAuthenticator(user, readPassword) }),
+    ...(token === undefined ? {} : { token }),
+    ...(creds === undefined
+      ? {}
+      : { authenticator: credsAuthenticator(() => bytesOf(readTextFile(credsFile)) ?? creds) }),
+    ...(tls === undefined ? {} : { tls: tlsOptions(tls, servers) }),
+  };
+}
+
+/** Returns undefined unless the path is a readable regular file. A pipe was consumed at start-up and would block. */
+function readTextFile(path: string | undefined): string | undefined {
+  try {
+    return path !== undefined && statSync(path).isFile() ? decodeText(readFileSync(path), path) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function bytesOf(text: string | undefined): Uint8Array | undefined {
+  return text === undefined ? undefined : new TextEncoder().encode(text);
+}
+
+/**
+ * Returns the wall time of the last dial. A time in the future (the clock was set back) counts as never. A gossiped
+ * server that never connected may be unreachable, for example inside a container network, so it is tried only when all
+ * others have just been dialled.
+ */
+function lastDialMs({ lastConnect, gossiped, didConnect }: Server): number {
+  const now = Date.now();
+  const tried = lastConnect > now ? 0 : lastConnect;
+  return gossiped && !didConnect ? Math.max(tried, now - JUST_NOW_MS) : tried;
+}
+
+/**
+ * When dialling an IP address, the client passes no server name, so Node checks the certificate against the address (up
+ * to Node 24, against `localhost`). The address may have been gossiped, so accept a certificate for any configured
+ * server.
+ */
+function tlsOptions(
+  tls: NonNullable<NatsEndpoint['tls']>,
+  servers: readonly string[],
+): NonNullable<ConnectionOptions['tls']> {
+  const given = servers.map((server) => server.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''));
+  const check = (host: string, certificate: PeerCertificate): Error | undefined => {
+    const error = checkServerIdentity(host, certificate);
+    if (error === undefined || (host !== 'localhost' && isIP(host) === 0)) return error;
+    return given.some((name) => checkServerIdentity(name, certificate) === undefined) ? undefined : error;
+  };
+  // The client passes all options on to Node, although its types list only some.
+  return { ...tls, ...{ checkServerIdentity: check } };
+}
+
+export const DIAL_MS = 3_000;
+const JUST_NOW_MS = 1_000;

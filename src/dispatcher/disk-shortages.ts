@@ -1,0 +1,128 @@
+/**
+ * Derives the cluster's disk space status from the voters' heartbeats: the best status that a quorum meets. So one full
+ * server blocks nothing, but if a quorum is nearly full, the cluster refuses work before the log and the state run out
+ * of space.
+ */
+
+import type { Clock } from '../base/clock.ts';
+import type { Log } from '../base/telemetry.ts';
+import { type ClusterShortage, isSameShortage, shortageText } from '../scheduler/state/model/disk-shortage.ts';
+import type { Shortage } from '../store/disk-space.ts';
+
+export interface DiskShortagesOptions {
+  readonly clock: Pick<Clock, 'monotonic'>;
+  readonly log: Pick<Log, 'info' | 'warn'>;
+  readonly voters: () => readonly string[];
+  /** Returns undefined for a node without a session, which is ignored until it has one. */
+  readonly nameOf: (node: string) => string | undefined;
+}
+
+interface DiskReport {
+  readonly shortage: Shortage | null;
+  readonly atMs: number;
+}
+
+/** A server that has been silent for ten heartbeats counts as having no space. */
+const REPORT_TTL_MS = 10_000;
+/** A successor must have been heard from this recently: a transfer to a dead server blocks writes for a while. */
+const SUCCESSOR_REPORT_MS = 2_500;
+/** By this time a new leader has heard from all live servers. */
+const SETTLE_MS = 3_000;
+
+export class DiskShortages {
+  readonly #options: DiskShortagesOptions;
+  readonly #reports = new Map<string, DiskReport>();
+  #sinceMs = 0;
+  /** The status that was last logged. */
+  #logged: ClusterShortage | null = null;
+
+  constructor(options: DiskShortagesOptions) {
+    this.#options = options;
+  }
+
+  /** Call when this server gains or loses leadership. */
+  restart(): void {
+    this.#reports.clear();
+    this.#sinceMs = this.#options.clock.monotonic();
+    this.#logged = null;
+  }
+
+  hear(node: string, shortage: Shortage | undefined): void {
+    if (!this.#options.voters().includes(node)) return;
+    this.#reports.set(node, { shortage: shortage ?? null, atMs: this.#options.clock.monotonic() });
+  }
+
+  /**
+   * If the leader's disk is nearly full, returns a voter with enough space to take over. Otherwise, or if there is
+   * none, returns undefined, so two full servers never pass leadership back and forth.
+   */
+  successorOf(leader: string): string | undefined {
+    const { clock, voters } = this.#options;
+    if (this.#reports.get(leader)?.shortage?.isScarce !== true) return undefined;
+    const sinceMs = clock.monotonic() - SUCCESSOR_REPORT_MS;
+    return voters().find((node) => {
+      const latest = this.#reports.get(node);
+      return latest !== undefined && latest.shortage === null && latest.atMs >= sinceMs;
+    });
+  }
+
+  /** Returns the status that should replace `noted`, or undefined if there is no change. */
+  update(recorded: ClusterShortage | null): ClusterShortage | null | undefined {
+    const found = this.#assess();
+    return found === undefined || isSameShortage(found, recorded) ? undefined : found;
+  }
+
+  /** Logs the recorded status whenever it changes, because an operator must act on it. */
+  report(recorded: ClusterShortage | null): void {
+    const { log } = this.#options;
+    if (isSameShortage(recorded, this.#logged)) return;
+    this.#logged = recorded;
+    if (recorded === null) return log.info('the servers have enough disk space again; accepting new jobs and runs');
+    const what = recorded.isScarce
+      ? 'scheduled runs are missed (shed) and no work starts'
+      : 'jobs cannot be added, enabled or run manually';
+    log.warn(`the servers are low on disk space (free: ${shortageText(recorded)}): ${what} until space is freed`);
+  }
+
+  #assess(): ClusterShortage | null | undefined {
+    const { clock, voters, nameOf } = this.#options;
+    const nowMs = clock.monotonic();
+    const electorate = voters();
+    const reports = electorate.flatMap((node) => {
+      const [latest, name] = [this.#reports.get(node), nameOf(node)];
+      if (latest === undefined || name === undefined || nowMs - latest.atMs > REPORT_TTL_MS) return [];
+      return [{ name, shortage: latest.shortage }];
+    });
+    const isSettled = nowMs - this.#sinceMs >= SETTLE_MS;
+    const grades = reports.map(({ shortage }) => gradeOf(shortage));
+    const grade = quorumGrade(grades, electorate.length, isSettled);
+    if (grade === undefined) return undefined;
+    if (grade === ENOUGH) return null;
+    const servers = reports
+      .flatMap(({ name, shortage }) => (shortage === null ? [] : [{ name, freeBytes: shortage.freeBytes }]))
+      .sort((left, right) => (left.name < right.name ? -1 : 1));
+    return { isScarce: grade === SCARCE, servers };
+  }
+}
+
+const ENOUGH = 0;
+const LOW = 1;
+const SCARCE = 2;
+
+function gradeOf(shortage: Shortage | null): number {
+  if (shortage === null) return ENOUGH;
+  return shortage.isScarce ? SCARCE : LOW;
+}
+
+/**
+ * Returns the best grade that a quorum of voters meets. Returns undefined if too few have reported, or if the leader is
+ * new and a missing report could change the result.
+ */
+function quorumGrade(reports: readonly number[], voters: number, isSettled: boolean): number | undefined {
+  const quorum = Math.floor(voters / 2) + 1;
+  const sorted = reports.toSorted((left, right) => left - right);
+  const grade = sorted[quorum - 1];
+  const missing = voters - reports.length;
+  const gradeAtBest = missing >= quorum ? ENOUGH : sorted[quorum - 1 - missing];
+  return isSettled || grade === gradeAtBest ? grade : undefined;
+}

@@ -1,0 +1,39 @@
+/** The data and callbacks that every client receives. */
+import type { ExecutorConfig } from '../../../jobs/options/option-reader.ts';
+import type { Task } from '../../executor.ts';
+
+/** The input of `client-call.worker.ts`. */
+export interface ClientWork {
+  readonly executor: string;
+  readonly config: ExecutorConfig;
+  readonly task: Pick<
+    Task,
+    | 'run'
+    | 'job'
+    | 'attempt'
+    | 'fence'
+    | 'scheduledAtMs'
+    | 'graceMs'
+    | 'traceparent'
+    | 'begunAtMs'
+    | 'parents'
+    | 'masked'
+  >;
+}
+
+export interface ClientContext {
+  readonly task: ClientWork['task'];
+  /** Headers for each message or request. They carry the trace context if tracing is on. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Unique to this attempt. */
+  readonly execution: string;
+  /** Stable across retries, so that receivers can deduplicate. */
+  readonly messageId: string;
+  /** Aborted when the attempt must stop. The thread then has at most the job's `grace` to finish. */
+  readonly signal: AbortSignal;
+  /** Appends a line to the output. */
+  readonly log: (...values: readonly unknown[]) => void;
+  /** Appends raw text to the output. */
+  readonly write: (text: string) => void;
+  readonly progress: (percent: number | null, text?: string) => void;
+}

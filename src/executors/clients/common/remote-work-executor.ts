@@ -1,0 +1,137 @@
+import { SystemClock } from '../../../base/system-clock.ts';
+import { endingOf, MEMORY_STOP } from '../../endings.ts';
+import type { Ending, Executor, OutputPart, OutputRange, ResumedRun, Task } from '../../executor.ts';
+import { Tail } from '../../tail.ts';
+
+export interface RemoteWorkOptions {
+  /** Runs the client, on a thread that may end before the remote work does. */
+  readonly clients: Executor;
+  /** Removes the remote resources of an attempt. */
+  readonly remove: (task: Task) => Promise<void>;
+  /** Removes the remote resources left by earlier boots of this node. By default, later attempts do that. */
+  readonly removeOld?: () => Promise<void>;
+  /** The work continues while the node is down and can be resumed. By default it ends with the node. */
+  readonly livesElsewhere?: boolean;
+}
+
+/** Suffix on an execution ID that tells the client only to remove that attempt's remote resources. */
+export const REMOVAL = '-removal';
+
+/** Removes remote resources by calling the client again, on another thread. */
+export function removeByClient(clients: Executor): RemoteWorkOptions['remove'] {
+  return (task) =>
+    new Promise((resolve) => clients.start({ ...task, execution: `${task.execution}${REMOVAL}` }, () => resolve()));
+}
+
+/** Timeout for removal. Anything that remains is left until the node's next start. */
+export const REMOVE_MS = 15_000;
+const CLOCK = new SystemClock();
+
+interface Running {
+  readonly task: Task;
+  readonly ended: (ending: Ending) => void;
+}
+
+/** Endings caused by a client failure, which reveal nothing about the remote work. */
+const CLIENT_FAILURES = new Set(['run host died', 'run host replaced', 'thread failed']);
+const FOLLOWS_MAX = 3;
+
+/** An executor for remote work that outlives its client. An attempt does not end until the work itself has. */
+export class RemoteWorkExecutor implements Executor {
+  readonly livesElsewhere: boolean;
+  readonly #options: RemoteWorkOptions;
+  readonly #running = new Map<string, Running>();
+  /** Finished work whose remote resources are kept until the node has persisted the result. */
+  readonly #unstored = new Map<string, Task>();
+  /** The node is stopping and leaves the remote work running. */
+  #isLeaving = false;
+
+  constructor(options: RemoteWorkOptions) {
+    this.#options = options;
+    this.livesElsewhere = options.livesElsewhere ?? false;
+  }
+
+  start(task: Task, ended: (ending: Ending) => void): void {
+    this.#running.set(task.execution, { task, ended });
+    this.#call(this.livesElsewhere ? { ...task, livesElsewhere: true } : task, CLOCK.now(), FOLLOWS_MAX);
+  }
+
+  /** During shutdown, the work keeps running and the next attempt takes it over. */
+  cancel(execution: string, graceMs: number): void {
+    if (!this.#isLeaving) return this.#options.clients.cancel(execution, graceMs);
+    const tail = new Tail(Number.POSITIVE_INFINITY);
+    tail.write(Buffer.from('carillon: the node is stopping; the next attempt will take over this work\n'));
+    queueMicrotask(() => this.#end(execution, endingOf(tail, { outcome: 'cancelled', reason: '' })));
+  }
+
+  read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
+    const { clients } = this.#options;
+    if (clients.read === undefined) answer(null);
+    else clients.read(wanted, answer);
+  }
+
+  /** Resumes nothing itself. Cleans up in the background so that startup is not delayed. */
+  async resume(): Promise<readonly ResumedRun[]> {
+    this.#options.removeOld?.().catch(() => {});
+    return [];
+  }
+
+  /** Detaches the attempts that would not be retried, so that the node's next boot resumes them. */
+  leave(): readonly string[] {
+    if (!this.livesElsewhere) return [];
+    this.#isLeaving = true;
+    const left = [...this.#running.values()].filter(({ task }) => task.isRetried !== true);
+    for (const { task } of left) this.#running.delete(task.execution);
+    return left.map(({ task }) => task.execution);
+  }
+
+  stored(executions: readonly string[]): void {
+    for (const execution of executions) {
+      const task = this.#unstored.get(execution);
+      this.#unstored.delete(execution);
+      // If removal fails, the next attempt finds the Job, or Kubernetes deletes it once it has finished.
+      if (task !== undefined) this.#options.remove(task).catch(() => {});
+    }
+  }
+
+  close(): Promise<void> {
+    this.#isLeaving ||= this.livesElsewhere;
+    return this.#options.clients.close();
+  }
+
+  #call(task: Task, begunAtMs: number, follows: number): void {
+    const { execution } = task;
+    this.#options.clients.start(task, (ending) => {
+      // Detached: the node's next boot resumes it.
+      if (!this.#running.has(execution)) return;
+      if (this.livesElsewhere && !this.#isLeaving && follows > 0 && CLIENT_FAILURES.has(ending.reason))
+        return this.#call({ begunAtMs, ...task }, begunAtMs, follows - 1);
+      // An exit code means that the work exited by itself, unless the client was killed for using too much memory.
+      const hasEnded = ending.exitCode !== null && ending.reason !== MEMORY_STOP.reason;
+      const isOver = ending.outcome === 'succeeded' || hasEnded;
+      if (isOver && this.livesElsewhere) this.#unstored.set(execution, task);
+      if (isOver || this.#isLeaving) this.#end(execution, ending);
+      else void this.#remove(task).then(() => this.#end(execution, ending));
+    });
+  }
+
+  #end(execution: string, ending: Ending): void {
+    const running = this.#running.get(execution);
+    this.#running.delete(execution);
+    running?.ended(ending);
+  }
+
+  /** Always resolves within `REMOVE_MS`. The next boot finds anything that could not be removed. */
+  #remove(task: Task): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = CLOCK.after(REMOVE_MS, resolve);
+      this.#options
+        .remove(task)
+        .catch(() => {})
+        .finally(() => {
+          timer.cancel();
+          resolve();
+        });
+    });
+  }
+}

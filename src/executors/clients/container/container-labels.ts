@@ -1,0 +1,49 @@
+/** Labels that identify a container's owner. */
+import type { ClientContext } from '../common/client-context.ts';
+
+type Labels = Readonly<Record<string, string>>;
+
+/** Environment variables that identify the node and its boot to the client host. */
+export const OWNER_VARIABLE = 'CARILLON_CONTAINER_OWNER';
+export const BOOT_VARIABLE = 'CARILLON_CONTAINER_LIFE';
+const NODE_LABEL = 'carillon.node';
+export const BOOT_LABEL = 'carillon.life';
+
+export interface ContainerLabels {
+  readonly all: Labels;
+  /** Shared by all attempts for one target of a run. Runs of other clusters may match too. */
+  readonly ofTarget: Labels;
+}
+
+/** Clusters may share an engine and use the same run IDs. */
+export function clusterOf(environment: Readonly<Record<string, string | undefined>>): string {
+  return environment[OWNER_VARIABLE]?.split('/')[0] ?? '';
+}
+
+export function clusterIn(labels: Labels): string {
+  return clusterOf({ [OWNER_VARIABLE]: labels[NODE_LABEL] });
+}
+
+export function labelsOf(
+  { execution, task }: Pick<ClientContext, 'execution' | 'task'>,
+  environment: Readonly<Record<string, string | undefined>>,
+): ContainerLabels {
+  const ofTarget = { 'carillon.target': execution.slice(0, -`-${task.attempt}`.length) };
+  const { node, life } = nodeLabels(environment);
+  return { ofTarget, all: { ...ofTarget, ...ofExecution(execution), ...node, ...life, 'carillon.job': task.job } };
+}
+
+export function ofExecution(execution: string): Labels {
+  return { 'carillon.execution': execution };
+}
+
+/** Returns the labels for the node and for its current boot. */
+export function nodeLabels(environment: Readonly<Record<string, string | undefined>>): {
+  readonly node: Labels;
+  readonly life: Labels;
+} {
+  return {
+    node: { [NODE_LABEL]: environment[OWNER_VARIABLE] ?? '' },
+    life: { [BOOT_LABEL]: environment[BOOT_VARIABLE] ?? '' },
+  };
+}

@@ -1,0 +1,205 @@
+/** Builds the Kubernetes Job for an attempt, from the short form or from the user's manifest. */
+import { sha256Hex } from '../../../base/hash.ts';
+import type { KUBERNETES } from '../../../jobs/executor-kinds/kubernetes-kind.ts';
+import type { OptionValues } from '../../../jobs/options/option.ts';
+import { AttemptFailure } from '../../attempt-failure.ts';
+import type { ClientContext } from '../common/client-context.ts';
+import { REMOVAL } from '../common/remote-work-executor.ts';
+
+export type KubernetesOptions = OptionValues<typeof KUBERNETES.options>;
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface JobManifest extends Fields {
+  readonly metadata: Fields & { readonly name: string; readonly namespace?: string };
+}
+
+/**
+ * TTL of a finished Job, overriding the manifest. Keeps the outcome readable, and cleans up if the node never returns.
+ */
+const KEPT_SECONDS = 3_600;
+/**
+ * Kubernetes creates this file in every container and reports 4 KiB of it on termination:
+ * https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/
+ */
+const REPORT_PATH = '/dev/termination-log';
+const REPORT = 'CARILLON_REPORT';
+const TARGET = 'carillon.dev/target';
+const ATTEMPT = 'carillon.dev/attempt';
+const CLUSTER = 'carillon.dev/cluster';
+const WORK = 'carillon.dev/work';
+
+export interface JobContext extends Pick<ClientContext, 'execution' | 'task'> {
+  /** Clusters may share a namespace and use the same run IDs. */
+  readonly cluster: string;
+}
+
+type Labels = Readonly<Record<string, string>>;
+
+/** Selects the Jobs and pods of all attempts for one target of a run. */
+export function targetSelector(context: JobContext): string {
+  return `${TARGET}=${targetOf(context)}`;
+}
+
+/** Filters out objects of other clusters and later attempts. Jobs from older builds have no cluster label. */
+export function isOwn(labels: Labels = {}, { cluster, task }: JobContext): boolean {
+  return (labels[CLUSTER] ?? labelFrom(cluster)) === labelFrom(cluster) && Number(labels[ATTEMPT]) <= task.attempt;
+}
+
+/** Whether an earlier attempt's Job was created with the same options. */
+export function hasSameOptions(labels: Labels = {}, options: KubernetesOptions): boolean {
+  return labels[WORK] === workLabel(options);
+}
+
+function workLabel(options: KubernetesOptions): string {
+  return sha256Hex(JSON.stringify(options)).slice(0, 16);
+}
+
+/** Label values must start and end with a letter or digit. */
+function labelFrom(cluster: string): string {
+  return cluster.replace(/^[-_]+|[-_]+$/g, '');
+}
+
+function targetOf({ execution, task }: JobContext): string {
+  return execution.replace(REMOVAL, '').slice(0, -`-${task.attempt}`.length);
+}
+
+/** Deterministic per attempt, so that a retried request cannot create a second Job. */
+export function nameOf({ cluster, execution, task }: JobContext): string {
+  return `${slugOf(task.job)}-${sha256Hex(`${cluster}/${execution}`).slice(0, 10)}`;
+}
+
+export function jobManifest(
+  options: KubernetesOptions,
+  context: JobContext,
+  variables: Readonly<Record<string, string>>,
+  readYaml: (text: string) => unknown,
+): JobManifest {
+  const given =
+    options.manifest === ''
+      ? shortForm(options, variables, context.task.masked)
+      : readManifest(options.manifest, readYaml);
+  const [metadata, spec] = [fieldsIn(given, 'metadata'), fieldsIn(given, 'spec')];
+  const template = fieldsIn(spec, 'template');
+  const pod = fieldsIn(template, 'spec');
+  const { generateName: _prefix, ...others } = metadata;
+  const ownerLabels = {
+    [TARGET]: targetOf(context),
+    [ATTEMPT]: String(context.task.attempt),
+    [CLUSTER]: labelFrom(context.cluster),
+  };
+  const podMetadata = fieldsIn(template, 'metadata');
+  return {
+    ...given,
+    metadata: {
+      ...others,
+      name: nameOf(context),
+      labels: { ...fieldsIn(metadata, 'labels'), ...ownerLabels, [WORK]: workLabel(options) },
+    },
+    spec: {
+      // Carillon handles retries itself.
+      backoffLimit: 0,
+      ...spec,
+      ttlSecondsAfterFinished: KEPT_SECONDS,
+      template: {
+        ...template,
+        metadata: { ...podMetadata, labels: { ...fieldsIn(podMetadata, 'labels'), ...ownerLabels } },
+        spec: {
+          restartPolicy: 'Never',
+          terminationGracePeriodSeconds: Math.ceil(context.task.graceMs / 1_000),
+          ...pod,
+          ...(Array.isArray(pod['containers'])
+            ? { containers: withReport(pod['containers'] as readonly Fields[]) }
+            : {}),
+        },
+      },
+    },
+  };
+}
+
+/** The first container does the work. Points `CARILLON_REPORT` at its termination message path. */
+function withReport([work, ...others]: readonly Fields[]): readonly Fields[] {
+  if (work === undefined) return others;
+  const { env, terminationMessagePath: path } = work;
+  const given = Array.isArray(env) ? (env as readonly { readonly name?: unknown }[]) : [];
+  const report = { name: REPORT, value: typeof path === 'string' && path !== '' ? path : REPORT_PATH };
+  const isNamed = given.some(({ name }) => name === REPORT);
+  return [{ ...work, env: isNamed ? given : [...given, report] }, ...others];
+}
+
+function shortForm(
+  options: KubernetesOptions,
+  variables: Readonly<Record<string, string>>,
+  secrets: readonly string[] = [],
+): Fields {
+  const { image, command, env, service_account: account, mem_limit: memory } = options;
+  const container = {
+    name: 'job',
+    image: image.trim(),
+    ...(command.length === 0 ? {} : { command }),
+    env: Object.entries({ ...variables, ...env }).map(([name, value]) => ({
+      name,
+      value: Object.hasOwn(env, name) ? escapeSecrets(value, secrets) : escapeVariables(value),
+    })),
+    ...(memory === null ? {} : { resources: { limits: { memory: String(memory) } } }),
+  };
+  const spec = { containers: [container], ...(account === '' ? {} : { serviceAccountName: account }) };
+  return { apiVersion: 'batch/v1', kind: 'Job', spec: { template: { spec } } };
+}
+
+/** Escapes `$`, because Kubernetes expands `$(NAME)` in values and reads `$$` as `$`. */
+function escapeVariables(text: string): string {
+  return text.replaceAll('$', '$$$$');
+}
+
+/** Escapes only the secrets in a value, so that the user's own variable references still expand. */
+function escapeSecrets(text: string, secrets: readonly string[]): string {
+  const [longest, ...others] = secrets
+    .filter((secret) => secret.includes('$'))
+    .sort((left, right) => right.length - left.length);
+  if (longest === undefined) return text;
+  return text
+    .split(longest)
+    .map((part) => escapeSecrets(part, others))
+    .join(escapeVariables(longest));
+}
+
+function readManifest(text: string, readYaml: (text: string) => unknown): Fields {
+  let found: unknown;
+  try {
+    found = readYaml(text);
+  } catch (error) {
+    throw new AttemptFailure('bad configuration', `kubernetes: manifest: ${(error as Error).message}`);
+  }
+  const fields = (found ?? {}) as Fields;
+  const { kind } = fields;
+  if (kind === 'Job') return fields;
+  if (kind === 'CronJob') return jobOfCronJob(fields);
+  throw new AttemptFailure(
+    'bad configuration',
+    `kubernetes: manifest: kind must be Job or CronJob, not ${String(kind)}`,
+  );
+}
+
+/** Extracts the Job template. The CronJob's schedule is ignored in favour of Carillon's. */
+function jobOfCronJob(fields: Fields): Fields {
+  const template = fieldsIn(fieldsIn(fields, 'spec'), 'jobTemplate');
+  const { namespace } = fieldsIn(fields, 'metadata');
+  const metadata = { ...(namespace === undefined ? {} : { namespace }), ...fieldsIn(template, 'metadata') };
+  return { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: template['spec'] };
+}
+
+function fieldsIn(fields: Fields, name: string): Fields {
+  const found = fields[name];
+  return found !== null && typeof found === 'object' ? (found as Fields) : {};
+}
+
+/** Kubernetes names allow fewer characters than job names. */
+function slugOf(job: string): string {
+  return (
+    job
+      .replace(/[^a-z0-9]+/g, '-')
+      .replace(/^-+|-+$/g, '')
+      .slice(0, 40)
+      .replace(/-+$/, '') || 'carillon'
+  );
+}

@@ -1,0 +1,141 @@
+/** The node's connection to a run host left by an earlier boot. The host's side is `system-host-detachment.ts`. */
+import type { Socket } from 'node:net';
+import { warnIfSlow } from '../../base/log/slow-start.ts';
+import { SystemClock } from '../../base/system-clock.ts';
+import type { Log } from '../../base/telemetry.ts';
+import { failedEnding } from '../endings.ts';
+import type { Ending, OutputPart, OutputRange, ResumedRun } from '../executor.ts';
+import { toMachineMs } from '../hosts/system-machine-clock.ts';
+import { isStartedBy, listProcesses, signal } from '../hosts/system-processes.ts';
+import { type DetachedRun, encodeLine, type FromDetachedHost, type ToDetachedHost } from './detached-host-protocol.ts';
+import { connectTo, readMessages, socketsIn } from './system-host-sockets.ts';
+
+/** A host responds immediately unless the machine is overloaded. */
+const RESPONSE_TIMEOUT_MS = 60_000;
+const CLOSE_MS = 10_000;
+/** Limit on pending output reads. */
+const PENDING_READS_MAX = 10_000;
+
+export async function findDetachedHosts(folder: string, log: Log): Promise<readonly DetachedHost[]> {
+  const clock = new SystemClock({ unref: true });
+  const found = await Promise.all(
+    socketsIn(folder).map(async (name) => {
+      const socket = await connectTo(folder, name);
+      if (socket === null) return null;
+      const host = new DetachedHost(socket);
+      if (await warnIfSlow({ clock, log }, 'the jobs left running before the restart', host.hasAnswered)) return host;
+      log.warn('a run host from before the restart is not responding: its runs are lost', { socket: name });
+      return null;
+    }),
+  );
+  return found.filter((host) => host !== null);
+}
+
+export class DetachedHost {
+  readonly #socket: Socket;
+  readonly #open = new Map<string, { readonly run: DetachedRun; readonly ended: (ending: Ending) => void }>();
+  readonly #closed: Promise<void>;
+  /** Resolves to false if the host does not list its runs. */
+  readonly hasAnswered: Promise<boolean>;
+  readonly #pendingReads = new Map<number, (part: OutputPart | null) => void>();
+  /** Starts from the clock so that late responses to earlier boots cannot match a new request ID. */
+  #lastReadId = Date.now();
+  #runs: readonly ResumedRun[] = [];
+  #isReleased = false;
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    this.#closed = new Promise((resolve) => socket.once('close', () => resolve()));
+    this.hasAnswered = new Promise((resolve) => {
+      const timer = setTimeout(() => socket.destroy(), RESPONSE_TIMEOUT_MS);
+      readMessages<FromDetachedHost>(socket, (message) => {
+        this.#onMessage(message);
+        if (message.type !== 'runs') return;
+        clearTimeout(timer);
+        resolve(true);
+      });
+      socket.on('close', () => {
+        clearTimeout(timer);
+        resolve(false);
+        this.#onGone();
+      });
+    });
+  }
+
+  /** The runs that the host had when it was found. */
+  get runs(): readonly ResumedRun[] {
+    return this.#runs;
+  }
+
+  has(execution: string): boolean {
+    return this.#open.has(execution);
+  }
+
+  cancel(execution: string, graceMs: number): void {
+    this.#send({ type: 'cancel', execution, graceMs });
+  }
+
+  read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
+    if (this.#pendingReads.size >= PENDING_READS_MAX) return answer(null);
+    const question = ++this.#lastReadId;
+    this.#pendingReads.set(question, answer);
+    this.#send({ type: 'read', question, wanted });
+  }
+
+  keptUntil(untilMs: number): void {
+    if (!this.#isReleased && !this.#socket.destroyed) this.#send({ type: 'kept-until', untilMs: toMachineMs(untilMs) });
+  }
+
+  stored(executions: readonly string[]): void {
+    if (!this.#isReleased && !this.#socket.destroyed) this.#send({ type: 'stored', executions });
+  }
+
+  /** Detaches the remaining runs again and returns their executions. */
+  leave(): readonly string[] {
+    const left = [...this.#open.keys()];
+    this.#isReleased = true;
+    this.#open.clear();
+    this.#socket.end();
+    return left;
+  }
+
+  /** Terminates the host's runs. */
+  async close(): Promise<void> {
+    if (this.#isReleased || this.#socket.destroyed) return;
+    this.#send({ type: 'end' });
+    const timer = setTimeout(() => this.#socket.destroy(), CLOSE_MS);
+    await this.#closed;
+    clearTimeout(timer);
+  }
+
+  #send(message: ToDetachedHost): void {
+    this.#socket.write(encodeLine(message));
+  }
+
+  #onMessage(message: FromDetachedHost): void {
+    if (message.type === 'runs') {
+      this.#runs = message.runs.map((run) => {
+        const ending = new Promise<Ending>((ended) => this.#open.set(run.execution, { run, ended }));
+        return { ...run, ending };
+      });
+    } else if (message.type === 'ended') {
+      this.#open.get(message.execution)?.ended(message.ending);
+      this.#open.delete(message.execution);
+    } else if (message.type === 'part') {
+      this.#pendingReads.get(message.question)?.(message.part);
+      this.#pendingReads.delete(message.question);
+    }
+  }
+
+  /** The host has exited, so nothing supervises its children any more. */
+  #onGone(): void {
+    for (const answer of this.#pendingReads.values()) answer(null);
+    this.#pendingReads.clear();
+    const processes = this.#open.size === 0 ? [] : listProcesses();
+    for (const { run, ended } of this.#open.values()) {
+      for (const one of processes) if (isStartedBy(one, run.execution, run.nodePid)) signal(one.pid, 'SIGKILL');
+      ended(failedEnding('run host died'));
+    }
+    this.#open.clear();
+  }
+}

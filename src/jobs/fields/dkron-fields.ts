@@ -1,0 +1,118 @@
+/** The job fields that Carillon shares with Dkron, under Dkron's names. */
+
+import { choice, count, flag, mapOf, orNull, text, texts, time } from '../values/field-types.ts';
+import { executorConfig, executorName } from './executor-config.ts';
+import { field } from './field.ts';
+
+/** The range that Dkron clients can send. The value is stored as given, but `RETRIES_MADE_MAX` caps actual retries. */
+const RETRIES_MAX = 0xffff_ffff;
+
+export const DKRON_FIELDS = {
+  name: field({
+    json: 'name',
+    kind: text,
+    standard: '',
+    standardText: 'required',
+    meaning: 'unique name: lower-case letters of any alphabet, digits, `_` and `-`; at most 255 bytes',
+  }),
+  displayName: field({ json: 'displayname', kind: text, standard: '', meaning: 'display name' }),
+  timezone: field({
+    json: 'timezone',
+    kind: text,
+    standard: '',
+    standardText: "the cluster's, `UTC`",
+    meaning: 'IANA time zone of the schedule, such as `Europe/London`',
+  }),
+  schedule: field({
+    json: 'schedule',
+    kind: text,
+    standard: '',
+    standardText: 'required',
+    meaning:
+      'cron expression or descriptor, such as `0 3 * * *`, `@every 5m` or `@hourly`; optional for a job with a parent',
+  }),
+  owner: field({ json: 'owner', kind: text, standard: '', meaning: 'person or team responsible for the job' }),
+  ownerEmail: field({
+    json: 'owner_email',
+    kind: text,
+    standard: '',
+    meaning: "email address of the owner, who receives the job's notifications",
+  }),
+  disabled: field({
+    json: 'disabled',
+    kind: flag,
+    standard: false,
+    meaning:
+      'turns the schedule off. A disabled job also rejects manual runs, unless it has a parent (as in Dkron). Its waiting runs start once it is enabled',
+  }),
+  tags: field({
+    json: 'tags',
+    kind: texts,
+    standard: null,
+    standardText: 'none: every node',
+    meaning:
+      'selects nodes that have all of these tags; `web:1` means one node with the value `web`, and `!web` means nodes without it',
+    option: 'tag',
+  }),
+  metadata: field({ json: 'metadata', kind: texts, standard: null, meaning: 'labels for finding and filtering jobs' }),
+  retries: field({
+    json: 'retries',
+    kind: count(0, RETRIES_MAX),
+    standard: 0,
+    meaning:
+      'how many times to retry an attempt that failed or timed out (at most 1,000 retries are made). An attempt can ask for a longer delay than `retry` sets, up to one day',
+  }),
+  parentJob: field({
+    json: 'parent_job',
+    kind: text,
+    standard: '',
+    meaning: 'run after each successful run of this parent job, instead of on a schedule',
+  }),
+  processors: field({
+    json: 'processors',
+    kind: mapOf(orNull(texts, {}), { type: 'object', allowed: 'an object of objects' }),
+    standard: null,
+    meaning:
+      'output processors that receive the full output of each attempt, by name with their options, such as `{"files": {}}`',
+  }),
+  concurrency: field({
+    json: 'concurrency',
+    // Dkron clients may send '' and expect to read it back.
+    kind: choice('allow', 'forbid', '', 'queue', 'replace', 'queue-all'),
+    standard: 'allow',
+    meaning:
+      'what to do with a scheduled time or an event while the job has an active run: run it anyway (`allow`), skip it (`forbid`), wait until no run is active (`queue`), or replace the active run (`replace`). `queue-all` also queues manual and event-triggered runs, in order. For a queued run, `start_within` counts from its turn',
+    valueLevels: { queue: 4, replace: 4, 'queue-all': 9 },
+  }),
+  executor: field({
+    json: 'executor',
+    kind: executorName,
+    standard: '',
+    meaning: 'the [executor](executors.md) that runs the job',
+  }),
+  executorConfig: field({
+    json: 'executor_config',
+    kind: executorConfig,
+    standard: null,
+    meaning: "executor options; all values are strings, except a function's `input`, which can be any JSON",
+  }),
+  ephemeral: field({
+    json: 'ephemeral',
+    kind: flag,
+    standard: false,
+    meaning: 'delete the job after its first successful run',
+  }),
+  startsAtMs: field({
+    json: 'starts_at',
+    kind: time,
+    standard: null,
+    meaning:
+      "scheduled times before this are skipped. A time without an offset, such as `2026-12-24 18:00`, is in the job's time zone",
+  }),
+  expiresAtMs: field({
+    json: 'expires_at',
+    kind: time,
+    standard: null,
+    meaning: 'scheduled times after this are skipped; same format as `starts_at`',
+  }),
+} as const;

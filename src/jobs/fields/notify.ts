@@ -1,0 +1,40 @@
+/** The job field `notify`: which events to report and to whom, in addition to the servers' notification rules. */
+
+import { HAPPENINGS, type Happening } from '../happening.ts';
+import { count, duration, type FieldType, names, objectOf, orNumericString, words } from '../values/field-types.ts';
+import { parseRecipients } from './recipients.ts';
+
+export interface Notify {
+  /** Default: problems and recoveries. */
+  readonly on?: readonly Happening[];
+  /** Channels from the servers' rules file, and email addresses. Default: the owner's address. */
+  readonly to?: readonly string[];
+  /** Notify people only after this many consecutive failures. Default: 1. */
+  readonly after?: number;
+  /** A run that takes longer is reported as `slow`. By default, the threshold is derived from recent runs. */
+  readonly slowerThanMs?: number;
+}
+
+const FAILURES_MAX = 1_000;
+const RECEIVERS_MAX = 100;
+const RECEIVERS = `a list of 1 to ${RECEIVERS_MAX} names or email addresses`;
+
+const parts = objectOf({
+  on: words(...(Object.keys(HAPPENINGS) as Happening[])),
+  // Email addresses are stored without display names.
+  to: names(parseRecipients, RECEIVERS_MAX, RECEIVERS, true),
+  after: orNumericString(count(1, FAILURES_MAX)),
+  slower_than: duration(),
+});
+
+export const notify: FieldType<Notify> = {
+  ...parts,
+  read(value, field, faults) {
+    const read = parts.read(value, field, faults);
+    if (read === undefined) return undefined;
+    const { slower_than: slowerThanMs, ...rest } = read;
+    return { ...rest, ...(slowerThanMs === undefined ? {} : { slowerThanMs }) };
+  },
+  write: ({ slowerThanMs, ...rest }) =>
+    parts.write({ ...rest, ...(slowerThanMs === undefined ? {} : { slower_than: slowerThanMs }) }),
+};

@@ -1,0 +1,118 @@
+/** Human-readable descriptions of outcomes, shared by the API, the command line and the web UI. */
+import { BLACKOUT, NODE_STOPPED } from '../execution.ts';
+import type { FireReason } from '../fire.ts';
+
+/** Why a scheduled time did not run. */
+export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
+  '': 'nobody noted why',
+  overlap: 'another run of the job was open, and its concurrency does not let two run at once',
+  stopped: 'its run was stopped before it began',
+  paused: 'the job was paused',
+  disabled: 'the job was disabled',
+  'not-yet': 'it lies before the starts_at of the job',
+  calendar: 'one of its calendars is closed then',
+  expired: 'it lies after the end of the schedule (expires_at, max_runs)',
+  limit: 'too few units of a limit that it shares were free for it in time (start_within)',
+  'window-passed': 'no server could decide, or no node could be told, until it was more than a minute late',
+  parents: 'another job that it waits for (after) had not ended as it should in time',
+  'no-target': 'no node had a free slot for it in time (start_within)',
+  restored: 'it was due after the backup that the cluster was restored from, or its run was waiting then',
+  quarantined: 'the job was quarantined after an internal error',
+  shed: 'too many runs were waiting already, or the disks were nearly full',
+};
+
+/** What a pending run can be waiting for. */
+export const BLOCKERS = [
+  ...(['paused', 'disabled', 'blackout', 'quarantined', 'parents', 'overlap'] as const),
+  ...(['limit', 'rate', 'executor', 'node', 'slot'] as const),
+] as const;
+export type Blocker = (typeof BLOCKERS)[number];
+
+/** What a pending run is waiting for, by reason. A run without a reason is waiting for a free slot. */
+export const WAIT_DESCRIPTIONS = {
+  overlap: 'for the other runs of the job to end',
+  limit: 'for a limit that it shares with other runs',
+  paused: 'until the pause of its job is over',
+  disabled: 'until its job is enabled',
+  blackout: 'for the end of a blackout, in which its job must not run',
+  quarantined: 'until its job is released from quarantine',
+} as const;
+
+/** Suffixes for "after each success of <parent>" that explain, by the parent's status, why it triggers no child. */
+export const PARENT_STATUS_SUFFIXES: Readonly<Record<string, string>> = {
+  missing: ', and there is no such job',
+  disabled: ', which is disabled',
+  failed: ', whose last run failed',
+  partially_failed: ', whose last run failed on some nodes',
+};
+
+/** The outcome of an attempt, as it appears in API responses. */
+export interface AttemptEnding {
+  /** Null while the attempt is active. */
+  readonly outcome: string | null;
+  readonly reason: string;
+  readonly exit_code: number | null;
+  readonly signal: string | null;
+}
+
+/** Returns the attempt that explains a failed run: the last one on the first node where the run did not succeed. */
+export function decisiveAttempt<Attempt extends { readonly attempt: number }>(
+  attempts: readonly Attempt[],
+  outcomeOf: (attempt: Attempt) => string | null,
+): Attempt | undefined {
+  return attempts.find((one, at) => outcomeOf(one) !== 'succeeded' && (attempts[at + 1]?.attempt ?? 1) === 1);
+}
+
+/** Describes how an attempt ended, such as `exit code 3`. */
+export function describeEnding({ outcome, exit_code: code, signal, reason }: AttemptEnding): string {
+  if (reason === NODE_STOPPED) return 'its node stopped';
+  if (reason === BLACKOUT) return 'was ended, since its job must not run then (blackout)';
+  switch (outcome) {
+    case null:
+      return 'runs';
+    case 'succeeded':
+      return 'succeeded';
+    case 'lost':
+      return hasLostNode(reason) ? 'its node died' : reason;
+    case 'timed-out':
+      return `took too long and was ended${/^time limit of \d+ ms(: .*)$/s.exec(reason)?.[1] ?? ''}`;
+    case 'cancelled':
+      return 'was stopped';
+    case 'refused':
+      return `was refused by the node${reason === '' ? '' : `: ${reason}`}`;
+    default:
+      // A specific reason is more informative than the exit status.
+      if (reason !== '' && !/^(?:exit status|signal) /.test(reason)) return reason;
+      if (signal !== null) return `ended by ${signal}`;
+      if (code !== null && code !== 0) return `exit code ${code}`;
+      return reason === '' ? outcome : reason;
+  }
+}
+
+/** Remote work can be lost while its node is alive. The executor then gives a reason that starts with "its". */
+export function hasLostNode(reason: string): boolean {
+  return !reason.startsWith('its ');
+}
+
+/** Describes the process that keeps an attempt running after its main process has exited. */
+export function describeOutputHolder({ name, pid }: { readonly name: string; readonly pid: number | null }): string {
+  const holder = pid === null ? 'another process, which has left the run,' : `${name} (process ${pid})`;
+  return `its first process has ended, but ${holder} still holds its output open`;
+}
+
+/** Describes the nodes that a run on all nodes skipped. `nodes` may list only the first few of `count`. */
+export function describeSkippedNodes({
+  nodes,
+  count,
+}: {
+  readonly nodes: readonly string[];
+  readonly count: number;
+}): string {
+  const others = count > nodes.length ? ` and ${count - nodes.length} more` : '';
+  return `left out, since an earlier run went on there: ${nodes.join(', ')}${others}`;
+}
+
+/** Describes the reason of a run or a fire. A reason that is not a known code is already a sentence. */
+export function describeReason(reason: string): string {
+  return Object.hasOwn(FIRE_WORDS, reason) ? FIRE_WORDS[reason as FireReason] : reason;
+}

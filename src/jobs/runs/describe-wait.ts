@@ -1,0 +1,110 @@
+/** Explains why a run is waiting or was missed: which nodes were unavailable, or which limits were exhausted. */
+import type { LiveNode } from '../job-check.ts';
+import { matchesTags, parseTags, type Tags } from '../placement/placement.ts';
+import type { NodeShortage } from '../run.ts';
+import { type Blocker, describeReason, WAIT_DESCRIPTIONS } from './describe-outcome.ts';
+
+/** What the leader recorded when it could not place the run, plus the context needed to explain it. */
+export interface WaitContext {
+  readonly lack: NodeShortage | undefined;
+  /** The job's tags, including their counts. */
+  readonly tags: Tags | null;
+  /** The job's executor. If absent, generic wording is used. */
+  readonly executor?: string;
+  /** The node that the run is pinned to, if any. */
+  readonly node?: string;
+  /** Null if this server does not know the live nodes yet. */
+  readonly nodes: readonly Pick<LiveNode, 'tags'>[] | null;
+  /** Concurrency limits with too few free units for the job. Absent if they were not checked. */
+  readonly limits?: readonly ExhaustedLimit[];
+  /** Set if the run is blocked because its job is paused, disabled or in a blackout. */
+  readonly heldBy?: 'paused' | 'disabled' | 'blackout' | 'quarantined';
+  /** Parent jobs that have not yet finished with the required outcome. */
+  readonly parents?: readonly string[];
+}
+
+export interface ExhaustedLimit {
+  readonly name: string;
+  /** Set (such as `100/minute`) if the rate limit is exhausted, rather than the units. */
+  readonly rate?: string;
+  /** The runs that hold its units, limited to those that the caller may see. */
+  readonly holders: readonly { readonly run: string; readonly job: string }[];
+}
+
+/** Returns what a pending run is waiting for, as a phrase to follow "waits". */
+export function describeWait(reason: string, context: WaitContext): string {
+  const { limits = [], heldBy, parents = [], node, lack } = context;
+  if (heldBy !== undefined) return WAIT_DESCRIPTIONS[heldBy];
+  if (parents.length > 0) return `for the end of ${parents.join(' and ')}`;
+  if (limits.length > 0) return limits.map(describeLimitWait).join(' and ');
+  if (node !== undefined && reason !== 'overlap') return `for a free slot on ${node}, which alone may run it`;
+  const isNoneAble = lack !== undefined && lack.matching === (lack.incapable ?? 0);
+  const place = isNoneAble ? 'for a node' : 'for a node with a free slot';
+  return `${(WAIT_DESCRIPTIONS as Readonly<Record<string, string>>)[reason] ?? place}${describeNodeShortage(context)}`;
+}
+
+/** What a pending run waits for, as a code. */
+export function blockerOf(reason: string, { limits = [], heldBy, parents = [], lack }: WaitContext): Blocker {
+  if (heldBy !== undefined) return heldBy;
+  if (parents.length > 0) return 'parents';
+  if (limits.length > 0) return limits.every(({ rate }) => rate !== undefined) ? 'rate' : 'limit';
+  if (reason === 'overlap' || reason === 'limit') return reason;
+  if (lack?.matching === 0) return 'node';
+  return lack !== undefined && lack.matching === lack.incapable ? 'executor' : 'slot';
+}
+
+const HOLDERS_MAX = 3;
+
+function describeLimitWait({ name, rate, holders }: ExhaustedLimit): string {
+  if (rate !== undefined) return `for the rate of the limit ${name}, ${rate}`;
+  if (holders.length === 0) return `for units of the limit ${name}`;
+  const shown = holders.slice(0, HOLDERS_MAX).map(({ run, job }) => `run ${run} of job ${job}`);
+  const more = holders.length > HOLDERS_MAX ? [`${holders.length - HOLDERS_MAX} more`] : [];
+  return `for units of the limit ${name}, held by ${[...shown, ...more].join(' and ')}`;
+}
+
+/** Explains a missed or skipped scheduled time, or a run that could not start. */
+export function describeMiss(reason: string, context: WaitContext): string {
+  const { matching = 1, incapable } = context.lack ?? {};
+  if (matching === 0 && reason === 'no-target') return missingTags(context);
+  if (matching === incapable && reason === 'no-target') return noExecutor(context);
+  const { parents = [] } = context;
+  if (reason === 'parents')
+    return `${describeReason(reason)}${parents.length === 0 ? '' : `: ${parents.join(' or ')}`}`;
+  const [limit, ...others] = context.limits ?? [];
+  if (reason === 'limit' && limit !== undefined && others.length === 0)
+    return `too few units of the limit ${limit.name} were free for it in time (start_within)`;
+  return `${describeReason(reason)}${describeNodeShortage(context)}`;
+}
+
+/** Returns a suffix that explains why no node was available, or ''. */
+export function describeNodeShortage(context: WaitContext): string {
+  if (context.lack === undefined) return '';
+  const { matching, full, drained, incapable = 0 } = context.lack;
+  if (matching === 0) return `: ${missingTags(context)}`;
+  if (matching === incapable) return `: ${noExecutor(context)}`;
+  const parts = [
+    ...(full === 0 ? [] : [`${full} full`]),
+    ...(drained === 0 ? [] : [`${drained} drained`]),
+    ...(incapable === 0 ? [] : [`${incapable} without its executor`]),
+  ];
+  const nodes = `${matching} ${matching === 1 ? 'node' : 'nodes'} had its tags`;
+  const last = parts.pop();
+  return `: ${nodes}${last === undefined ? '' : `, ${parts.length === 0 ? '' : `${parts.join(', ')} and `}${last}`}`;
+}
+
+function noExecutor({ executor }: WaitContext): string {
+  if (executor === 'worker') return 'no program that works for the job was there';
+  return 'no node that was there had the executor of the job';
+}
+
+/** Lists only the tags that no node currently has, if there are any; otherwise all required tags. */
+function missingTags({ tags, nodes }: WaitContext): string {
+  const parsed = parseTags(tags);
+  const wanted = parsed.type === 'tags' ? Object.entries(parsed.conditions) : [];
+  if (wanted.length === 0) return 'no node with slots was there';
+  const missing = wanted.filter(([tag, value]) => !nodes?.some((node) => matchesTags(node, { [tag]: value })));
+  const named = missing.length === 0 || nodes === null ? wanted : missing;
+  const text = named.map(([tag, value]) => `${tag}=${value}`).join(' and ');
+  return `no node matched the ${named.length === 1 ? 'tag' : 'tags'} ${text}`;
+}

@@ -1,0 +1,84 @@
+/** Merges an `on_same_key: update` or `postpone` request into the overrides of the waiting run. */
+
+import { kindOf, takesJson } from '../executor-kinds/executor-kinds.ts';
+import type { ExecutorConfig } from '../options/option-reader.ts';
+import { RUN_OVERRIDES_BYTES_MAX, type Supplied, type SuppliedOverrides } from '../run.ts';
+import { mentionsSecrets } from '../secrets/references.ts';
+import { withRunInputs } from '../values/inputs.ts';
+import { WRITTEN_INPUT } from '../values/raw-input.ts';
+import { joinVariables, readVariables, writeVariables } from '../values/variables.ts';
+
+/** The scope of a run whose command and variables come from tokens with different limits. It equals no token's scope. */
+const MIXED = 'mixed';
+
+/**
+ * Changes only what `update` supplies: the command, the payload, the tags, the node, and variables and inputs by name. Values are
+ * never concatenated, so each one refers to the same secrets as before. Returns a string if the merge is refused, with the reason.
+ */
+export function mergeRunOverrides(waiting: SuppliedOverrides, update: SuppliedOverrides): SuppliedOverrides | string {
+  if (exposes(waiting, update) || exposes(update, waiting))
+    return 'a command or variables from a limited token cannot be combined with secrets or tags from another caller';
+  const { executor = waiting.executor } = update;
+  // Options of the job's previous executor do not fit the current one.
+  const { executorConfig: _config, supplied: _supplied, ...placement } = waiting;
+  const earlier: SuppliedOverrides = executor === waiting.executor ? waiting : placement;
+  const { executorConfig, supplied } = takesJson(executor ?? '')
+    ? mergeInput(earlier, update)
+    : mergeOptions(earlier, update);
+  if (
+    bytesOf(executor, executorConfig) >
+    Math.max(RUN_OVERRIDES_BYTES_MAX, bytesOf(executor, update.executorConfig ?? {}))
+  )
+    return `its overrides would exceed ${RUN_OVERRIDES_BYTES_MAX} bytes`;
+  return {
+    ...placement,
+    ...update,
+    ...(executor === undefined ? {} : { executorConfig }),
+    ...(supplied === undefined ? {} : { supplied }),
+  };
+}
+
+interface Merged {
+  readonly executorConfig: ExecutorConfig;
+  readonly supplied: Supplied | undefined;
+}
+
+/** Whether the command of `code` would get secrets or nodes that only the caller of `other` may use. */
+function exposes(code: SuppliedOverrides, other: SuppliedOverrides): boolean {
+  const scope = code.supplied?.scope;
+  if (scope === undefined || scope === other.supplied?.scope) return false;
+  return other.tags !== undefined || mentionsSecrets(other.executorConfig?.['env']);
+}
+
+function mergeOptions(waiting: SuppliedOverrides, update: SuppliedOverrides): Merged {
+  const merged = { ...waiting.executorConfig, ...update.executorConfig };
+  const texts = [waiting, update].map(({ executorConfig }) => String(executorConfig?.['env'] ?? ''));
+  // Parsed and written again, so that repeated updates of one variable do not grow the text.
+  const variables = readVariables(joinVariables(...texts));
+  const hasVariables = 'env' in merged && typeof variables !== 'string';
+  const scopes = new Set([waiting, update].flatMap(({ supplied }) => supplied?.scope ?? []));
+  const [scope] = scopes.size > 1 ? [MIXED] : scopes;
+  return {
+    executorConfig: hasVariables ? { ...merged, env: writeVariables(variables) } : merged,
+    supplied: scope === undefined ? undefined : { scope },
+  };
+}
+
+/** A function has one `input`: the newest payload, with the inputs of all requests as fields. */
+function mergeInput(waiting: SuppliedOverrides, update: SuppliedOverrides): Merged {
+  const hasPayload = update.executorConfig !== undefined && update.supplied?.isJobInput !== true;
+  const base = hasPayload || waiting.executorConfig === undefined ? update : waiting;
+  const config = base.executorConfig ?? {};
+  const inputs = { ...waiting.supplied?.inputs, ...update.supplied?.inputs };
+  if (Object.keys(inputs).length === 0) return { executorConfig: config, supplied: undefined };
+  return { executorConfig: withRunInputs(config, inputs), supplied: { ...base.supplied, inputs } };
+}
+
+function bytesOf(executor: string | undefined, config: ExecutorConfig): number {
+  const payload = kindOf(executor ?? '')?.payload;
+  return Object.entries(config).reduce((sum, [name, value]) => {
+    if (name === WRITTEN_INPUT) return sum;
+    const text = typeof value === 'string' ? value : JSON.stringify(value);
+    return sum + Buffer.byteLength(text, name === payload?.option && payload.isBase64 === true ? 'base64' : 'utf8');
+  }, 0);
+}

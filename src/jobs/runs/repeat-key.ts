@@ -1,0 +1,22 @@
+/** Keeps the deduplication keys of `run again` apart from those of callers. */
+import { parseRunId } from '../ids.ts';
+
+/** The key that lets `run again` repeat a run only once. */
+export function repeatKey(run: string): string {
+  return `again ${run}`;
+}
+
+/** Escapes a caller's key for storage. A key that looks like a `repeatKey` gets a leading quote to avoid collisions. */
+export function storedKey(key: string): string {
+  return looksLikeRepeat(key) ? `'${key}` : key;
+}
+
+/** Reverses `storedKey`. */
+export function unescapeKey(key: string): string {
+  return looksLikeRepeat(key) ? key.replace(/^'/, '') : key;
+}
+
+function looksLikeRepeat(key: string): boolean {
+  const run = /^'*again (.+)$/.exec(key)?.[1];
+  return run !== undefined && parseRunId(run) !== undefined;
+}

@@ -1,0 +1,141 @@
+/** Retry policies: whether, when and on which node a finished attempt is retried. */
+import { unreachable, type ValidationError } from '../../base/errors.ts';
+import type { ExecutionOutcome, RetryHint } from '../execution.ts';
+import { parseDuration } from '../schedule/time/duration.ts';
+import { choice, decimal, duration, type FieldType, objectOf, orNumericString, words } from '../values/field-types.ts';
+
+type RetryDecision =
+  | { readonly type: 'none' }
+  | { readonly type: 'retry'; readonly delayMs: number; readonly node: RetryPolicy['node'] }
+  /**
+   * The attempt never started, so it uses up no retry. Place it again on any matching node until the run's deadline.
+   */
+  | { readonly type: 'place-again' };
+
+/** Each attempt is a row, and a run's rows are read at once. With the default backoff, this many take eight hours. */
+export const RETRIES_MADE_MAX = 1_000;
+
+/** Returns the backoff after `attempt` (one-based). Uses only multiplication, which is identical on every machine. */
+export function retryDelayMs({ delayMs, factor, maxDelayMs }: RetryPolicy, attempt: number): number {
+  let waitMs = delayMs;
+  for (let made = 1; made < attempt && waitMs < maxDelayMs && factor > 1; made += 1) waitMs *= factor;
+  return Math.min(maxDelayMs, Math.round(waitMs));
+}
+
+interface RetryFields {
+  readonly retries: number;
+  readonly onLost: 'fail' | 'retry' | null;
+  readonly retry: RetryPolicy | null;
+}
+
+/** Whether the attempt would be retried if its node were lost. */
+export function isRetriedWhenLost({ retries, onLost, retry }: RetryFields, attempt: number): boolean {
+  return decideRetry({ retries, onLost, retry, outcome: 'lost', attempt }).type === 'retry';
+}
+
+/** Whether the attempt would be retried if its node shut down gracefully. */
+export function isRetriedAfterStop(job: RetryFields, attempt: number): boolean {
+  return isRetriedWhenLost(job, attempt) || decideRetry({ ...job, outcome: 'failed', attempt }).type === 'retry';
+}
+
+/** Returns a suffix for `its node died` that explains why the remaining retries were not used, or ''. */
+export function describeLostRetry(
+  job: RetryFields,
+  { outcome, attempt }: { readonly outcome: string | null; readonly attempt: number },
+): string {
+  if (outcome !== 'lost' || attempt > job.retries || isRetriedWhenLost(job, attempt)) return '';
+  return `; a lost attempt is tried again only ${job.retry === null ? 'with on_lost: retry' : 'if retry.on names lost'}`;
+}
+
+/** `attempt` is the number of attempts on this target that may have started, so refused attempts do not count. */
+export function decideRetry(
+  ended: { readonly outcome: ExecutionOutcome; readonly attempt: number; readonly retryInMs?: RetryHint } & RetryFields,
+): RetryDecision {
+  const { outcome, attempt, retries, onLost, retry, retryInMs } = ended;
+  const policy = retry ?? DEFAULT_RETRY;
+  switch (outcome) {
+    case 'succeeded':
+    case 'cancelled':
+      return { type: 'none' };
+    case 'refused':
+      return { type: 'place-again' };
+    case 'failed':
+    case 'timed-out':
+    case 'lost': {
+      const isLost = outcome === 'lost';
+      // A lost attempt may have completed. Only the job can say whether running twice is better than not at all.
+      const isWanted = policy.on.includes(outcome) || (isLost && onLost === 'retry');
+      if (!isWanted || attempt > retries || retryInMs === null) return { type: 'none' };
+      // The same node is no longer available.
+      const node = isLost && policy.node === 'same' ? 'any' : policy.node;
+      return { type: 'retry', delayMs: Math.max(retryInMs ?? 0, retryDelayMs(policy, attempt)), node };
+    }
+    default:
+      return unreachable(outcome);
+  }
+}
+
+/** Parses a retry hint from user code: `false`, `no`, or a duration such as `5m`. Returns undefined if invalid. */
+export function readRetryHint(hint: unknown): RetryHint | undefined {
+  if (hint === false || hint === 'no') return null;
+  const delayMs = typeof hint === 'string' ? parseDuration(hint) : undefined;
+  return delayMs === undefined || delayMs < 0 ? undefined : capRetryDelayMs(delayMs);
+}
+
+/** Caps a delay requested by user code at one day. */
+export function capRetryDelayMs(delayMs: number): number {
+  return Math.min(DELAY_MS_MAX, Math.round(delayMs));
+}
+
+export const RETRY_HINT_SYNTAX = 'false, or a duration such as 5m';
+
+/** The job field `retry`: which outcomes are retried, with what backoff, and on which node. */
+export interface RetryPolicy {
+  /** The delay before the first retry. */
+  readonly delayMs: number;
+  /** The multiplier for each further delay. */
+  readonly factor: number;
+  readonly maxDelayMs: number;
+  readonly on: readonly ('failed' | 'timed-out' | 'lost')[];
+  readonly node: 'same' | 'other' | 'any';
+}
+
+export const DEFAULT_RETRY: RetryPolicy = {
+  delayMs: 1_000,
+  factor: 2,
+  maxDelayMs: 30_000,
+  on: ['failed', 'timed-out'],
+  node: 'same',
+};
+
+const DELAY_MS_MAX = 86_400_000;
+const FACTOR_MAX = 100;
+
+const PARTS = {
+  delay: duration(DELAY_MS_MAX),
+  factor: orNumericString(decimal(1, FACTOR_MAX)),
+  max_delay: duration(DELAY_MS_MAX),
+  on: words('failed', 'timed-out', 'lost'),
+  node: choice('same', 'other', 'any'),
+};
+
+const parts = objectOf(PARTS);
+
+export const retryPolicy: FieldType<RetryPolicy> = {
+  ...parts,
+  read(value, field, errors) {
+    const read = parts.read(value, field, errors);
+    if (read === undefined) return undefined;
+    const { delay: delayMs = DEFAULT_RETRY.delayMs, max_delay: longestMs } = read;
+    const maxDelayMs = longestMs ?? Math.max(delayMs, DEFAULT_RETRY.maxDelayMs);
+    if (maxDelayMs < delayMs) errors.push(tooShort(`${field}.max_delay`, PARTS.max_delay.write(maxDelayMs)));
+    const { factor = DEFAULT_RETRY.factor, on = DEFAULT_RETRY.on, node = DEFAULT_RETRY.node } = read;
+    return { delayMs, factor, maxDelayMs, on, node };
+  },
+  write: ({ delayMs, factor, maxDelayMs, on, node }) =>
+    parts.write({ delay: delayMs, factor, max_delay: maxDelayMs, on, node }),
+};
+
+function tooShort(field: string, value: unknown): ValidationError {
+  return { field, value, allowed: 'at least retry.delay', message: 'is below retry.delay' };
+}

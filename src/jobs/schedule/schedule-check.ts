@@ -1,0 +1,215 @@
+/** Validates a job's schedule, time zone and active period together. Saving and previewing a job share these checks. */
+import type { ValidationError } from '../../base/errors.ts';
+import type { Job } from '../job.ts';
+import { triggersOf } from '../triggers.ts';
+import { CATCH_UP_WINDOW_MS } from './catch-up.ts';
+import type { Cron } from './cron/cron.ts';
+import { type CronList, countWallSeconds, nextWallSecond } from './cron/match-list.ts';
+import { nextInstant } from './next.ts';
+import { needsLevel9, parseSchedule, readDkronAfter, type Schedule } from './schedule.ts';
+import type { ScheduledJob } from './schedule-settings.ts';
+import { scheduleWarnings } from './schedule-warnings.ts';
+import { toGoDuration } from './time/duration.ts';
+import { dstTimeWarning, parseInstant, readInstantIn, writeInstant, writeInstantIn } from './time/instant.ts';
+import { offsetAt, UTC, type Zones, type ZoneTable } from './time/zone.ts';
+import { legacyZoneWarning, misleadingZoneWarning, ZONE_SYNTAX, zoneError } from './time/zone-names.ts';
+
+export interface TimingContext {
+  readonly zones: Zones;
+  /** The cluster default, for jobs without a time zone. */
+  readonly defaultZone: string;
+  readonly nowMs: number;
+}
+
+export interface Timing {
+  readonly faults: readonly ValidationError[];
+  /** Null if the schedule is invalid, or if the job is triggered only by its parents. */
+  readonly schedule: Schedule | null;
+  readonly zone: ZoneTable;
+}
+
+type TimedJob = Pick<Job, 'timezone' | 'clockChange'> & ScheduledJob['job'];
+
+/** Returns a schedule's time zone: its `TZ=` prefix, else the job's zone, else the cluster default. */
+export function zoneOf(schedule: Schedule, timezone: string, defaultZone: string): string {
+  const prefix = schedule.type === 'cron' ? schedule.zone : null;
+  if (prefix !== null) return prefix;
+  return timezone === '' ? defaultZone : timezone;
+}
+
+/**
+ * Normalises the schedule to a form that all server versions can parse. A local `@at` time gets its UTC offset, so that
+ * later zone changes do not move it. `@every 1d` becomes `@every 24h`, and Dkron's `@after` becomes `@at` with
+ * `catch_up`.
+ */
+export function withStoredSchedule<Zoned extends Pick<Job, 'schedule' | 'timezone'>>(
+  job: Zoned,
+  context: Pick<TimingContext, 'zones' | 'defaultZone'>,
+): Zoned {
+  const after = readDkronAfter(job.schedule);
+  if (after !== undefined) return { ...job, ...after };
+  const [, before = '', interval = ''] = EVERY.exec(job.schedule) ?? [];
+  const inGo = toGoDuration(interval);
+  if (inGo !== undefined && inGo !== interval) return { ...job, schedule: `${before}${inGo}` };
+  const { time, table } = localAtTime(job, context) ?? {};
+  const atMs = table && readInstantIn(time ?? '', table);
+  // Validation reports the error later.
+  if (table === undefined || typeof atMs !== 'number') return job;
+  return { ...job, schedule: `@at ${writeInstantIn(atMs, table)}` };
+}
+
+/** Warns if a DST transition skips or repeats the local time of an `@at` schedule. */
+export function dstAtWarnings(
+  job: Pick<Job, 'schedule' | 'timezone'>,
+  context: Pick<TimingContext, 'zones' | 'defaultZone'>,
+): readonly string[] {
+  const { time, table } = localAtTime(job, context) ?? {};
+  const warning = table && dstTimeWarning(time ?? '', table);
+  return warning === undefined ? [] : [warning];
+}
+
+function localAtTime(
+  { schedule, timezone }: Pick<Job, 'schedule' | 'timezone'>,
+  { zones, defaultZone }: Pick<TimingContext, 'zones' | 'defaultZone'>,
+) {
+  const [, prefix = '', time] = AT.exec(schedule) ?? [];
+  if (time === undefined || parseInstant(time) !== undefined) return undefined;
+  if (prefix !== '' && zoneError(zones, prefix) !== undefined) return undefined;
+  return { time, table: zones.table(prefix || timezone || defaultZone) };
+}
+
+const EVERY = /^(\s*(?:(?:CRON_)?TZ=\S+\s+)?@every\s+)(.*\S)\s*$/is;
+const AT = /^\s*(?:(?:CRON_)?TZ=(\S+)\s+)?@at\s+(.*\S)\s*$/is;
+
+export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext): Timing {
+  const errors: ValidationError[] = [];
+  let zone: ZoneTable = UTC;
+  let schedule: Schedule | null = null;
+
+  const mistake = job.timezone === '' ? undefined : zoneError(zones, job.timezone);
+  if (mistake !== undefined)
+    errors.push({ field: 'timezone', value: job.timezone, allowed: ZONE_SYNTAX, message: mistake });
+  // As in Dkron, a child job may have a schedule that is ignored. It must still be valid.
+  const { isScheduled } = triggersOf(job);
+  if (job.schedule !== '' || isScheduled) {
+    const parsed = parseSchedule(job.schedule, job.name);
+    if (parsed.type === 'fault') errors.push(parsed.fault);
+    else {
+      const name = zoneOf(parsed.schedule, job.timezone, defaultZone);
+      const table = zones.table(name);
+      if (table !== undefined) zone = table;
+      // The cluster's stored default zone stays valid, even under a name that new jobs may not use.
+      const isKept = name === job.timezone || (name === defaultZone && table !== undefined);
+      const nameMistake = isKept ? undefined : zoneError(zones, name);
+      if (nameMistake !== undefined) {
+        const message = `'${name.slice(0, 64)}' ${nameMistake}`;
+        errors.push({ field: 'schedule', value: job.schedule, allowed: ZONE_SYNTAX, message });
+      }
+      if (isScheduled) schedule = parsed.schedule;
+    }
+  }
+  if (job.startsAtMs !== null && job.expiresAtMs !== null && job.startsAtMs >= job.expiresAtMs) {
+    const value = writeInstant(job.expiresAtMs);
+    const message = 'the job would expire before it starts';
+    errors.push({ field: 'expires_at', value, allowed: 'a time after starts_at', message });
+  }
+  return { faults: errors, schedule, zone };
+}
+
+/** Returns warnings about the schedule of a valid job. */
+export function timingWarnings(job: TimedJob, timing: Timing, context: TimingContext): readonly string[] {
+  const { schedule } = timing;
+  const isOver = !triggersOf(job).isScheduled && job.expiresAtMs !== null && job.expiresAtMs < context.nowMs;
+  if (isOver) return ['expires_at has passed: the job does not run after its parent'];
+  // `@manually` is not meant to fire.
+  if (schedule === null || schedule.type === 'manual') return [];
+  const warnings = [neverFiresWarning(job, schedule, timing.zone, context.nowMs)];
+  if (schedule.type === 'cron') {
+    const zoneName = zoneOf(schedule, job.timezone, context.defaultZone);
+    warnings.push(legacyZoneWarning(context.zones, zoneName) ?? misleadingZoneWarning(zoneName));
+    warnings.push(dayFieldsWarning(job.schedule, schedule.lines[0]));
+    const fromMs = Math.max(context.nowMs, job.startsAtMs ?? 0);
+    if (job.clockChange === null)
+      warnings.push(dstWarning(schedule.lines, timing.zone, fromMs, job.expiresAtMs ?? Number.POSITIVE_INFINITY));
+  }
+  return [...warnings.filter((warning) => warning !== undefined), ...scheduleWarnings(job.schedule, schedule)];
+}
+
+export function pastTimeWarning(schedule: string): string {
+  return `the time of '${schedule}' has passed: the job does not run by its schedule`;
+}
+
+function neverFiresWarning(job: TimedJob, schedule: Schedule, zone: ZoneTable, nowMs: number): string | undefined {
+  const atMs = schedule.type === 'at' ? schedule.atMs : Number.POSITIVE_INFINITY;
+  if (atMs <= nowMs - CATCH_UP_WINDOW_MS) return pastTimeWarning(job.schedule);
+  // A time within the last minute still runs.
+  const fromMs = Math.min(nowMs, atMs - 1);
+  const afterMs = Math.max(fromMs, (job.startsAtMs ?? fromMs) - 1);
+  // An interval always fires eventually, but its times are unknown until it has an anchor.
+  const nextMs = schedule.type === 'every' ? afterMs : nextInstant(schedule, { zone, anchorMs: 0 }, afterMs);
+  if (nextMs !== null && nextMs <= (job.expiresAtMs ?? nextMs)) return undefined;
+  return `the schedule '${job.schedule}' never fires${nextMs === null ? '' : ' before expires_at'}`;
+}
+
+/**
+ * Warns if standard cron would combine the two day fields differently. If both are restricted, Carillon, Dkron and cron
+ * all require only one to match. But most crons treat any field that starts with a star as unrestricted, even with a
+ * step, and then require both: there, `*\/2 * 1` means Mondays with an odd date.
+ */
+function dayFieldsWarning(text: string, { eitherDay }: Cron): string | undefined {
+  if (text.includes('@') || needsLevel9(text)) return undefined;
+  const [dayOfMonth = '', , weekday = ''] = text.split(/\s+/).slice(-3);
+  const isEitherInCron = !/^[*?]/.test(dayOfMonth) && !/^[*?]/.test(weekday);
+  if (isEitherInCron === eitherDay) return undefined;
+  const [here, there] = eitherDay ? ['either', `both; write '+${weekday}' for that`] : ['both', 'either'];
+  return `'${text}' fires on days that fit ${here} of '${dayOfMonth}' and '${weekday}', as in Dkron: cron takes those that fit ${there}`;
+}
+
+/** A DST transition that skips or repeats scheduled times. */
+export interface DstTransition {
+  readonly atMs: number;
+  /** True if the clock moves forward and skips the times; false if it repeats them. */
+  readonly isForward: boolean;
+  /** The first affected local time, read as if it were UTC. */
+  readonly localMs: number;
+  readonly count: number;
+}
+
+/** Returns the transitions in (from, to] that affect the expressions. */
+export function dstTransitions(
+  lines: CronList,
+  zone: ZoneTable,
+  fromMs: number,
+  toMs: number,
+): readonly DstTransition[] {
+  return zone.transitionsMs.flatMap((atMs) => {
+    if (atMs <= fromMs || atMs > toMs) return [];
+    const before = (atMs + offsetAt(zone, atMs - 1)) / 1_000;
+    const after = (atMs + offsetAt(zone, atMs)) / 1_000;
+    const [first, limit] = [Math.min(before, after), Math.max(before, after)];
+    const second = nextWallSecond(lines, first, limit);
+    if (second === null) return [];
+    const count = countWallSeconds(lines, first, limit);
+    return [{ atMs, isForward: before < after, localMs: second * 1_000, count }];
+  });
+}
+
+/**
+ * Cron runs a daily job once on the day of a DST transition. By default, Carillon skips missing times and fires
+ * repeated times twice, as Dkron does. There is no warning if the schedule also has unaffected times on that day.
+ */
+function dstWarning(lines: CronList, zone: ZoneTable, fromMs: number, toMs: number): string | undefined {
+  const changes = dstTransitions(lines, zone, fromMs, Math.min(toMs, fromMs + YEAR_MS)).filter(({ localMs, count }) => {
+    const day = Math.floor(localMs / DAY_MS) * (DAY_MS / 1_000);
+    return countWallSeconds(lines, day, day + DAY_MS / 1_000) === count;
+  });
+  if (changes.length === 0) return undefined;
+  const days = changes.map(({ isForward, localMs }) => {
+    const date = writeInstant(localMs).slice(0, 10);
+    return isForward ? `does not fire on ${date}` : `fires twice on ${date}`;
+  });
+  return `the schedule ${days.join(' and ')}, when the clock of ${zone.zone} changes; to fire once, as cron does, set clock_change to missing=next and repeated=once`;
+}
+
+const DAY_MS = 86_400_000;
+const YEAR_MS = 366 * DAY_MS;

@@ -1,0 +1,40 @@
+import type { Job } from '../job.ts';
+import type { TriggerFields } from '../triggers.ts';
+import type { DstRule } from './next.ts';
+import type { Pin } from './pinned-days.ts';
+
+/**
+ * The settings that determine how a job's schedule is interpreted. They are stored with each generation, so that past
+ * times are always computed as they were originally. Rows, commands and the API treat them as opaque; only the leader's
+ * `schedules.ts` interprets them.
+ */
+export interface ScheduleSettings {
+  readonly zone: string;
+  readonly zoneVersion: string;
+  /** The origin of `@every` intervals. */
+  readonly anchorMs: number;
+  /** Since feature level 9. */
+  readonly exceptions?: ScheduleExceptions;
+}
+
+/** Rules that move or skip scheduled times. */
+export interface ScheduleExceptions {
+  /** The version of each calendar that closes times for the job, by calendar name. */
+  readonly calendars?: Readonly<Record<string, number>>;
+  /** The business day to which times on closed days move. If absent, they are skipped. */
+  readonly movesTo?: 'next' | 'previous';
+  /** If absent, the default DST rule applies. */
+  readonly clockChange?: DstRule;
+  /** Scheduled days whose run day was fixed by an earlier generation. Since feature level 10. */
+  readonly pins?: readonly Pin[];
+}
+
+/** Extracts the settings from a larger object such as a row. The property order is part of the row format. */
+export function scheduleSettingsOf({ zone, zoneVersion, anchorMs, exceptions }: ScheduleSettings): ScheduleSettings {
+  return { zone, zoneVersion, anchorMs, ...(exceptions === undefined ? {} : { exceptions }) };
+}
+
+/** Everything that determines when a job is due. */
+export interface ScheduledJob extends ScheduleSettings {
+  readonly job: Pick<Job, 'name' | 'schedule' | 'disabled' | 'startsAtMs' | 'expiresAtMs'> & TriggerFields;
+}

@@ -1,0 +1,29 @@
+/** The secrets that a job or a run refers to, for permission checks. */
+
+import { configWithFields } from '../executor-kinds/shell-fields.ts';
+import type { Job } from '../job.ts';
+import type { SuppliedOverrides } from '../run.ts';
+import { defaultInputs, type InputValues } from '../values/inputs.ts';
+import { secretNames, secretNamesIn } from './references.ts';
+
+/** Includes references that another field overrides in the job as stored: a run's payload can bring an input's default back. */
+export function secretsOfJob(job: Job): readonly string[] {
+  const { executor, executorConfig, env, inputs, webhookSecret } = job;
+  return [
+    ...secretNames(executor, configWithFields(job)),
+    ...secretNames(executor, executorConfig ?? {}),
+    ...secretsOfValues(env ?? {}),
+    ...secretsOfValues(defaultInputs(inputs)),
+    ...secretNamesIn(webhookSecret),
+  ];
+}
+
+/** References in what the caller supplied, without those that were copied from the job. */
+export function secretsOfCaller({ executor = '', executorConfig, supplied }: SuppliedOverrides): readonly string[] {
+  const options = supplied?.isJobInput === true ? [] : secretNames(executor, executorConfig ?? {});
+  return [...options, ...secretsOfValues(supplied?.inputs ?? {})];
+}
+
+function secretsOfValues(values: InputValues): readonly string[] {
+  return Object.values(values).flatMap((value) => secretNamesIn(String(value)));
+}

@@ -1,0 +1,137 @@
+/**
+ * Notifications report job events to people and applications. Each is stored as a row from the log entry that caused it
+ * until it is delivered or abandoned, so none is lost on failover.
+ *
+ *   a run ends ─► apply writes message/… ─► the leader dispatches ─► Notifier ─► email, webhook, Slack, NATS, ping
+ *                 row is deleted or records the error ◄── settle-messages ◄──┘
+ */
+import type { ExecutionOutcome } from '../jobs/execution.ts';
+import type { Notify } from '../jobs/fields/notify.ts';
+import type { Happening } from '../jobs/happening.ts';
+import type { NotificationSubscription } from './subscriptions.ts';
+
+/** Plain data, since it crosses threads. Times are in ms. */
+export interface JobNotification {
+  /** Stable across retries, so that receivers can deduplicate. */
+  readonly id: string;
+  readonly happening: Happening;
+  /** Set on `recovered` after a slow run rather than a failure. Only subscribers to `slow` receive it. */
+  readonly endOf?: 'slow';
+  readonly atMs: number;
+  /** An earlier leader may have sent it, or an earlier attempt may have arrived without a response. */
+  readonly mayBeRepeated: boolean;
+  readonly job: {
+    readonly name: string;
+    readonly displayName: string;
+    readonly owner: string;
+    readonly ownerEmail: string;
+    readonly labels: Readonly<Record<string, string>>;
+    /** The time zone in which times are shown. */
+    readonly zone: string;
+    readonly nextMs: number | null;
+    /** The job's `notify` field, if any. It applies in addition to the servers' rules. */
+    readonly notify: Notify | null;
+  };
+  /** The scheduled time that it concerns (the last, if several), or null. */
+  readonly nominalMs: number | null;
+  readonly run: NotificationRun | null;
+  /** Human-readable cause, such as `exit code 3`. */
+  readonly reason: string;
+  /** Consecutive failures, including this one. */
+  readonly failures: number;
+  /** The job's last success as of sending; null if it has never succeeded. */
+  readonly lastSuccessMs: number | null;
+  /** The number of notifications that were suppressed rather than sent individually. */
+  readonly heldBack: number;
+  /** For a summary: the event type that it summarises. */
+  readonly summed?: Happening;
+  /** The job has reached its hourly limit for human readers, so only applications receive this one. Default: false. */
+  readonly isForPrograms?: boolean;
+}
+
+export interface NotificationRun {
+  readonly id: string;
+  /** The state at the time of sending. After a retry, a `started` notification may show a finished run. */
+  readonly state: string;
+  readonly scheduledAtMs: number | null;
+  readonly startedMs: number | null;
+  readonly finishedMs: number | null;
+  /** The node of the deciding attempt, or else of the last one. */
+  readonly node: string;
+  readonly exitCode: number | null;
+  /** The last 4 KiB of output, as stored in the state. */
+  readonly output: string;
+  /** The attempts on the deciding target that may have started. */
+  readonly attempts: number;
+  /** Every node that ran an attempt. */
+  readonly nodes: readonly string[];
+}
+
+/** Returns the time from the first attempt's start to the run's end, or null unless it has started and finished. */
+export function runDurationMs(run: Pick<NotificationRun, 'startedMs' | 'finishedMs'> | null): number | null {
+  return run?.startedMs && run.finishedMs ? run.finishedMs - run.startedMs : null;
+}
+
+/**
+ * A finished execution whose output is due for the job's processors. The state holds only the tail of the output;
+ * `NotifierTools` fetches the rest.
+ */
+export interface OutputDue {
+  /** The execution ID, stable across retries. */
+  readonly id: string;
+  /** An earlier leader may already have passed it to the processors. */
+  readonly mayBeRepeated: boolean;
+  readonly job: JobNotification['job'];
+  readonly run: string;
+  readonly scheduledAtMs: number | null;
+  /** Starts at 1. */
+  readonly attempt: number;
+  /** The node's name. */
+  readonly node: string;
+  readonly startedMs: number | null;
+  readonly finishedMs: number;
+  readonly outcome: ExecutionOutcome;
+  readonly exitCode: number | null;
+  /** The last 4 KiB of output, as stored in the state. */
+  readonly output: string;
+  /** The size of the full output. */
+  readonly outputBytes: number;
+  /** Options by processor name, as of the end of the execution. */
+  readonly processors: Readonly<Record<string, Readonly<Record<string, string>>>>;
+}
+
+/** What a notifier needs from its server. */
+export interface NotifierTools {
+  /** Fetches an execution's full stored output from any server. Returns undefined if only the tail exists. */
+  readonly outputOf: (execution: string) => Promise<Uint8Array | undefined>;
+}
+
+/** Why a notification did not reach a receiver. */
+export interface DeliveryFailure {
+  /** Human-readable, and free of secrets. */
+  readonly error: string;
+  /** This or an earlier attempt got no response, so the notification may have arrived anyway. */
+  readonly mayHaveIt?: true;
+  /** It was not sent, because the receiver was busy with other notifications. */
+  readonly isUntried?: true;
+  /** The failure is permanent, so delivery to this receiver is not retried. */
+  readonly isFinal?: true;
+}
+
+export interface Undelivered extends DeliveryFailure {
+  /** A receiver name, email address or processor name; '' means all of them. */
+  readonly receiver: string;
+}
+
+/** Delivers notifications. Every server has a notifier, but only the leader's is used. */
+export interface Notifier {
+  /** Calls back with this server's subscriptions immediately, and again after each reload (SIGHUP). */
+  onSubscriptions(listener: (wishes: readonly NotificationSubscription[]) => void): void;
+  /**
+   * Returns the receivers that were not reached. `only` restricts a retry to those that failed earlier; null sends to
+   * all subscribers. Resolves within a minute and never rejects.
+   */
+  send(message: JobNotification, only: readonly string[] | null): Promise<readonly Undelivered[]>;
+  /** Like `send`, for output processors. */
+  process(output: OutputDue, only: readonly string[] | null): Promise<readonly Undelivered[]>;
+}

@@ -1,0 +1,55 @@
+/** The actor through which the leader reaches its server's notifier, which runs on the main thread. */
+import type { Actor, ActorRef, Reply } from '../actors/actor.ts';
+import { messageOf } from '../base/errors.ts';
+import { ERROR_CHARACTERS } from './delivery-lanes.ts';
+import type { JobNotification, Notifier, OutputDue, Undelivered } from './notification.ts';
+import type { NotificationSubscription } from './subscriptions.ts';
+
+export type NotifierMessage =
+  | { readonly type: 'wishes' }
+  | { readonly type: 'send'; readonly message: JobNotification; readonly only: readonly string[] | null }
+  | { readonly type: 'process'; readonly output: OutputDue; readonly only: readonly string[] | null };
+
+export type NotifierAnswer =
+  | { readonly type: 'wishes'; readonly wishes: readonly NotificationSubscription[] }
+  | { readonly type: 'sent'; readonly undelivered: readonly Undelivered[] };
+
+export type NotifierRef = ActorRef<NotifierMessage, NotifierAnswer>;
+
+/** A notifier that sends nothing. */
+export const NOOP_NOTIFIER: Notifier = {
+  onSubscriptions: (listener) => listener([]),
+  send: () => Promise.resolve([]),
+  process: () => Promise.resolve([]),
+};
+
+export function createNotifierActor(notifier: Notifier): () => Actor<NotifierMessage, NotifierAnswer> {
+  return () => new NotifierActor(notifier);
+}
+
+class NotifierActor implements Actor<NotifierMessage, NotifierAnswer> {
+  readonly #notifier: Notifier;
+  #subscriptions: readonly NotificationSubscription[] = [];
+
+  constructor(notifier: Notifier) {
+    this.#notifier = notifier;
+    notifier.onSubscriptions((wishes) => {
+      this.#subscriptions = wishes;
+    });
+  }
+
+  receive(message: NotifierMessage, reply: Reply<NotifierAnswer>): void {
+    if (message.type === 'wishes') return reply({ type: 'wishes', wishes: this.#subscriptions });
+    const only = message.only?.includes('') ? null : message.only;
+    const sending =
+      message.type === 'send'
+        ? this.#notifier.send(message.message, only)
+        : this.#notifier.process(message.output, only);
+    void sending.catch(renderFailure).then((undelivered) => reply({ type: 'sent', undelivered }));
+  }
+}
+
+/** A notification that fails to render must not crash the server. */
+function renderFailure(error: unknown): readonly Undelivered[] {
+  return [{ receiver: '', error: messageOf(error).slice(0, ERROR_CHARACTERS) }];
+}

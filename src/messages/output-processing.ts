@@ -1,0 +1,67 @@
+/** Passes an execution's full output to its job's processors. The run has finished, so they cannot delay or fail it. */
+import { readableText } from '../base/text/readable-text.ts';
+import { describeEnding } from '../jobs/runs/describe-outcome.ts';
+import { DeliveryLanes } from './delivery-lanes.ts';
+import type { Notifier, NotifierTools, OutputDue, Undelivered } from './notification.ts';
+import type { ProcessorTools, Result } from './processors/processor.ts';
+import { openProcessor } from './processors/processors.ts';
+import type { NotificationSender, NotificationSenderOptions } from './sender.ts';
+import { variablesOf } from './template-variables.ts';
+
+export interface OutputProcessingOptions
+  extends NotifierTools,
+    Pick<NotificationSenderOptions, 'clock' | 'nodeName' | 'zones'>,
+    Pick<ProcessorTools, 'log' | 'environment' | 'post'> {
+  /** Provides the current settings. */
+  readonly sender: Pick<NotificationSender, 'post'>;
+}
+
+export class OutputProcessing implements Pick<Notifier, 'process'> {
+  readonly #options: OutputProcessingOptions;
+  readonly #lanes: DeliveryLanes;
+
+  constructor(options: OutputProcessingOptions) {
+    this.#options = options;
+    this.#lanes = new DeliveryLanes(options.clock);
+  }
+
+  async process(execution: OutputDue, only: readonly string[] | null): Promise<readonly Undelivered[]> {
+    const { clock, log, environment, post, sender } = this.#options;
+    const tools = { post, log, environment, secret: sender.post.secret, now: () => clock.now() };
+    const done = Object.entries(execution.processors).map(async ([name, given]): Promise<readonly Undelivered[]> => {
+      const process = openProcessor(name, given);
+      if (process === null || !(only?.includes(name) ?? true)) return [];
+      // Read the output inside the lane, so that few outputs are in memory at once.
+      const failure = await this.#lanes.run(laneOf(name, given), async (signal) => {
+        const result = await this.#readResult(execution);
+        signal.throwIfAborted();
+        await process(result, tools, signal);
+      });
+      return failure === null ? [] : [{ receiver: name, ...failure }];
+    });
+    return (await Promise.all(done)).flat();
+  }
+
+  async #readResult(execution: OutputDue): Promise<Result> {
+    const { outputOf, sender } = this.#options;
+    const { id, job, outcome, exitCode, outputBytes, output: end } = execution;
+    const isComplete = Buffer.byteLength(end) >= outputBytes;
+    const stored = isComplete ? undefined : await outputOf(id);
+    const output = stored === undefined ? end : readableText(stored);
+    const isSuccess = outcome === 'succeeded';
+    const reason = isSuccess ? '' : describeEnding({ outcome, exit_code: exitCode, signal: null, reason: '' });
+    const happening = isSuccess ? 'succeeded' : 'failed';
+    const title = `${job.name} ${happening}${reason === '' ? '' : `: ${reason}`}`;
+    const source = { ...execution, isSuccess, happening, title, reason, output };
+    return {
+      execution,
+      output,
+      variables: variablesOf(source, { ...this.#options, publicUrl: sender.post.publicUrl }),
+    };
+  }
+}
+
+/** Jobs that send to the same host share a lane. */
+function laneOf(name: string, { url = '' }: Readonly<Record<string, string>>): string {
+  return name === 'http' ? `http ${/^[^/]*\/\/[^/?#]*/.exec(url.trim().toLowerCase())}` : name;
+}

@@ -1,0 +1,71 @@
+/** Heartbeat monitors (dead man's switches), which alert on a missing ping even if the whole cluster is down. */
+import { sha256Hex } from '../../base/hash.ts';
+import type { Happening } from '../../jobs/happening.ts';
+import { urlTemplate } from '../../jobs/options/templates.ts';
+import type { JobNotification } from '../notification.ts';
+import { renderPlainText, TEST_EVENT } from '../render.ts';
+import { receiverKind, type Tools } from './receiver.ts';
+
+const PING_EVENTS: readonly Happening[] = ['started', 'succeeded', 'failed', 'missed'];
+
+const STATES: Readonly<Partial<Record<Happening, 'run' | 'complete' | 'fail'>>> = {
+  started: 'run',
+  succeeded: 'complete',
+  recovered: 'complete',
+  failed: 'fail',
+  missed: 'fail',
+  waiting: 'fail',
+  'not-started': 'fail',
+  'not-succeeded': 'fail',
+};
+
+const PATHS = { run: '/start', complete: '', fail: '/fail' } as const;
+
+/** Shorter than the minute after which a delivery is retried. */
+const LATE_MS = 30_000;
+
+/** A late start ping may arrive after the end ping, and the service would take it for a new run that never ends. */
+function isLateStart({ happening, atMs, run }: JobNotification, { now }: Pick<Tools, 'now'>): boolean {
+  return happening === 'started' && (run?.state !== 'running' || now() - atMs > LATE_MS);
+}
+
+export const HEALTHCHECKS = receiverKind({
+  does: 'pings Healthchecks, or a compatible service, when a run starts, succeeds or fails',
+  readers: 'programs',
+  happenings: PING_EVENTS,
+  options: { url: urlTemplate({ meaning: 'the URL to ping, such as `https://hc-ping.com/KEY/{{.JobName}}`' }) },
+  async send({ url }, rendered, tools, signal) {
+    if (isLateStart(rendered.message, tools)) return;
+    const address = url(rendered.variables);
+    const state = STATES[rendered.message.happening];
+    address.pathname += state === undefined ? '/log' : PATHS[state];
+    const { run } = rendered.message;
+    // Without a run ID, one run's end could be attributed to a concurrent run that hangs.
+    if (run !== null) address.searchParams.set('rid', uuidOf(`${tools.cluster} ${run.id}`));
+    await tools.post({ method: 'POST', url: address, headers: [], body: renderPlainText(rendered) }, signal);
+  },
+});
+
+/** Derives a stable UUID from the text. */
+function uuidOf(text: string): string {
+  // UUID version 8 (RFC 9562) allows custom content.
+  return sha256Hex(text).replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*$/, '$1-$2-8$3-a$4-$5');
+}
+
+export const CRONITOR = receiverKind({
+  does: 'pings Cronitor when a run starts, succeeds or fails, as Dkron does',
+  readers: 'programs',
+  happenings: PING_EVENTS,
+  options: { url: urlTemplate({ meaning: 'the base URL, without the job name' }) },
+  async send({ url }, rendered, tools, signal) {
+    const { variables, message } = rendered;
+    const state = STATES[message.happening];
+    if (variables.Happening === TEST_EVENT) throw new Error('skipped: a test ping would count as a run');
+    if (state === undefined || isLateStart(message, tools)) return;
+    const address = url(variables);
+    address.pathname = `${address.pathname.replace(/\/$/, '')}/${encodeURIComponent(variables.JobName)}`;
+    const query = { state, host: variables.NodeName, message: rendered.title, series: variables.Run };
+    for (const [name, value] of Object.entries(query)) address.searchParams.set(name, value);
+    await tools.post({ method: 'GET', url: address, headers: [], body: '' }, signal);
+  },
+});

@@ -1,0 +1,85 @@
+/** Selects the recipients of a notification from the server's rules and the job's `notify` field. */
+import { findEmailAddresses } from '../jobs/fields/recipients.ts';
+import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
+import type { JobNotification } from './notification.ts';
+import {
+  type Audience,
+  EMAIL_DEFAULTS,
+  matchingSubscriptions,
+  type NotificationSubscription,
+  OWNER,
+} from './subscriptions.ts';
+
+export interface Rule {
+  /** Labels that the job must have; see `NotificationSubscription`. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** Null selects each receiver's default event types. */
+  readonly on: readonly Happening[] | null;
+  /** Receiver names, email addresses, or `owner`. */
+  readonly to: readonly string[];
+}
+
+/** The properties of a receiver that routing needs. */
+export interface ReceiverDefaults {
+  readonly readers: Audience;
+  /** The default event types, for rules without `on`. */
+  readonly happenings: readonly Happening[];
+}
+
+export interface Rules {
+  readonly rules: readonly Rule[];
+  /** By name. */
+  readonly receivers: ReadonlyMap<string, ReceiverDefaults>;
+  /** Event types emailed to a job's owner unless a rule or the job overrides them. Empty if email is disabled. */
+  readonly ownersOn: readonly Happening[];
+}
+
+/** Returns receiver names and email addresses, without duplicates. */
+export function recipientsOf(rules: Rules, message: JobNotification): readonly string[] {
+  const { job, happening, isForPrograms = false } = message;
+  const names = matchingSubscriptions(namedSubscriptions(rules), message, job).flatMap(({ to = '', readers }) => {
+    if (readers === 'people' ? isForPrograms : happening === 'summary') return [];
+    return to === OWNER ? findEmailAddresses(job.ownerEmail) : [to];
+  });
+  return [...new Set(names)];
+}
+
+/** Returns the recipients of any event type for the notification's job, or every recipient if it is null. */
+export function allRecipients(rules: Rules, message: JobNotification | null): readonly string[] {
+  const all =
+    message === null
+      ? [...rules.receivers.keys(), ...rules.rules.flatMap(({ to }) => to.filter((name) => name.includes('@')))]
+      : EVENT_TYPE_NAMES.flatMap((happening) => recipientsOf(rules, { ...message, happening }));
+  return [...new Set(all)];
+}
+
+const EVENT_TYPE_NAMES = Object.keys(HAPPENINGS) as Happening[];
+
+/** Returns the subscriptions that the leader stores in the state. Recipients are dropped to keep the list short. */
+export function storedSubscriptions(rules: Rules): readonly NotificationSubscription[] {
+  const subscriptions = namedSubscriptions(rules).map(
+    ({ to, ...subscription }): NotificationSubscription => (to === OWNER ? { ...subscription, to } : subscription),
+  );
+  return [...new Map(subscriptions.map((subscription) => [JSON.stringify(subscription), subscription])).values()];
+}
+
+function namedSubscriptions({ rules, receivers, ownersOn }: Rules): readonly NotificationSubscription[] {
+  const fromRules = rules.flatMap(({ labels, on, to }) =>
+    to.map((name): NotificationSubscription => {
+      const { readers, happenings } = receivers.get(name) ?? EMAIL_DEFAULTS;
+      return { labels, readers, happenings: on ?? happenings, to: name };
+    }),
+  );
+  const known = [...receivers].map(([receiver, { readers, happenings }]): NotificationSubscription => {
+    return { labels: {}, readers, happenings, receiver };
+  });
+  const hasOwnerRule = ownersOn.length === 0 || rules.some(({ to }) => to.includes(OWNER));
+  const ownerDefault: NotificationSubscription = {
+    labels: {},
+    readers: 'people',
+    happenings: ownersOn,
+    to: OWNER,
+    isDefault: true,
+  };
+  return [...fromRules, ...known, ...(hasOwnerRule ? [] : [ownerDefault])];
+}

@@ -1,0 +1,145 @@
+/**
+ * Sends each notification to the recipients that the rules select.
+ *
+ *   notification ─► recipientsOf (`routing.ts`) ─► one lane each (`delivery-lanes.ts`) ─► receivers/ or email
+ *                                                      └─► failed recipients, with reasons
+ */
+import type { Clock } from '../base/clock.ts';
+import { DeliveryLanes } from './delivery-lanes.ts';
+import { deduplicateRetries } from './email-retries.ts';
+import type { DeliveryFailure, JobNotification, Notifier, Undelivered } from './notification.ts';
+import { oneLine } from './plain-text.ts';
+import type { Send, Tools } from './receivers/receiver.ts';
+import {
+  type RenderContext,
+  type RenderedNotification,
+  renderHtml,
+  renderNotice,
+  renderNotification,
+  renderPlainText,
+  renderTestNotification,
+} from './render.ts';
+import { allRecipients, type ReceiverDefaults, type Rules, recipientsOf, storedSubscriptions } from './routing.ts';
+import { EMAIL_DEFAULTS, type NotificationSubscription } from './subscriptions.ts';
+import type { MailServer, SendMail } from './system-smtp.ts';
+import type { Sender } from './template-variables.ts';
+
+export interface Receiver extends ReceiverDefaults {
+  readonly send: Send;
+}
+
+/** A server's notification settings. Replaced on each SIGHUP. */
+export interface NotificationConfig extends Rules {
+  readonly receivers: ReadonlyMap<string, Receiver>;
+  /** Null if email is disabled. */
+  readonly mail: MailServer | null;
+  /** The key that signs requests; '' for none. */
+  readonly secret: string;
+  /** Has no trailing slash. */
+  readonly publicUrl: string;
+}
+
+export interface NotificationSenderOptions extends Omit<Sender, 'publicUrl'> {
+  readonly clock: Clock;
+  readonly tools: Omit<Tools, 'now' | 'secret'>;
+  readonly sendMail: SendMail;
+}
+
+/** The result for one receiver. `error` is null on success. */
+export interface DeliveryResult {
+  readonly receiver: string;
+  readonly error: string | null;
+}
+
+/** All emails share a lane, since they go through one SMTP server. */
+const MAIL_LANE = '@';
+
+export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'send'> {
+  readonly #options: NotificationSenderOptions;
+  readonly #lanes: DeliveryLanes;
+  readonly #sendMail: SendMail;
+  readonly #listeners: ((subscriptions: readonly NotificationSubscription[]) => void)[] = [];
+  #config: NotificationConfig;
+
+  constructor(config: NotificationConfig, options: NotificationSenderOptions) {
+    this.#config = config;
+    this.#options = options;
+    this.#lanes = new DeliveryLanes(options.clock);
+    this.#sendMail = deduplicateRetries(options.sendMail);
+  }
+
+  get post(): NotificationConfig {
+    return this.#config;
+  }
+
+  /** Applies reloaded settings to later deliveries. */
+  renew(config: NotificationConfig): void {
+    this.#config = config;
+    const subscriptions = storedSubscriptions(config);
+    for (const listener of this.#listeners) listener(subscriptions);
+  }
+
+  onSubscriptions(listener: (subscriptions: readonly NotificationSubscription[]) => void): void {
+    this.#listeners.push(listener);
+    listener(storedSubscriptions(this.#config));
+  }
+
+  /** A retry uses `only`, not the current rules, so that a rule change cannot hide a failed delivery. */
+  async send(message: JobNotification, only: readonly string[] | null): Promise<readonly Undelivered[]> {
+    const rendered = renderNotification(message, this.#sender);
+    const sent = await this.#sendTo(only ?? recipientsOf(this.#config, message), rendered, this.#lanes);
+    const earlier = message.mayBeRepeated ? { mayHaveIt: true as const } : {};
+    return sent.flatMap(({ receiver, failure }) => (failure === null ? [] : [{ receiver, ...failure, ...earlier }]));
+  }
+
+  /** Sends a test to a job's recipients, or to all if `job` is null. It bypasses queued notifications. */
+  async test(job: JobNotification['job'] | null): Promise<readonly DeliveryResult[]> {
+    const { clock } = this.#options;
+    const rendered = renderTestNotification(job, clock.now(), this.#sender);
+    const names = allRecipients(this.#config, job === null ? null : rendered.message);
+    const sent = await this.#sendTo(names, rendered, new DeliveryLanes(clock));
+    return sent.map(({ receiver, failure }) => ({ receiver, error: failure?.error ?? null }));
+  }
+
+  /** Sends a notice about the cluster to all human readers. Returns how many were reached. */
+  async notify(title: string): Promise<number> {
+    const { clock } = this.#options;
+    const names = allRecipients(this.#config, null).filter(
+      (name) => (this.#config.receivers.get(name) ?? EMAIL_DEFAULTS).readers === 'people',
+    );
+    const rendered = renderNotice({ title, happening: 'notice' }, clock.now(), this.#sender);
+    const sent = await this.#sendTo(names, rendered, this.#lanes);
+    return sent.filter(({ failure }) => failure === null).length;
+  }
+
+  get #sender(): RenderContext {
+    const { nodeName, zones, tools } = this.#options;
+    return { nodeName, zones, cluster: tools.cluster, publicUrl: this.#config.publicUrl };
+  }
+
+  #sendTo(
+    names: readonly string[],
+    rendered: RenderedNotification,
+    lanes: DeliveryLanes,
+  ): Promise<readonly { readonly receiver: string; readonly failure: DeliveryFailure | null }[]> {
+    return Promise.all(
+      names.map(async (receiver) => {
+        const lane = receiver.includes('@') ? MAIL_LANE : receiver;
+        return { receiver, failure: await lanes.run(lane, (signal) => this.#sendOne(receiver, rendered, signal)) };
+      }),
+    );
+  }
+
+  async #sendOne(name: string, rendered: RenderedNotification, signal: AbortSignal): Promise<void> {
+    const { receivers, mail, secret } = this.#config;
+    const { clock, tools } = this.#options;
+    const receiver = receivers.get(name);
+    if (receiver !== undefined) return receiver.send(rendered, { ...tools, secret, now: () => clock.now() }, signal);
+    if (!name.includes('@')) throw new Error('the servers know no receiver of this name: see --messages-file');
+    if (mail === null) throw new Error('the servers send no mails: see --mail-host');
+    const subject = oneLine(`${mail.subjectPrefix}${rendered.title}`);
+    const own = mail.payload?.(rendered.variables);
+    const content = own === undefined ? { text: renderPlainText(rendered), html: renderHtml(rendered) } : { text: own };
+    await this.#sendMail(mail, { id: rendered.message.id, to: name, subject, ...content }, signal);
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Decides who subscribes to a notification. The state writes rows only for notifications with a subscriber, so unused
+ * notifications cost nothing. `apply` calls this code, so its results may change only with a feature level.
+ */
+
+import type { Notify } from '../jobs/fields/notify.ts';
+import { findEmailAddresses } from '../jobs/fields/recipients.ts';
+import type { Happening } from '../jobs/happening.ts';
+import { matchesSelector } from '../jobs/placement/placement.ts';
+
+/** One subscription from the servers' rules. The leader stores it in the state. */
+export interface NotificationSubscription {
+  readonly happenings: readonly Happening[];
+  /** Labels that the job must have, in the syntax of tag selectors: `prod`, `prod|staging`, `!test`. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** `people` get a limited number per hour, then a summary. `programs`, such as heartbeat monitors, get every one. */
+  readonly readers: Audience;
+  /**
+   * A receiver name, an email address, or `owner`. The state stores only `owner`, which does not match jobs without an
+   * owner address.
+   */
+  readonly to?: string;
+  /** Applies only to jobs without a `notify` field. */
+  readonly isDefault?: true;
+  /** Applies only to jobs whose `notify` field lists this receiver. */
+  readonly receiver?: string;
+}
+
+/** The recipient that stands for a job's `owner_email`. */
+export const OWNER = 'owner';
+
+export type Audience = 'people' | 'programs';
+
+/** The default event types: problems and recovery from them. */
+export const PROBLEM_EVENTS: readonly Happening[] = [
+  'failed',
+  'recovered',
+  'missed',
+  'slow',
+  'not-started',
+  'not-succeeded',
+];
+
+/** The defaults for email addresses. */
+export const EMAIL_DEFAULTS = { readers: 'people', happenings: PROBLEM_EVENTS } as const;
+
+interface NotifiedJob {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly ownerEmail: string;
+  readonly notify: Notify | null;
+}
+
+/** A summary goes to subscribers of the summarised type (`summed`), a recovery only to those who also get `endOf`. */
+export interface Subject {
+  readonly happening: Happening;
+  readonly summed?: Happening | undefined;
+  readonly endOf?: Happening | undefined;
+}
+
+type Match = Pick<NotificationSubscription, 'happenings' | 'readers' | 'to'>;
+
+/**
+ * Returns the subscriptions that match, from the servers' rules and the job's `notify` field. The state checks whether
+ * there are any, so that a notification without recipients does not count towards the hourly limit. The notifier uses
+ * them to find the recipients.
+ */
+export function matchingSubscriptions(
+  subscriptions: readonly NotificationSubscription[],
+  subject: Subject,
+  job: NotifiedJob,
+): readonly Match[] {
+  const { notify, labels } = job;
+  const { happening, summed = happening, endOf = summed } = subject;
+  const fromRules = subscriptions.filter(
+    (subscription) =>
+      subscription.receiver === undefined &&
+      !(subscription.isDefault && notify !== null) &&
+      hasLabels(labels, subscription.labels),
+  );
+  const hasOwner = findEmailAddresses(job.ownerEmail).length > 0;
+  return [...fromRules, ...jobSubscriptions(subscriptions, notify)].filter(
+    ({ to, happenings }) => wants(happenings, summed) && wants(happenings, endOf) && (to !== OWNER || hasOwner),
+  );
+}
+
+/** Subscribers to `missed` also get `waiting`, because older releases reported long-waiting runs as missed. */
+function wants(happenings: readonly Happening[], happening: Happening): boolean {
+  return happenings.includes(happening) || (happening === 'waiting' && happenings.includes('missed'));
+}
+
+function jobSubscriptions(subscriptions: readonly NotificationSubscription[], notify: Notify | null): readonly Match[] {
+  if (notify === null) return [];
+  return (notify.to ?? [OWNER]).map((to) => {
+    const { readers, happenings } = subscriptions.find(({ receiver }) => receiver === to) ?? EMAIL_DEFAULTS;
+    return { to, readers, happenings: notify.on ?? happenings };
+  });
+}
+
+function hasLabels(own: Readonly<Record<string, string>>, wanted: NotificationSubscription['labels']): boolean {
+  return Object.entries(wanted).every(([name, value]) =>
+    matchesSelector(Object.hasOwn(own, name) ? own[name] : undefined, value),
+  );
+}

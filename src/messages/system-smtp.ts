@@ -1,0 +1,142 @@
+/** Sends email over SMTP with nodemailer, which is loaded on first use. */
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { atAddress, messageOf } from '../base/errors.ts';
+import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/net/system-outgoing.ts';
+import type { Renderer } from '../jobs/options/templates.ts';
+import { PermanentFailure } from './delivery-lanes.ts';
+
+export interface MailServer {
+  readonly host: string;
+  readonly port: number;
+  /** '' for none. */
+  readonly username: string;
+  readonly password: string;
+  readonly from: string;
+  readonly subjectPrefix: string;
+  /** A template that replaces the default body. */
+  readonly payload: Renderer | null;
+}
+
+export interface Mail {
+  /** Stable across retries, so that email clients can deduplicate. */
+  readonly id: string;
+  readonly to: string;
+  readonly subject: string;
+  readonly text: string;
+  readonly html?: string;
+}
+
+export type SendMail = (server: MailServer, mail: Mail, signal: AbortSignal) => Promise<void>;
+
+/** The subset of nodemailer that is used here. */
+interface Nodemailer {
+  createTransport(options: object): { sendMail(mail: object): Promise<unknown> };
+}
+
+/** From RFC 5321, section 4.5.3.2. For other replies, nodemailer waits the ten minutes allowed for message data. */
+const GREETING_MS = 5 * 60_000;
+
+export async function sendMail(server: MailServer, mail: Mail, signal: AbortSignal): Promise<void> {
+  const { createTransport } = (await import('nodemailer')) as Nodemailer;
+  const { host, port, username, password, from } = server;
+  const hasLogin = username !== '';
+  // Like Dkron, never send a password to another machine without TLS.
+  const needsTls = hasLogin && !LOOPBACK.test(host);
+  const secure = await usesImplicitTls(host, port, signal).catch((error: unknown) => {
+    throw atAddress(`${host}:${port}`, error);
+  });
+  const transport = createTransport({
+    host,
+    port,
+    secure,
+    requireTLS: needsTls,
+    // Fall back to plain text if a server offers STARTTLS but cannot do it, for example without a certificate.
+    opportunisticTLS: !hasLogin,
+    // Where plain text would be acceptable, so is any certificate, as between mail servers.
+    tls: { ca: trustedCas().certificates, rejectUnauthorized: needsTls || port === 465 },
+    autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
+    connectionTimeout: GREETING_MS,
+    greetingTimeout: GREETING_MS,
+    ...(hasLogin ? { auth: { user: username, pass: password } } : {}),
+    disableFileAccess: true,
+    disableUrlAccess: true,
+  });
+  const { id, to, subject, text, html } = mail;
+  const domain = /@([\w.-]+)/.exec(from)?.[1] ?? 'carillon';
+  const mailed = transport.sendMail({
+    from,
+    to: { name: '', address: to },
+    subject,
+    text,
+    ...(html === undefined ? {} : { html }),
+    messageId: `<${id.replace(/[^\w.-]/g, '.')}@${domain}>`,
+    // Suppresses out-of-office replies.
+    headers: { 'Auto-Submitted': 'auto-generated' },
+    signal,
+  });
+  await mailed.catch((error: unknown) => {
+    forgetProbe(host, port);
+    const named = atAddress(`${host}:${port}`, error);
+    throw isFinal(error) ? new PermanentFailure(messageOf(named)) : named;
+  });
+}
+
+/** A permanent rejection of the recipient or content. Login and sender errors are retried: settings may change. */
+function isFinal(error: unknown): boolean {
+  const { permanent, command = '' } = error as { readonly permanent?: boolean; readonly command?: string };
+  return permanent === true && ['RCPT TO', 'DATA'].includes(command);
+}
+
+const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/i;
+
+/** Whether a port uses implicit TLS rather than STARTTLS (RFC 8314). */
+const KNOWN_PORTS: ReadonlyMap<number, boolean> = new Map([
+  [465, true],
+  [25, false],
+  [587, false],
+]);
+/** How long to wait for a greeting. A plain SMTP server speaks first; an implicit TLS server does not. */
+const PROBE_GREETING_MS = 3_000;
+
+/** Probe results for other ports, by `host:port`. It stays small, since only one server is configured at a time. */
+const probed = new Map<string, boolean>();
+
+/** Whether the SMTP server expects TLS from the first byte. */
+async function usesImplicitTls(host: string, port: number, signal: AbortSignal): Promise<boolean> {
+  const address = `${host}:${port}`;
+  const known = KNOWN_PORTS.get(port) ?? probed.get(address);
+  if (known !== undefined) return known;
+  const socket = connect({ host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS });
+  try {
+    await once(socket, 'connect', { signal });
+    const isTls = !(await sendsGreeting(socket)) && (await acceptsTls(socket, signal));
+    probed.set(address, isTls);
+    return isTls;
+  } finally {
+    socket.destroy();
+  }
+}
+
+/** Probe again after a failure, since the server may have been replaced. */
+function forgetProbe(host: string, port: number): void {
+  probed.delete(`${host}:${port}`);
+}
+
+async function sendsGreeting(socket: Socket): Promise<boolean> {
+  const inTime = AbortSignal.timeout(PROBE_GREETING_MS);
+  return once(socket, 'readable', { signal: inTime }).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** The probe sends no data, so any certificate is acceptable. */
+async function acceptsTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
+  const secured = connectTls({ socket, rejectUnauthorized: false });
+  return once(secured, 'secureConnect', { signal }).then(
+    () => true,
+    () => false,
+  );
+}

@@ -1,0 +1,134 @@
+import type { IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { isIP } from 'node:net';
+import { addAbortSignal } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
+import { atAddress } from '../base/errors.ts';
+import { http } from '../base/net/system-http.ts';
+import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/net/system-outgoing.ts';
+import { retryAfterMs } from '../base/net/system-retry-after.ts';
+import type { Headers } from '../jobs/options/http-options.ts';
+import { oneLine } from './plain-text.ts';
+
+export interface PostRequest {
+  readonly method: string;
+  readonly url: URL;
+  readonly headers: Headers;
+  readonly body: string | Uint8Array;
+}
+
+/** Resolves if the receiver accepts the request, and rejects with its error otherwise. */
+export type SendPost = (post: PostRequest, signal: AbortSignal) => Promise<void>;
+
+/** Like `SendPost`, but resolves with the start of the response body. */
+export type AskPost = (post: PostRequest, signal: AbortSignal) => Promise<string>;
+
+/** The receiver responded with a status outside 200 to 299. */
+export class HttpStatusError extends Error {
+  readonly status: number;
+  /** The delay from `Retry-After`, or null. */
+  readonly pauseMs: number | null;
+
+  constructor(text: string, status: number, pauseMs: number | null = null) {
+    super(`status ${status}${text}`);
+    this.status = status;
+    this.pauseMs = pauseMs;
+  }
+}
+
+const TOO_MANY_REQUESTS = 429;
+/** Must fit in a delivery attempt, which times out after 20 s. */
+const PAUSE_MS_MAX = 10_000;
+const PAUSE_MS_MIN = 50;
+
+/** How much of an error response is read. */
+const REASON_BYTES = 300;
+/** How much of a successful response `askPost` reads. */
+const RESPONSE_BYTES = 4_000;
+/** How long an unneeded response body is drained. It may never end. */
+const DRAIN_MS = 2_000;
+
+/** Retries once after a 429 with a short `Retry-After`, which Slack sends above a few messages per second. */
+export async function sendPost(post: PostRequest, signal: AbortSignal): Promise<void> {
+  const response = await exchange(post, signal).catch((error: unknown) => {
+    const { status = 0, pauseMs = null } = error instanceof HttpStatusError ? error : {};
+    if (status !== TOO_MANY_REQUESTS || pauseMs === null || pauseMs > PAUSE_MS_MAX) throw error;
+    return pause(Math.max(PAUSE_MS_MIN, pauseMs), undefined, { signal }).then(() => exchange(post, signal));
+  });
+  // Drain the response for a while: some servers abort their work when the client disconnects.
+  addAbortSignal(AbortSignal.timeout(DRAIN_MS), response.resume());
+}
+
+export async function askPost(post: PostRequest, signal: AbortSignal): Promise<string> {
+  return readStart(await exchange(post, signal), RESPONSE_BYTES);
+}
+
+/**
+ * Uses a new connection, so that a server closing an idle one cannot lose or duplicate a notification. Redirects are
+ * not followed: they would turn the request into a GET, which most receivers acknowledge without reading it.
+ */
+function exchange({ method, url, headers, body }: PostRequest, signal: AbortSignal): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const options = {
+      method,
+      headers: headersOf(headers, body),
+      signal,
+      agent: false,
+      autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
+    };
+    const request =
+      url.protocol === 'https:'
+        ? httpsRequest(url, { ...options, ...serverName(url), ca: trustedCas().certificates })
+        : http.request(url, options);
+    const fail = (error: Error) => reject(atAddress(url.host, error));
+    request.on('error', fail);
+    request.on('response', (response) => {
+      const { statusCode: status = 0, headers: responseHeaders } = response;
+      response.on('error', fail);
+      if (status >= 200 && status < 300) return resolve(response);
+      if (responseHeaders.location !== undefined) {
+        response.destroy();
+        return reject(new HttpStatusError(`: it is ${describeRedirect(responseHeaders.location, url)} now`, status));
+      }
+      readStart(response, REASON_BYTES).then((text) => {
+        const reason = withoutPath(text, url);
+        const pauseMs = retryAfterMs(responseHeaders['retry-after'], Date.now()) ?? null;
+        reject(new HttpStatusError(reason === '' ? '' : `: ${reason}`, status, pauseMs));
+      }, reject);
+    });
+    request.end(body);
+  });
+}
+
+/** Describes a redirect target without its path, which may be a secret. */
+function describeRedirect(location: string, url: URL): string {
+  const { origin = 'elsewhere' } = URL.canParse(location, url.href) ? new URL(location, url) : {};
+  return origin === url.origin ? 'at another path' : `at ${origin}`;
+}
+
+async function readStart(response: IncomingMessage, bytesMax: number): Promise<string> {
+  let text = '';
+  for await (const bytes of response) {
+    text += String(bytes);
+    if (text.length >= bytesMax) break;
+  }
+  return text;
+}
+
+/** Hides the URL path, which may be a secret, if the server echoes it: `Cannot POST /services/…`. */
+function withoutPath(text: string, { pathname }: URL): string {
+  const shown = text.replace(/[^\s<>"']*\/[^\s<>"']*/g, (word) => (word.includes(pathname) ? '…' : word));
+  return oneLine(shown.slice(0, REASON_BYTES));
+}
+
+/** Otherwise Node takes the SNI name from a `Host` header, which may be a virtual host without a certificate. */
+function serverName({ hostname }: URL): { readonly servername?: string } {
+  return isIP(hostname.replace(/^\[|\]$/g, '')) === 0 ? { servername: hostname } : {};
+}
+
+/** The last of several headers with the same name wins. */
+function headersOf(headers: Headers, body: PostRequest['body']): Record<string, string | number> {
+  const named = new Map(headers.map(([name, value]) => [name.toLowerCase(), [name, value] as const]));
+  named.set('content-length', ['Content-Length', String(Buffer.byteLength(body))]);
+  return Object.fromEntries(named.values());
+}

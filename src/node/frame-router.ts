@@ -1,0 +1,125 @@
+/**
+ * Routes incoming frames from other nodes to the actor that handles them. Every message type needs an entry here, or
+ * this file does not compile. Types known only to newer builds are dropped and logged.
+ */
+import type { ActorSystem } from '../actors/system.ts';
+import { rateLimited } from '../base/log/rate-limited.ts';
+import type { ForwardFrame } from '../calls/forwards.ts';
+import { decodeFrame } from '../cluster/transport/json-frame.ts';
+import type { Arrival, Channel, Transport } from '../cluster/transport/transport.ts';
+import type {
+  ForWorker,
+  FromNode,
+  OutputChunk,
+  OutputPeerMessage,
+  OutputStored,
+  PartRequest,
+  PartResponse,
+  ToNode,
+} from '../executors/protocol.ts';
+import type { WorkerRelayMessage } from '../executors/workers/worker-call.ts';
+import type { StateNotesFrame } from '../scheduler/storage/comparison-actor.ts';
+import type { Consensus } from './consensus.ts';
+import type { Work } from './work.ts';
+
+/** The two sides of a node. A side is null if the node lacks it or if it receives its frames on another thread. */
+export interface NodeSides {
+  readonly consensus: Pick<Consensus, 'raft' | 'scheduler' | 'forwards' | 'comparison'> | null;
+  readonly work: Pick<Work, 'executor' | 'output' | 'workers'> | null;
+}
+
+const WARNINGS_PER_MINUTE = 1;
+
+export function routeFrames(
+  transport: Pick<Transport, 'onArrival' | 'onUnreachable'>,
+  sides: NodeSides,
+  { log, clock }: Pick<ActorSystem, 'log' | 'clock'>,
+): void {
+  const limitedLog = rateLimited(log, clock, WARNINGS_PER_MINUTE);
+  transport.onArrival((arrival) => {
+    const unknown = route(sides, arrival);
+    if (unknown === undefined) return;
+    const { from, channel } = arrival;
+    limitedLog.warn('dropped a message of a type unknown to this build', { type: unknown, from, channel });
+  });
+  transport.onUnreachable((node) => sides.consensus?.raft.send({ type: 'unreachable', node }));
+}
+
+/** Delivers a frame. Returns its message type if that type is unknown. */
+function route(sides: NodeSides, { channel, from, body }: Arrival): string | undefined {
+  if (channel === 'raft' || channel === 'bulk') {
+    sides.consensus?.raft.send({ type: 'frame', from, channel, body });
+    return undefined;
+  }
+  const message = decodeFrame(body) as { readonly type?: unknown } | undefined;
+  // Treat a corrupt frame as lost.
+  if (typeof message?.type !== 'string') return undefined;
+  const receive = HANDLERS[channel].get(message.type);
+  if (receive === undefined) return message.type.slice(0, TYPE_LENGTH_MAX);
+  receive(sides, message as never, from);
+  return undefined;
+}
+
+const TYPE_LENGTH_MAX = 50;
+
+type Handler<Message> = (sides: NodeSides, message: Message, from: string) => void;
+
+type Handlers<Message extends { readonly type: string }> = {
+  readonly [Type in Message['type']]: Handler<Extract<Message, { readonly type: Type }>>;
+};
+
+const toScheduler: Handler<FromNode> = ({ consensus }, message) =>
+  consensus?.scheduler.send({ type: 'from-node', message });
+const toForwards: Handler<ForwardFrame> = ({ consensus }, frame, from) => consensus?.forwards.receive(from, frame);
+const toExecutor: Handler<ToNode | OutputStored | PartRequest | ForWorker> = ({ work }, message) =>
+  work?.executor.send(message);
+const toOutput: Handler<OutputPeerMessage> = ({ work }, message, from) =>
+  work?.output?.send({ type: 'from-server', server: from, message });
+
+const REPORTS: Handlers<FromNode> = {
+  hello: toScheduler,
+  heartbeat: toScheduler,
+  leave: toScheduler,
+  finish: toScheduler,
+};
+
+const FORWARDS: Handlers<ForwardFrame | StateNotesFrame> = {
+  forwards: toForwards,
+  'membership-request': toForwards,
+  'membership-answer': toForwards,
+  'state-notes': ({ consensus }, { notes }, from) => consensus?.comparison.send({ type: 'told', from, notes }),
+};
+
+const WORK: Handlers<
+  ToNode | OutputStored | PartRequest | ForWorker | OutputPeerMessage | OutputChunk | PartResponse | WorkerRelayMessage
+> = {
+  beacon: toExecutor,
+  welcome: toExecutor,
+  execute: toExecutor,
+  cancel: toExecutor,
+  reconcile: toExecutor,
+  left: toExecutor,
+  acknowledge: toExecutor,
+  'output-stored': toExecutor,
+  'part-wanted': toExecutor,
+  'for-worker': toExecutor,
+  'worker-call': ({ work }, message) => work?.workers?.hear(message),
+  'worker-heard': ({ work }, message) => work?.workers?.hear(message),
+  'worker-answer': ({ work }, message) => work?.workers?.hear(message),
+  'output-wanted': toOutput,
+  'output-missing': toOutput,
+  'output-copy': toOutput,
+  output: ({ work }, chunk, from) => work?.output?.send({ type: 'chunk', node: chunk.node ?? from, chunk }),
+  part: ({ work }, answer) => work?.output?.send(answer),
+};
+
+/** Maps rather than objects, because the keys are untrusted input. */
+const work = new Map<string, Handler<never>>(Object.entries(WORK));
+const HANDLERS: Readonly<Record<Exclude<Channel, 'raft' | 'bulk'>, ReadonlyMap<string, Handler<never>>>> = {
+  report: new Map(Object.entries(REPORTS)),
+  forward: new Map(Object.entries(FORWARDS)),
+  exec: work,
+  leader: work,
+  // Handled by discovery.
+  alive: new Map(),
+};

@@ -1,0 +1,194 @@
+/**
+ * The registry of workers hosted by this server. A worker's request may arrive at any server, which forwards it to the
+ * hosting server. If that server is gone, the receiving one takes over the worker and its running attempts.
+ */
+import { CodedError } from '../base/errors.ts';
+import { sha256Hex } from '../base/hash.ts';
+import { lruSet } from '../base/lru-map.ts';
+import { encodeFrame } from '../cluster/transport/json-frame.ts';
+import type { Transport } from '../cluster/transport/transport.ts';
+import type { ExecutorMessage } from '../executors/executor-message.ts';
+import type { WorkerAnswer, WorkerCall, WorkerRelayMessage } from '../executors/workers/worker-call.ts';
+import {
+  HostedWorker,
+  parseLocation,
+  type StartedAttempt,
+  type WorkerLocation,
+  type WorkerServices,
+} from './hosted-worker.ts';
+
+export interface WorkerRegistryOptions extends WorkerServices {
+  readonly transport: Transport | null;
+  /** Returns those of the given executions that are still assigned to `node`, according to the latest state. */
+  readonly begun: (node: string, executions: readonly string[]) => Promise<readonly StartedAttempt[]>;
+}
+
+interface ForwardedRequest {
+  /** Extends the timeout once the hosting server has accepted the request. */
+  readonly heard: (heldMs: number) => void;
+  readonly end: (answer: WorkerAnswer | null) => void;
+}
+
+/** Upper bound for a round trip between servers. */
+const ROUND_TRIP_MS = 2_000;
+const NODE_ID_LENGTH = 32;
+/** Guards against a program that sends a new worker id with every request. */
+const WORKERS_MAX = 10_000;
+
+export class WorkerRegistry {
+  readonly #options: WorkerRegistryOptions;
+  readonly #workers = new Map<string, HostedWorker>();
+  /** Takeovers in progress. */
+  readonly #takeovers = new Map<string, Promise<void>>();
+  /** The latest incarnation of each worker here, whose session may not be open yet. */
+  readonly #boots = new Map<string, number>();
+  readonly #forwarded = new Map<number, ForwardedRequest>();
+  #lastRequestId = 0;
+  #isClosed = false;
+
+  constructor(options: WorkerRegistryOptions) {
+    this.#options = options;
+  }
+
+  async call(call: WorkerCall): Promise<WorkerAnswer> {
+    const node = workerNodeId(call.worker);
+    for (let asked: WorkerLocation | null = null; ; ) {
+      const own = await this.#localWorker(node, call, parseLocation(call.place)?.boot ?? 0);
+      if (own !== undefined) return own.call(call);
+      const place = this.#latestLocation(node, call);
+      if (place === null || place.server === this.#options.server || place.boot === asked?.boot) {
+        await this.#takeOverOnce(node, call, place);
+        continue;
+      }
+      const answer = await this.#forward(place, call);
+      if (answer !== null) return answer;
+      // Retry, since another server may have taken the worker over in the meantime.
+      asked = place;
+    }
+  }
+
+  /** Returns the worker if it is still hosted here. `boot` is the latest incarnation that the caller knows of. */
+  async #localWorker(node: string, call: WorkerCall, boot: number): Promise<HostedWorker | undefined> {
+    const own = this.#workers.get(node);
+    if (own === undefined) return undefined;
+    const unknown = own.unknownAttempts(call);
+    // An active attempt from another server needs a new incarnation that resumes it; this one would tell the worker to
+    // stop it.
+    const knowsAllAttempts = unknown.length === 0 || (await this.#options.begun(node, unknown)).length === 0;
+    if (this.#workers.get(node) !== own) return this.#localWorker(node, call, boot);
+    if (knowsAllAttempts && !own.isReplaced && own.place.boot >= boot) return own;
+    own.drop();
+    return undefined;
+  }
+
+  /** Returns the newer of the stored and the reported location, since concurrent requests may disagree. */
+  #latestLocation(node: string, call: WorkerCall): WorkerLocation | null {
+    const place = parseLocation(call.place);
+    const { via: server, boot } = this.#options.rowOf(node) ?? {};
+    return server !== undefined && boot !== undefined && boot >= (place?.boot ?? 0) ? { server, boot } : place;
+  }
+
+  async #takeOverOnce(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {
+    if (this.#workers.size + this.#takeovers.size >= WORKERS_MAX && !this.#takeovers.has(node))
+      throw new CodedError('overloaded', `this server has reached its limit of ${WORKERS_MAX} workers`);
+    const takeover = this.#takeovers.get(node) ?? this.#takeOver(node, call, last);
+    this.#takeovers.set(node, takeover);
+    try {
+      await takeover;
+    } finally {
+      this.#takeovers.delete(node);
+    }
+  }
+
+  /** Delivers a message from the leader or another server to one worker, or a beacon to all of them. */
+  receive(message: Extract<ExecutorMessage, { readonly type: 'beacon' | 'for-worker' }>): void {
+    if (message.type === 'for-worker') return this.#workers.get(message.worker)?.receive(message.message);
+    for (const worker of this.#workers.values()) worker.receive(message);
+  }
+
+  hear(message: WorkerRelayMessage): void {
+    const { question } = message;
+    if (message.type === 'worker-heard') return this.#forwarded.get(question)?.heard(message.heldMs);
+    if (message.type === 'worker-answer') return this.#forwarded.get(question)?.end(message.answer);
+    void this.#handleForwarded(message);
+  }
+
+  /** Handles a forwarded request. Null (not hosted here, or unconfirmed by a leader) makes the sender take over. */
+  async #handleForwarded({
+    server,
+    question,
+    boot,
+    call,
+  }: Extract<WorkerRelayMessage, { readonly type: 'worker-call' }>): Promise<void> {
+    const worker = await this.#localWorker(workerNodeId(call.worker), call, boot).catch(() => undefined);
+    if (worker !== undefined) this.#send(server, { type: 'worker-heard', question, heldMs: worker.heldMs(call) });
+    this.#send(server, { type: 'worker-answer', question, answer: (await worker?.call(call)) ?? null });
+  }
+
+  /** Drops all workers on shutdown; other servers take them over. */
+  close(): void {
+    this.#isClosed = true;
+    for (const worker of [...this.#workers.values()]) worker.drop();
+  }
+
+  /** Forwards a request. Returns null if that server is unreachable or does not host the worker. */
+  #forward({ server, boot }: WorkerLocation, call: WorkerCall): Promise<WorkerAnswer | null> {
+    const { clock, server: self } = this.#options;
+    this.#lastRequestId += 1;
+    const question = this.#lastRequestId;
+    return new Promise((resolve) => {
+      const end = (answer: WorkerAnswer | null): void => {
+        timer.cancel();
+        this.#forwarded.delete(question);
+        resolve(answer);
+      };
+      const heard = (heldMs: number): void => {
+        timer.cancel();
+        timer = clock.after(heldMs + ROUND_TRIP_MS, () => end(null));
+      };
+      let timer = clock.after(ROUND_TRIP_MS, () => end(null));
+      this.#forwarded.set(question, { heard, end });
+      this.#send(server, { type: 'worker-call', server: self, question, boot, call }, () => end(null));
+    });
+  }
+
+  #send(server: string, message: WorkerRelayMessage, onUnheard?: () => void): void {
+    this.#options.transport?.send(server, 'exec', encodeFrame(message), onUnheard);
+  }
+
+  async #takeOver(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {
+    const executions = call.runs.map(({ execution }) => execution);
+    // This fails without a leader, which prevents takeovers while the latest assignments are unknown.
+    const begun = await this.#options.begun(node, executions);
+    if (this.#isClosed) throw new CodedError('no-leader', 'this server is shutting down; retry the request');
+    const boot = this.#uniqueBoot(
+      Math.max((last?.boot ?? 0) + 1, (this.#boots.get(node) ?? 0) + 1, this.#options.clock.now()),
+    );
+    const worker: HostedWorker = new HostedWorker({
+      ...{ ...this.#options, node, boot, call, begun },
+      onGone: () => {
+        if (this.#workers.get(node) === worker) this.#workers.delete(node);
+      },
+    });
+    this.#workers.set(node, worker);
+    lruSet(this.#boots, node, boot, WORKERS_MAX);
+  }
+
+  /**
+   * Returns the first boot number from `least` on that no other server would choose. A worker has two requests in
+   * flight, so two servers may take it over in the same millisecond, and the leader distinguishes incarnations only by
+   * boot number.
+   */
+  #uniqueBoot(least: number): number {
+    const servers = this.#options.servers().toSorted();
+    const count = servers.length + 1;
+    // Remainder 0 is reserved for a server that does not know yet that it is a member.
+    const remainder = servers.indexOf(this.#options.server) + 1;
+    return least + ((remainder - (least % count) + count) % count);
+  }
+}
+
+/** Derives a worker's node id by hashing, so that a worker cannot impersonate an existing node. */
+export function workerNodeId(worker: string): string {
+  return sha256Hex(`worker ${worker}`).slice(0, NODE_ID_LENGTH);
+}

@@ -1,0 +1,97 @@
+/** Sends snapshots to followers that are too far behind, and receives them from the leader. */
+import type { RaftDriver } from '../actor/driver.ts';
+import { decodeTransfer, encodeTransfer } from '../actor/wire.ts';
+import type { LogReset } from '../model/types.ts';
+import { SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
+
+const REQUEST_TICKS = 10;
+
+export class Snapshots {
+  readonly #driver: RaftDriver;
+  readonly #receiver: SnapshotReceiver;
+  /** At most one per follower. */
+  readonly #senders = new Map<string, SnapshotSender>();
+  /** The snapshot index of each follower that has installed one but is still behind the retained entries. */
+  readonly #catchingUp = new Map<string, number>();
+  /** Transfer IDs are unique within a term, even across restarts, because a restart ends the leader's term. */
+  #transfers = 0;
+  #ticksUntilRequest = 0;
+
+  constructor(driver: RaftDriver, onInstalled: (reset: LogReset) => void) {
+    this.#driver = driver;
+    this.#receiver = new SnapshotReceiver(driver, onInstalled);
+  }
+
+  takeFrame(from: string, body: Uint8Array): void {
+    const { raft } = this.#driver;
+    const transfer = decodeTransfer(body);
+    if (transfer?.type === 'snapshot-answer') this.#senders.get(from)?.answer(transfer);
+    else if (transfer?.type === 'snapshot-request') {
+      if (raft.snapshotRequested(from, transfer.term) && !this.#senders.has(from)) this.sendTo(from);
+    }
+    // Accept chunks only from the current leader. A leader we do not know yet will resend.
+    else if (transfer?.term === raft.state.term && raft.state.leader === from) this.#receiver.take(from, transfer);
+  }
+
+  /** Restarts any transfer in progress. */
+  sendTo(peer: string): void {
+    const { raft, options } = this.#driver;
+    const { term } = raft.state;
+    options.log.info('raft: a follower is too far behind, sending it a snapshot', { peer: options.nameOf(peer), term });
+    this.#senders.get(peer)?.close();
+    this.#transfers += 1;
+    const sender = new SnapshotSender(this.#driver, peer, this.#transfers, (index, isDone) => {
+      this.#senders.delete(peer);
+      if (isDone) this.#catchingUp.set(peer, index);
+      raft.snapshotSent(peer, index, isDone);
+      this.#driver.scheduleFlush();
+    });
+    this.#senders.set(peer, sender);
+  }
+
+  /**
+   * Returns the lowest index after which followers need entries because they are receiving a snapshot or catching up
+   * from one, or Infinity. The log keeps everything after `kept` anyway.
+   */
+  lowestIndexNeeded(kept: number): number {
+    const { progress, log } = this.#driver.raft.state;
+    let lowest = Math.min(...[...this.#senders.values()].map(({ index }) => index));
+    for (const [peer, index] of this.#catchingUp) {
+      const follower = progress.get(peer);
+      const match = Math.max(index, follower?.match ?? kept);
+      if (match >= kept || match < log.base.index) this.#catchingUp.delete(peer);
+      // An unresponsive follower does not hold back compaction.
+      else if (follower?.isRecentlyActive || follower?.wasRecentlyActive) lowest = Math.min(lowest, match);
+    }
+    return lowest;
+  }
+
+  tick(): void {
+    for (const sender of [...this.#senders.values()]) sender.tick();
+    this.#driver.raft.snapshotStalled(this.#receiver.tick());
+    this.#requestSnapshot();
+  }
+
+  /** Call when leadership is lost. */
+  stopSending(): void {
+    for (const sender of this.#senders.values()) sender.close();
+    this.#senders.clear();
+    this.#catchingUp.clear();
+  }
+
+  close(): void {
+    this.stopSending();
+    this.#receiver.close();
+  }
+
+  /** Requests a snapshot until it arrives, because the leader sees a complete log and would not send one. */
+  #requestSnapshot(): void {
+    const { needsState, leader, term } = this.#driver.raft.state;
+    if (!needsState || leader === null) return;
+    this.#ticksUntilRequest -= 1;
+    if (this.#ticksUntilRequest > 0) return;
+    this.#ticksUntilRequest = REQUEST_TICKS;
+    this.#driver.options.send(leader, 'bulk', encodeTransfer({ type: 'snapshot-request', term }));
+  }
+}

@@ -1,0 +1,192 @@
+/**
+ * The leader's cache of the rows that it acts on: due jobs, waits, nodes, open executions and in-flight proposals.
+ *
+ *   first sweep ──► loads everything from the rows ──┐
+ *   events ───────► each change, as it is applied ───┴─► cache
+ *   later sweeps ─► load the jobs due next
+ *
+ * An event that arrives during a sweep takes precedence over what the sweep reads.
+ */
+import { parseExecutionId, parseRunId } from '../../../jobs/ids.ts';
+import type { State } from '../../state/core/state.ts';
+import { holdsOrphanedUnits } from '../../state/limits/orphaned-units.ts';
+import type { AssignItem } from '../../state/model/command.ts';
+import type { StateEvent } from '../../state/model/event.ts';
+import type { Result } from '../../state/model/intent.ts';
+import { keys } from '../../state/model/row-keys.ts';
+import type { JobRow, NodeRow, OpenRow } from '../../state/model/rows.ts';
+import type { StatusRow } from '../../state/model/status-row.ts';
+import { DeadlineQueue } from './deadline-queue.ts';
+import { Reservations } from './reservations.ts';
+import { Roster } from './roster.ts';
+import { type SweepResult, sweepRows } from './sweep.ts';
+import { WaitQueue } from './wait-queue.ts';
+
+export class LeaderCache {
+  /**
+   * Jobs by next scheduled time. Only the start of the on-disk due index is held, since there may be a million jobs.
+   */
+  readonly due = new DeadlineQueue();
+  /** Due jobs that are paused or in their jitter, by when to decide them. Batching makes skips cheaper than runs. */
+  readonly paused = new DeadlineQueue();
+  readonly waiting = new WaitQueue();
+  readonly roster = new Roster();
+  readonly reservations = new Reservations(this.roster);
+  /** Assigned, unfinished executions whose job exists or that still hold shared-limit units. */
+  readonly open = new Map<string, OpenRow>();
+  readonly #state: State;
+  readonly #aheadMs: number;
+  /** Keys changed since the current sweep started; null between sweeps. */
+  #touched: Set<string> | null = null;
+  /** Whether this leader's first sweep has finished. */
+  #isLoaded = false;
+
+  /** `aheadMs` is how much of the due index is held in memory: two sweep intervals. */
+  constructor(state: State, aheadMs = 10_000) {
+    this.#state = state;
+    this.#aheadMs = aheadMs;
+    this.due.horizonMs = 0;
+  }
+
+  /** Clears the cache on a leadership change. */
+  restart(): void {
+    this.due.clear();
+    this.due.horizonMs = 0;
+    this.paused.clear();
+    this.waiting.clear();
+    this.roster.clear();
+    this.reservations.clear();
+    this.open.clear();
+    this.#touched = null;
+    this.#isLoaded = false;
+  }
+
+  hear(event: StateEvent): void {
+    const { due, waiting, roster, reservations } = this;
+    switch (event.type) {
+      case 'due-moved':
+        this.#touched?.add(event.uid);
+        reservations.release(event.uid);
+        this.paused.set(event.uid, null);
+        return due.set(event.uid, event.nextMs);
+      case 'job-deleted':
+        this.#touched?.add(event.uid);
+        reservations.release(event.uid);
+        // This scans all open executions, so avoid it for each finished ephemeral job.
+        if (event.hasOpenRuns) this.#orphan(event.uid);
+        this.paused.set(event.uid, null);
+        return due.set(event.uid, null);
+      case 'waiting': {
+        const key = keys.wait(event.wait.run, event.wait.ordinal);
+        this.#touched?.add(key);
+        // The event is repeated when an assignment fails.
+        reservations.release(key);
+        return waiting.add(event.wait);
+      }
+      case 'wait-ended': {
+        const key = keys.wait(event.run, event.ordinal);
+        this.#touched?.add(key);
+        reservations.release(key);
+        return waiting.remove(event.run, event.ordinal);
+      }
+      case 'children-started':
+        return reservations.release('start-children');
+      case 'assigned':
+        this.#touched?.add(event.execution);
+        this.open.set(event.execution, {
+          type: 'open',
+          node: event.node,
+          session: event.session,
+          assignedMs: this.#state.meta.loggedMs,
+        });
+        return roster.opened(event.node, event.execution);
+      case 'finished':
+        this.#touched?.add(event.execution);
+        this.open.delete(event.execution);
+        return roster.closed(event.node, event.execution);
+      case 'late-finish': {
+        this.#touched?.add(event.execution);
+        const node = this.open.get(event.execution)?.node;
+        this.open.delete(event.execution);
+        if (node !== undefined) roster.closed(node, event.execution);
+        return roster.orphanEnded(event.execution);
+      }
+      case 'session-opened':
+      case 'session-closed':
+      case 'node-changed': {
+        this.#touched?.add(keys.node(event.node));
+        const row = this.#state.get<NodeRow>(keys.node(event.node));
+        if (row !== undefined) roster.register(row);
+        return;
+      }
+      case 'node-forgotten':
+        this.#touched?.add(keys.node(event.node));
+        return roster.forget(event.node);
+      case 'answered':
+        this.#decidePaused(event.result);
+        return reservations.release(event.scope);
+      default:
+        return;
+    }
+  }
+
+  /**
+   * Reads the rows for `take`: everything the first time, and later only due jobs and purges. Run one sweep at a time.
+   */
+  sweep(nowMs: number, done: (error: Error | null, found: SweepResult) => void): void {
+    const horizonMs = nowMs + this.#aheadMs;
+    // Extend the horizon first, so that a job moved into the new window during the read is not lost.
+    this.due.horizonMs = horizonMs;
+    this.#touched = new Set();
+    sweepRows(this.#state, { isFirst: !this.#isLoaded, horizonMs }, done);
+  }
+
+  take({ nodes, open, waits, due }: SweepResult): void {
+    const touched = this.#touched ?? new Set();
+    this.#touched = null;
+    for (const [uid, nextMs] of due) if (!touched.has(uid) && !this.paused.has(uid)) this.due.set(uid, nextMs);
+    if (this.#isLoaded) return;
+    this.#isLoaded = true;
+    for (const [key, wait] of waits) if (!touched.has(key)) this.waiting.add(wait);
+    for (const [execution, row] of open) {
+      if (touched.has(execution)) continue;
+      if (this.#hasJob(execution) || holdsOrphanedUnits(this.#state, execution)) this.open.set(execution, row);
+    }
+    this.roster.takeIn(nodes.filter(({ node }) => !touched.has(keys.node(node))));
+    for (const [execution, { node }] of this.open) this.roster.opened(node, execution);
+  }
+
+  /** Makes jobs due again after Raft rejected their fires. */
+  takeBackFires(uids: readonly string[]): void {
+    for (const uid of uids) {
+      this.reservations.release(uid);
+      const status = this.#state.get<StatusRow>(keys.status(uid));
+      if (status !== undefined) this.due.set(uid, status.nextMs);
+    }
+  }
+
+  /** Makes waits assignable again after Raft rejected their assignments. */
+  takeBackPlaces(items: readonly AssignItem[]): void {
+    for (const { run, ordinal } of items) this.reservations.release(keys.wait(run, ordinal));
+  }
+
+  /** Re-examines paused jobs after a pause may have changed: a few per turn, since there may be a million. */
+  #decidePaused(result: Result): void {
+    const { paused } = this;
+    if (result.type === 'pauses') paused.ring();
+    else if (result.type === 'job' && paused.has(result.job.uid)) paused.set(result.job.uid, 0);
+  }
+
+  /** A deleted job's executions keep running and occupy their slots while its rows are purged. */
+  #orphan(uid: string): void {
+    for (const execution of this.open.keys()) {
+      if (execution.startsWith(`${uid}-`) && !holdsOrphanedUnits(this.#state, execution)) this.open.delete(execution);
+    }
+    this.roster.orphan(uid);
+  }
+
+  #hasJob(execution: string): boolean {
+    const uid = parseRunId(parseExecutionId(execution)?.run ?? '')?.uid;
+    return uid !== undefined && this.#state.get<JobRow>(keys.job(uid)) !== undefined;
+  }
+}

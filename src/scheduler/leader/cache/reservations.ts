@@ -1,0 +1,43 @@
+/** Slots reserved by in-flight proposals, by job uid, wait key or request scope. A key is not proposed twice. */
+import type { Target } from '../../state/model/command.ts';
+import type { Roster } from './roster.ts';
+
+export class Reservations {
+  readonly #roster: Roster;
+  readonly #reservations = new Map<string, { readonly targets: readonly Target[]; readonly sinceMs: number }>();
+
+  constructor(roster: Roster) {
+    this.#roster = roster;
+  }
+
+  has(key: string): boolean {
+    return this.#reservations.has(key);
+  }
+
+  /** Returns the monotonic time of the reservation, or -Infinity if there is none. */
+  sinceMs(key: string): number {
+    return this.#reservations.get(key)?.sinceMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  hold(key: string, targets: readonly Target[], nowMs: number): void {
+    this.release(key);
+    this.#roster.reserve(targets);
+    this.#reservations.set(key, { targets, sinceMs: nowMs });
+  }
+
+  release(key: string): void {
+    const reservation = this.#reservations.get(key);
+    if (reservation === undefined) return;
+    this.#reservations.delete(key);
+    this.#roster.release(reservation.targets);
+  }
+
+  /** A safety net for leaked reservations, which would keep a job from ever firing again. */
+  releaseOlderThan(sinceMs: number): void {
+    for (const [key, reservation] of this.#reservations) if (reservation.sinceMs < sinceMs) this.release(key);
+  }
+
+  clear(): void {
+    this.#reservations.clear();
+  }
+}

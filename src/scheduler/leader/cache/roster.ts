@@ -1,0 +1,351 @@
+/**
+ * The leader's view of node capacity: registered nodes, their liveness and their free slots. A slot counts as taken
+ * from the moment it is proposed, so two in-flight commands never use the same one.
+ */
+
+import type { Random } from '../../../base/random.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { hasUnits, type SharedLimit, type Units, withRunStarted } from '../../../jobs/placement/concurrency-limit.ts';
+import { hasExecutor } from '../../../jobs/placement/node-executors.ts';
+import {
+  isCandidate,
+  matchesTags,
+  type PlacementNode,
+  parseTags,
+  placeRun,
+  type Tags,
+  tagsOfNode,
+} from '../../../jobs/placement/placement.ts';
+import type { JobOfRun, NodeShortage } from '../../../jobs/run.ts';
+import { jobOfRun } from '../../state/core/apply-context.ts';
+import type { State } from '../../state/core/state.ts';
+import type { Target } from '../../state/model/command.ts';
+import { isAtLevel } from '../../state/model/feature-level.ts';
+import type { NodeRow } from '../../state/model/rows.ts';
+
+/** Implements `PlacementNode` directly: building a view of every node for each run would be too slow. */
+class NodeSlots implements PlacementNode {
+  readonly row: NodeRow;
+  readonly tags: Tags;
+  isLive: boolean;
+  isAwaited: boolean;
+  isFull = false;
+  /** Committed executions that have not finished. */
+  readonly open: Set<string>;
+  /** Slots in proposals that are not yet applied. */
+  reserved: number;
+  /** Executions of deleted jobs that may still be running. */
+  readonly orphans: Set<string>;
+  /** Upper bound on running orphans, from the node's own report. */
+  orphansMax: number;
+
+  constructor(
+    row: NodeRow,
+    { isLive, isAwaited }: Pick<PlacementNode, 'isLive' | 'isAwaited'>,
+    known: NodeSlots | undefined,
+  ) {
+    this.row = row;
+    this.tags = tagsOfNode(row);
+    this.isLive = isLive;
+    this.isAwaited = isAwaited;
+    this.open = known?.open ?? new Set();
+    this.reserved = known?.reserved ?? 0;
+    this.orphans = known?.row.boot === row.boot ? known.orphans : new Set();
+    this.orphansMax = known?.orphansMax ?? 0;
+  }
+
+  get nodeId(): string {
+    return this.row.node;
+  }
+
+  get name(): string {
+    return this.row.name;
+  }
+
+  get slots(): number {
+    return this.row.slots;
+  }
+
+  /** The session is open and the node is not drained. */
+  get mayWork(): boolean {
+    return this.row.isOpen && this.row.isDrained !== true;
+  }
+
+  get freeSlots(): number {
+    const orphans = Math.min(this.orphans.size, this.orphansMax);
+    return Math.max(0, this.row.slots - this.open.size - this.reserved - orphans);
+  }
+}
+
+export type Placed =
+  | { readonly type: 'placed'; readonly targets: readonly Target[] }
+  | { readonly type: 'no-target' | 'no-slot' | 'too-many' };
+
+/** Nodes examined per turn: about 10 ms, during which Raft's ticks and heartbeats wait. */
+const NODES_PER_TURN = 100_000;
+/** Minimum length of an id prefix; a shorter one may be ambiguous. */
+const ID_PREFIX_MIN = 8;
+
+/** Shared-limit units reserved for a long-waiting run, and its number of attempts. */
+interface ReservedUnits {
+  readonly units: Units;
+  readonly attempts: number;
+}
+
+export class Roster {
+  readonly #nodes = new Map<string, NodeSlots>();
+  /** False until a new leader's first sweep has loaded the registry; nodes may be missing until then. */
+  #isLoaded = true;
+  /** Shared-limit units reserved for runs that have waited for them. */
+  keptUnits: readonly ReservedUnits[] = [];
+
+  /** Adds or updates a node from its row, keeping its open executions and reservations. */
+  register(row: NodeRow): void {
+    const known = this.#nodes.get(row.node);
+    // A new session proves that the node is alive; an existing one needs a heartbeat.
+    const isHeard = known !== undefined && (known.isLive || known.row.session !== row.session);
+    const entry = new NodeSlots(row, { isLive: isHeard, isAwaited: !isHeard }, known);
+    entry.isLive &&= entry.mayWork;
+    entry.isAwaited &&= entry.mayWork;
+    this.#nodes.set(row.node, entry);
+  }
+
+  /** Adds the nodes that the first sweep read and no event has updated since. */
+  takeIn(found: readonly NodeRow[]): void {
+    this.#isLoaded = true;
+    for (const row of found) this.register(row);
+  }
+
+  forget(node: string): void {
+    this.#nodes.delete(node);
+  }
+
+  /**
+   * Updates a node's liveness, and returns true if `isLive` or `isAwaited` changed. `isLive`: it was heard recently and
+   * takes work. `isAwaited`: this leader is too new to have heard it. `isFull`: only low disk space keeps it from
+   * taking work.
+   */
+  setLive(node: string, isLive: boolean, { isAwaited = false, isFull = false } = {}): boolean {
+    const entry = this.#nodes.get(node);
+    if (entry === undefined) return false;
+    const { isLive: wasLive, isAwaited: wasAwaited } = entry;
+    entry.isLive = isLive && entry.mayWork;
+    entry.isAwaited = isAwaited && entry.mayWork;
+    entry.isFull = isFull;
+    return entry.isLive !== wasLive || entry.isAwaited !== wasAwaited;
+  }
+
+  opened(node: string, execution: string): void {
+    this.#nodes.get(node)?.open.add(execution);
+  }
+
+  closed(node: string, execution: string): void {
+    this.#nodes.get(node)?.open.delete(execution);
+  }
+
+  /** Keeps counting the slots of a deleted job's executions, whose rows are about to be purged. */
+  orphan(uid: string): void {
+    for (const entry of this.#nodes.values()) {
+      for (const execution of entry.open) {
+        if (!execution.startsWith(`${uid}-`)) continue;
+        entry.open.delete(execution);
+        entry.orphans.add(execution);
+        entry.orphansMax = Number.POSITIVE_INFINITY;
+      }
+    }
+  }
+
+  orphanEnded(execution: string): void {
+    for (const entry of this.#nodes.values()) entry.orphans.delete(execution);
+  }
+
+  /** Bounds the orphans by the node's reported execution count, since an order may never have arrived. */
+  hearHeld(node: string, boot: number, held: number): void {
+    const entry = this.#nodes.get(node);
+    if (entry?.row.boot !== boot) return;
+    entry.orphansMax = Math.max(0, held - entry.open.size);
+    if (held === 0) entry.orphans.clear();
+  }
+
+  /** Whether a new run can acquire its units without taking those reserved for older runs. */
+  hasUnitsLeft(limits: readonly SharedLimit[], { limits: wanted }: JobOfRun, nowMs: number, targets: number): boolean {
+    const left = this.keptUnits.reduce<readonly SharedLimit[]>(
+      (rest, kept) => withRunStarted(rest, kept.units, nowMs, kept.attempts),
+      limits,
+    );
+    return hasUnits(left, wanted, nowMs, targets);
+  }
+
+  reserve(targets: readonly Target[]): void {
+    for (const { node } of targets) {
+      const entry = this.#nodes.get(node);
+      if (entry !== undefined) entry.reserved += 1;
+    }
+  }
+
+  release(targets: readonly Target[]): void {
+    for (const { node } of targets) {
+      const entry = this.#nodes.get(node);
+      if (entry !== undefined) entry.reserved = Math.max(0, entry.reserved - 1);
+    }
+  }
+
+  /** Chooses nodes for a whole run, by tags, `targets` and free slots. */
+  place(job: JobOfRun, defaultTargets: 'all' | number, random: Random): Placed {
+    const tags = parseTags(job.tags);
+    if (tags.type === 'fault' || !this.#isLoaded) return { type: 'no-target' };
+    const nodes = this.#withExecutor(job);
+    const placement = placeRun({ nodes, tags, targets: job.targets, defaultTargets, random });
+    if (placement.type !== 'placed') return { type: placement.type };
+    return { type: 'placed', targets: placement.nodes.map((node) => this.#target(node)) };
+  }
+
+  /** Chooses a node for one retried target: the pinned `node`, or any matching node that is not taken. */
+  placeOne(job: JobOfRun, node: string | null, random: Random, isTaken = (_: string) => false): Placed {
+    const tags = parseTags(job.tags);
+    if (tags.type === 'fault' || !this.#isLoaded) return { type: 'no-target' };
+    const nodes =
+      node === null
+        ? this.#withExecutor(job).filter(({ nodeId }) => !isTaken(nodeId))
+        : [this.#nodes.get(node)].filter((entry) => entry !== undefined);
+    const conditions = node === null ? tags : { ...tags, conditions: {} };
+    const placement = placeRun({ nodes, tags: { ...conditions, count: 1 }, targets: 1, defaultTargets: 1, random });
+    if (placement.type !== 'placed') return { type: placement.type };
+    return { type: 'placed', targets: placement.nodes.map((chosen) => this.#target(chosen)) };
+  }
+
+  /** Returns the names of matching nodes that take no work because their disks are nearly full. */
+  fullFor(job: JobOfRun): readonly string[] {
+    return [...this.#nodes.values()]
+      .filter(({ isFull, row }) => isFull && matchesPin(row, job) && isCandidate(row, job))
+      .map(({ name }) => name);
+  }
+
+  /** Returns the names of matching nodes that are drained. */
+  drainedFor(job: JobOfRun): readonly string[] {
+    return this.rows
+      .filter((row) => row.isDrained && row.isOpen && matchesPin(row, job) && isCandidate(row, job))
+      .map(({ name }) => name)
+      .sort();
+  }
+
+  /** Counts matching nodes by why they cannot take the job. Pass false unless all servers support `incapable`. */
+  lackFor(job: JobOfRun, includesIncapable = true): NodeShortage {
+    const tags = parseTags(job.tags);
+    const conditions = tags.type === 'tags' ? tags.conditions : {};
+    const lack = { matching: 0, full: 0, drained: 0 };
+    let incapable = 0;
+    for (const entry of this.#nodes.values()) {
+      const { row, slots, isFull, freeSlots } = entry;
+      if (!row.isOpen || slots === 0 || !matchesPin(row, job) || !matchesTags(entry, conditions)) continue;
+      lack.matching += 1;
+      if (!hasExecutor(row, job)) incapable += 1;
+      else if (row.isDrained === true) lack.drained += 1;
+      else if (isFull || freeSlots === 0) lack.full += 1;
+    }
+    return includesIncapable && incapable > 0 ? { ...lack, incapable } : lack;
+  }
+
+  /** Finds a node by name or id prefix. If several share the name, prefers one with an open session. */
+  find(name: string): NodeRow | undefined {
+    const named = this.rows.filter((row) => row.name === name);
+    if (named.length > 0) return named.find(({ isOpen }) => isOpen) ?? named[0];
+    const [first, second] = name.length < ID_PREFIX_MIN ? [] : this.rows.filter(({ node }) => node.startsWith(name));
+    return second === undefined ? first : undefined;
+  }
+
+  /** Whether the node is believed to take work once it has a free slot. */
+  takesWork(node: string): boolean {
+    const entry = this.#nodes.get(node);
+    return entry !== undefined && (entry.isLive || entry.isAwaited);
+  }
+
+  /** Whether the node has not been heard recently, so that it and its executions may be dead. */
+  isSilent(node: string): boolean {
+    const entry = this.#nodes.get(node);
+    return entry === undefined || !(entry.isLive || entry.isFull || entry.row.isDrained === true);
+  }
+
+  /** Whether another run of the same job has an execution on the node. */
+  isBusyBeside(run: string, node: string): boolean {
+    const [uid] = partsOfRun(run);
+    for (const execution of this.#nodes.get(node)?.open ?? [])
+      if (execution.startsWith(`${uid}-`) && !execution.startsWith(`${run}-`)) return true;
+    return false;
+  }
+
+  /** Returns undefined for a forgotten node. */
+  row(node: string): NodeRow | undefined {
+    return this.#nodes.get(node)?.row;
+  }
+
+  /** Each placement examines all nodes, so a turn allows few in a large cluster. */
+  get placementsPerTurn(): number {
+    return Math.ceil(NODES_PER_TURN / Math.max(1, this.#nodes.size));
+  }
+
+  /** Total free slots on live nodes. */
+  get freeSlots(): number {
+    let free = 0;
+    for (const entry of this.#nodes.values()) if (entry.isLive) free += entry.freeSlots;
+    return free;
+  }
+
+  /** No node takes work, and none is still awaited. */
+  get isDeserted(): boolean {
+    for (const entry of this.#nodes.values()) if (entry.isLive || entry.isAwaited) return false;
+    return true;
+  }
+
+  /** The tags of each node with an open session and slots. */
+  get tagsPresent(): readonly { readonly tags: Tags }[] {
+    return [...this.#nodes.values()].filter(({ row, slots }) => row.isOpen && slots > 0);
+  }
+
+  get rows(): readonly NodeRow[] {
+    return [...this.#nodes.values()].map((entry) => entry.row);
+  }
+
+  /** Forgets all nodes until a new leader has loaded the registry. */
+  clear(): void {
+    this.#nodes.clear();
+    this.keptUnits = [];
+    this.#isLoaded = false;
+  }
+
+  #withExecutor(job: JobOfRun): readonly NodeSlots[] {
+    return [...this.#nodes.values()].filter(({ row }) => matchesPin(row, job) && hasExecutor(row, job));
+  }
+
+  #target(node: string): Target {
+    return { node, session: (this.#nodes.get(node) as NodeSlots).row.session };
+  }
+}
+
+function matchesPin(row: NodeRow, { node }: JobOfRun): boolean {
+  return node === undefined || row.name === node || row.node === node;
+}
+
+/** Returns the `lack` field for a command; empty below feature level 4. */
+export function nodeShortageField(
+  state: State,
+  roster: Roster,
+  job: Job | undefined,
+): { readonly lack?: NodeShortage } {
+  return job !== undefined && isAtLevel(state, 4) ? { lack: roster.lackFor(job, isAtLevel(state, 7)) } : {};
+}
+
+/** Batch form of `nodeShortageField`: counts once per node selector, and only for as many selectors as one turn allows. */
+export function nodeShortageLookup(state: State, roster: Roster): (run: string) => { readonly lack?: NodeShortage } {
+  const known = new Map<string, { readonly lack?: NodeShortage }>();
+  return (run) => {
+    const job = jobOfRun(state, run);
+    const wanted = JSON.stringify([job?.tags, job?.executor, job?.node]);
+    const counted = known.get(wanted);
+    if (counted !== undefined || known.size >= roster.placementsPerTurn) return counted ?? {};
+    const lack = nodeShortageField(state, roster, job);
+    known.set(wanted, lack);
+    return lack;
+  };
+}

@@ -1,0 +1,208 @@
+/** Plans the next links of a job's cursor chain on the leader. `apply` never evaluates schedules itself. */
+
+import { dailyCronAt } from '../../../jobs/fields/deadlines.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
+import {
+  CATCH_UP_WINDOW_MS,
+  decidedUntilMs,
+  type FireSource,
+  nextDue,
+  type PlannedFire,
+  planFires,
+} from '../../../jobs/schedule/catch-up.ts';
+import { hashedValue } from '../../../jobs/schedule/cron/hashed-values.ts';
+import { dayStartOf, nextInstant } from '../../../jobs/schedule/next.ts';
+import { parseSchedule } from '../../../jobs/schedule/schedule.ts';
+import { statusRow } from '../../state/core/apply-context.ts';
+import type { State } from '../../state/core/state.ts';
+import { newestFire } from '../../state/history/triggers.ts';
+import { endMsOf, hasReachedMaxRuns } from '../../state/limits/max-runs.ts';
+import type { Closing, FireItem, Opening } from '../../state/model/command.ts';
+import { isAtLevel } from '../../state/model/feature-level.ts';
+import type { JobRow } from '../../state/model/rows.ts';
+import type { StatusRow } from '../../state/model/status-row.ts';
+import type { Origin, Schedules } from './schedules.ts';
+
+type Chained = Pick<StatusRow, 'cursorMs' | 'startedRuns'>;
+
+/** Maximum runs of one job per command. */
+const RUNS_PER_PLAN = 100;
+
+/** Returns the job's scheduled times that have no outcome yet, according to this server's time zone data. */
+export function undecided(schedules: Schedules, row: JobRow, status: Chained): FireSource {
+  const source = { ...schedules.sourceOf(row, status.cursorMs), expiresAtMs: endMsOf(row.job, status) };
+  return { ...source, cursorMs: decidedUntilMs(source, row.openedMs) };
+}
+
+/** Returns the next run's jitter. It is derived from the job's name and ends before the following scheduled time. */
+export function delayMs({ name, jitterMs }: Job, source: FireSource): number {
+  const dueMs = jitterMs === null ? null : nextDue(source);
+  if (jitterMs === null || dueMs === null) return 0;
+  const afterMs = nextDue({ ...source, cursorMs: dueMs }) ?? Number.POSITIVE_INFINITY;
+  return hashedValue(name, JITTER, Math.max(1, Math.min(jitterMs, afterMs - dueMs)));
+}
+
+/** Hash index for jitter, after those of the schedule's fields. */
+const JITTER = 6;
+
+/**
+ * Returns the job's due links, without targets. `backloggedSinceMs` is when the job entered the backlog for lack of a slot.
+ */
+export function dueItems(
+  schedules: Schedules,
+  state: State,
+  row: JobRow,
+  nowMs: number,
+  backloggedSinceMs: number | null = null,
+): readonly FireItem[] {
+  const { job } = row;
+  const status = statusRow(state, row.uid);
+  const { cursorMs, paused } = status;
+  const source = undecided(schedules, row, status);
+  const timed = { ...source, restoredUntilMs: state.meta.restored?.untilMs ?? 0 };
+  const pauses = pausesOf(job, paused, state.pauses);
+  const sinceMs = Math.min(...pauses.map((pause) => pause.sinceMs));
+  // Times that found no slot before the pause still count as missed.
+  const before =
+    backloggedSinceMs === null || pauses.length === 0
+      ? null
+      : planBacklogged(job, timed, sinceMs - 1, backloggedSinceMs);
+  const fromMs = before?.at(-1)?.lastMs ?? source.cursorMs;
+  const isPaused = { ...timed, cursorMs: fromMs, pausedUntilMs: pausedThroughMs(pauses) };
+  return link(row, source, cursorMs, [...(before ?? []), ...planDue(job, isPaused, nowMs, backloggedSinceMs)]);
+}
+
+function planDue(
+  job: Job,
+  source: FireSource,
+  nowMs: number,
+  backloggedSinceMs: number | null,
+): readonly PlannedFire[] {
+  const plan = backloggedSinceMs === null ? null : planBacklogged(job, source, nowMs, backloggedSinceMs);
+  // Neither time in the backlog nor jitter counts as downtime.
+  const windowMs = CATCH_UP_WINDOW_MS + nowMs - (backloggedSinceMs ?? nowMs) + delayMs(job, source);
+  return plan ?? planFires({ ...source, nowMs, windowMs, max: RUNS_PER_PLAN, catchUp: job });
+}
+
+/**
+ * Plans a backlogged job as if its runs had been waiting: they are missed after `start_within`, or else at the next
+ * scheduled time. All missed times share one link, so a job costs no more than one run however far the cluster is
+ * behind. Returns null if none is missed yet.
+ */
+function planBacklogged(
+  { startWithinMs, catchUp }: Job,
+  source: FireSource,
+  nowMs: number,
+  backloggedSinceMs: number,
+): readonly PlannedFire[] | null {
+  if (catchUp === 'all') return null;
+  const request = { ...source, nowMs, max: RUNS_PER_PLAN, missedReason: 'no-target' } as const;
+  const backloggedForMs = nowMs - backloggedSinceMs;
+  if (startWithinMs !== null) {
+    const catchUpWithin = { catchUp: 'none', catchUpWithinMs: null } as const;
+    return backloggedForMs < startWithinMs
+      ? null
+      : planFires({ ...request, windowMs: startWithinMs, catchUp: catchUpWithin });
+  }
+  const firstMs = nextDue(source);
+  const secondMs = firstMs === null ? null : nextDue({ ...source, cursorMs: firstMs });
+  if (firstMs === null || secondMs === null || secondMs > nowMs || backloggedForMs < secondMs - firstMs) return null;
+  return planFires({ ...request, windowMs: 0 });
+}
+
+/**
+ * Returns the rest of the current generation up to now, or undefined if so much is due that it must fire first. A run
+ * still in its jitter is delayed, or skipped if `isDisabling`.
+ */
+export function closeChain(
+  schedules: Schedules,
+  state: State,
+  row: JobRow,
+  nowMs: number,
+  isDisabling = false,
+): Closing | undefined {
+  const status = statusRow(state, row.uid);
+  const { cursorMs } = status;
+  const source = undecided(schedules, row, status);
+  const items = dueItems(schedules, state, row, nowMs).map((item): FireItem => {
+    const beginsMs = item.firstMs + delayMs(row.job, { ...source, cursorMs: item.previousMs });
+    if (item.plan !== 'run' || beginsMs <= nowMs) return item;
+    return isDisabling ? { ...item, plan: 'skipped', reason: 'disabled' } : { ...item, beginsMs };
+  });
+  const nextMs = nextInstant(source.schedule, source.context, items.at(-1)?.lastMs ?? source.cursorMs);
+  if (nextMs !== null && nextMs <= nowMs) return undefined;
+  return { uid: row.uid, generation: row.generation, cursorMs, items, nextMs };
+}
+
+/** Opens a generation: fixes the job's schedule settings and its first scheduled time. */
+export function openChain(schedules: Schedules, job: Job, origin: Origin): Opening {
+  const reading = schedules.readingOf(job, origin);
+  return { ...reading, nextMs: nextDue(schedules.sourceOf({ job, ...reading }, origin.nowMs)) };
+}
+
+/** Opens the next generation of a stored job, as `job`. */
+export function reopenChain(
+  schedules: Schedules,
+  state: State,
+  row: JobRow,
+  job: Job,
+  at: Pick<Origin, 'nowMs' | 'defaultZone'>,
+): Opening {
+  const origin = { ...at, anchorMs: row.anchorMs, before: isAtLevel(state, 10) ? row : undefined };
+  const opening = openChain(schedules, job, origin);
+  return hasReachedMaxRuns(job, statusRow(state, row.uid)) ? { ...opening, nextMs: null } : opening;
+}
+
+/**
+ * Makes an `@at` time within the last minute due immediately, since people enter the current time. This does not apply
+ * if the job has an outcome for that time or later, because job files are reapplied after their jobs have run.
+ */
+export function withRecentTime(
+  schedules: Schedules,
+  state: State,
+  job: Job,
+  { opening, closing, nowMs }: { readonly opening: Opening; readonly closing: Closing | null; readonly nowMs: number },
+): Opening {
+  const schedule = schedules.of(job);
+  if (schedule.type !== 'at' || job.disabled || !isAtLevel(state, 9)) return opening;
+  const newest = closing && (closing.items.at(-1) ?? newestFire(state, closing.uid));
+  const decidedMs = Math.max(nowMs - CATCH_UP_WINDOW_MS, newest?.lastMs ?? 0);
+  if (schedule.atMs > nowMs || schedule.atMs <= decidedMs) return opening;
+  const fromMs = schedule.atMs - 1;
+  const nextMs = nextDue(schedules.sourceOf({ job, ...opening }, fromMs));
+  return nextMs === null ? opening : { ...opening, fromMs, nextMs };
+}
+
+/** Turns planned fires into links, each with the previous cursor and the next scheduled time. */
+function link(row: JobRow, source: FireSource, cursorMs: number, planned: readonly PlannedFire[]): readonly FireItem[] {
+  const { uid, generation, job } = row;
+  return planned.map(({ firstMs, lastMs, count, plan, reason }, at) => ({
+    uid,
+    generation,
+    previousMs: planned[at - 1]?.lastMs ?? cursorMs,
+    firstMs,
+    lastMs,
+    count,
+    nextMs: nextDue({ ...source, cursorMs: lastMs }),
+    plan,
+    reason,
+    targets: [],
+    ...succeedBy(job, source, lastMs),
+    ...dayStart(job, source, lastMs),
+  }));
+}
+
+/** A scheduled job's parents must have ended on the same day. */
+function dayStart({ after }: Job, { context }: FireSource, scheduledMs: number): Pick<FireItem, 'dayStartMs'> {
+  const dayStartMs = after === null ? null : dayStartOf(context, scheduledMs);
+  return dayStartMs === null ? {} : { dayStartMs };
+}
+
+/** Resolves a time-of-day `must_succeed_by`, since `apply` cannot evaluate time zones. */
+function succeedBy(job: Job, { context }: FireSource, scheduledMs: number): Pick<FireItem, 'succeedByMs'> {
+  if (typeof job.mustSucceedBy !== 'string') return {};
+  const parsed = parseSchedule(dailyCronAt(job.mustSucceedBy));
+  const byMs = parsed.type === 'schedule' ? nextInstant(parsed.schedule, context, scheduledMs) : null;
+  return byMs === null ? {} : { succeedByMs: byMs };
+}

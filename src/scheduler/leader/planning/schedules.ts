@@ -1,0 +1,174 @@
+/** Creates and compiles jobs' stored schedule settings. No other module interprets them. */
+
+import { isSameJson } from '../../../base/json/same-json.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { closedAt } from '../../../jobs/schedule/business-days.ts';
+import { type Calendar, readCalendar } from '../../../jobs/schedule/calendar.ts';
+import type { FireSource, ScheduleInContext } from '../../../jobs/schedule/catch-up.ts';
+import { matchingDays } from '../../../jobs/schedule/cron/cron.ts';
+import type { CronList } from '../../../jobs/schedule/cron/match-list.ts';
+import { DEFAULT_DST_RULE } from '../../../jobs/schedule/next.ts';
+import { type DayMoves, type Pin, pinsAfterChange, runDays } from '../../../jobs/schedule/pinned-days.ts';
+import { dependsOnName, parseSchedule, type Schedule } from '../../../jobs/schedule/schedule.ts';
+import { zoneOf } from '../../../jobs/schedule/schedule-check.ts';
+import type { ScheduledJob, ScheduleExceptions, ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
+import { offsetAt, UTC, type Zones } from '../../../jobs/schedule/time/zone.ts';
+import { NO_PARENTS, triggersOf } from '../../../jobs/triggers.ts';
+import { calendarsOf, closuresAt, currentVersions, unknownCalendar } from '../../state/cluster/calendars.ts';
+import type { RowSource } from '../../state/model/reader.ts';
+import { keys } from '../../state/model/row-keys.ts';
+import type { GenerationRow, JobRow } from '../../state/model/rows.ts';
+
+/** Cache size for compiled schedules and calendar versions; the oldest entry is evicted first. */
+const COMPILED_MAX = 50_000;
+
+/** The context in which a job is saved or previewed. */
+export interface Origin {
+  readonly nowMs: number;
+  /** Fixed for the lifetime of a uid; null or undefined for a new job. */
+  readonly anchorMs: number | null | undefined;
+  /** The cluster's default time zone. */
+  readonly defaultZone: string;
+  /** The job that is replaced, if its moved times are to be kept (`pinned-days.ts`). */
+  readonly before?: Pick<ScheduleSettings, 'exceptions'> | undefined;
+}
+
+/** Compiles schedule texts once, however many jobs use them. */
+export class Schedules {
+  readonly #compiled = new Map<string, Schedule>();
+  readonly #calendars = new Map<string, Calendar>();
+  readonly zones: Zones;
+  /** The source of calendars. */
+  readonly #rows: Pick<RowSource, 'get'>;
+
+  constructor(zones: Zones, rows: Pick<RowSource, 'get'> = { get: () => undefined }) {
+    this.zones = zones;
+    this.#rows = rows;
+  }
+
+  /** Compiles a validated job's schedule. A schedule that this build cannot parse never fires. */
+  of(job: ScheduledJob['job']): Schedule {
+    if (!triggersOf(job).isScheduled) return MANUAL;
+    return memoize(this.#compiled, keyOf(job), () => {
+      const parsed = parseSchedule(job.schedule, job.name);
+      return parsed.type === 'schedule' ? parsed.schedule : MANUAL;
+    });
+  }
+
+  /** Returns the schedule settings to store with a job being saved. */
+  readingOf(job: Job, { nowMs, anchorMs, defaultZone, before }: Origin): ScheduleSettings {
+    const names = calendarsOf(job);
+    const own: ScheduleExceptions = {
+      ...(names.length === 0 ? {} : { calendars: currentVersions(this.#rows, names) }),
+      ...(names.length === 0 || job.onClosed === 'skip' || job.onClosed === null ? {} : { movesTo: job.onClosed }),
+      ...(job.clockChange === null ? {} : { clockChange: { ...DEFAULT_DST_RULE, ...job.clockChange } }),
+    };
+    const zone = zoneOf(this.of(job), job.timezone, defaultZone);
+    const pins = before === undefined ? [] : this.#pins(job, { zone, nowMs }, before.exceptions ?? {}, own);
+    const exceptions = pins.length === 0 ? own : { ...own, pins };
+    return {
+      zone,
+      zoneVersion: this.zones.version,
+      anchorMs: anchorMs ?? Math.floor(nowMs / 1_000) * 1_000,
+      ...(Object.keys(exceptions).length === 0 ? {} : { exceptions }),
+    };
+  }
+
+  sourceOf(timed: ScheduledJob, cursorMs: number): FireSource {
+    const { startsAtMs, expiresAtMs, disabled } = timed.job;
+    const zone = this.zones.table(timed.zone) ?? UTC;
+    const { clockChange } = timed.exceptions ?? {};
+    const moves = this.#moves(timed.exceptions ?? {});
+    const { calendars } = moves;
+    return {
+      schedule: this.#moved(timed, moves),
+      context: { zone, anchorMs: timed.anchorMs, ...(clockChange === undefined ? {} : { clockChange }) },
+      cursorMs,
+      startsAtMs,
+      expiresAtMs,
+      disabled,
+      ...(calendars.length === 0 ? {} : { closures: { calendars, zone } }),
+    };
+  }
+
+  /** Returns the scheduled times of a possibly unsaved job, starting at `fromMs`. */
+  preview(job: Job, origin: Origin, fromMs = origin.nowMs): FireSource {
+    return this.sourceOf({ job, ...this.readingOf(job, origin) }, fromMs);
+  }
+
+  /** Returns the schedule as it was in the given generation. */
+  timesOf(source: Pick<RowSource, 'get'>, row: JobRow, generation: number): ScheduleInContext {
+    const old = source.get<GenerationRow>(keys.generation(row.uid, generation));
+    if (old === undefined) return this.sourceOf(row, 0);
+    return this.sourceOf({ ...old, job: { ...row.job, schedule: old.schedule, ...NO_PARENTS } }, 0);
+  }
+
+  /** Whether the job is in a blackout at `nowMs`. */
+  isBlackout({ job, zone }: Pick<JobRow, 'job' | 'zone'>, nowMs: number): boolean {
+    if (job.blackout === null) return false;
+    const versions = Object.entries(currentVersions(this.#rows, job.blackout));
+    const calendars = versions.map(([name, version]) => this.#calendar(name, version));
+    return closedAt({ calendars, zone: this.zones.table(zone) ?? UTC }, nowMs).isClosed;
+  }
+
+  /** Returns an error message if the job refers to a missing calendar. */
+  lackOf(job: Job): string | undefined {
+    return unknownCalendar(this.#rows, job);
+  }
+
+  /** Returns the schedule with its days moved by the job's calendars. */
+  #moved({ job, exceptions }: ScheduledJob, moves: DayMoves): Schedule {
+    const schedule = this.of(job);
+    if ((moves.direction === null && moves.pins.length === 0) || schedule.type !== 'cron') return schedule;
+    return memoize(this.#compiled, `${keyOf(job)}\n${JSON.stringify(exceptions)}`, () => {
+      const lines = schedule.lines.map((line) => {
+        const days = runDays((year, month) => matchingDays(line, year, month), moves);
+        return { ...line, days };
+      });
+      return { ...schedule, lines: lines as unknown as CronList };
+    });
+  }
+
+  #moves({ calendars: versions = {}, movesTo, pins = [] }: ScheduleExceptions): DayMoves {
+    const calendars = Object.entries(versions).map(([name, version]) => this.#calendar(name, version));
+    return { calendars, direction: movesTo === undefined ? null : movesTo === 'next' ? 1 : -1, pins };
+  }
+
+  #pins(
+    job: Job,
+    at: { readonly zone: string; readonly nowMs: number },
+    before: ScheduleExceptions,
+    after: ScheduleExceptions,
+  ): readonly Pin[] {
+    const schedule = this.of(job);
+    if (schedule.type !== 'cron') return [];
+    // The pins stay as they are, so that a repeated put finds the job unchanged.
+    if (
+      before.movesTo === after.movesTo &&
+      (after.movesTo === undefined || isSameJson(before.calendars, after.calendars))
+    )
+      return before.pins ?? [];
+    const now = (at.nowMs + offsetAt(this.zones.table(at.zone) ?? UTC, at.nowMs)) / 1_000;
+    return pinsAfterChange(schedule.lines, this.#moves(before), this.#moves(after), now);
+  }
+
+  #calendar(name: string, version: number): Calendar {
+    return memoize(this.#calendars, `${name}/${version}`, () => readCalendar(closuresAt(this.#rows, name, version)));
+  }
+}
+
+const MANUAL: Schedule = { type: 'manual' };
+
+/** The cache key includes the name if the schedule uses `H` or `~`, which differ per job. */
+function keyOf({ name, schedule }: ScheduledJob['job']): string {
+  return dependsOnName(schedule) ? `${name} ${schedule}` : schedule;
+}
+
+function memoize<Value>(known: Map<string, Value>, key: string, make: () => Value): Value {
+  const one = known.get(key);
+  if (one !== undefined) return one;
+  if (known.size >= COMPILED_MAX) known.delete(known.keys().next().value as string);
+  const made = make();
+  known.set(key, made);
+  return made;
+}

@@ -1,0 +1,99 @@
+/** Renders a notification from its row. `apply` must not do this, since rows must not depend on the build. */
+
+import { partsOfRun } from '../../jobs/ids.ts';
+import { hasPauseEnded, type Pause } from '../../jobs/pause.ts';
+import { describeEnding } from '../../jobs/runs/describe-outcome.ts';
+import { describeMiss, describeNodeShortage, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
+import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
+import { type JobNotification, runDurationMs } from '../../messages/notification.ts';
+import type { NotifierMessage } from '../../messages/notifier-actor.ts';
+import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
+import type { State } from '../state/core/state.ts';
+import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { RunRow } from '../state/model/rows.ts';
+import type { StatusRow } from '../state/model/status-row.ts';
+import type { Roster } from './cache/roster.ts';
+import type { Leader } from './leader.ts';
+
+export function notificationFromRow(
+  state: State,
+  { about, term: writtenIn, tries, undelivered }: MessageRow,
+  { term, picture }: Pick<Leader, 'term' | 'picture'>,
+): Exclude<NotifierMessage, { type: 'wishes' }> {
+  const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
+  const { nextMs = null, paused = null, lastSuccessMs = null } = state.get<StatusRow>(keys.status(uid)) ?? {};
+  const job: JobNotification['job'] = { ...about.job, nextMs };
+  const mayHaveIt = undelivered === null ? tries > 0 : undelivered.some((failure) => failure.mayHaveIt);
+  const mayBeRepeated = mayHaveIt || writtenIn !== term;
+  const only = undelivered?.map(({ receiver }) => receiver) ?? null;
+  if (about.type === 'output') {
+    const { type: _type, ...output } = about;
+    return { type: 'process', output: { ...output, job, mayBeRepeated }, only };
+  }
+  const { happening, endOf, atMs, nominalMs, run, failures, heldBack, summed, isForPrograms } = about;
+  const isPaused = paused !== null && !hasPauseEnded(paused, state.meta.loggedMs);
+  const message: JobNotification = {
+    id: `${happening}-${summed === undefined ? '' : `${summed}-`}${run?.id ?? `${uid}-${nominalMs ?? atMs}`}`,
+    happening,
+    atMs,
+    mayBeRepeated,
+    job,
+    nominalMs,
+    run: run && { ...run, state: state.get<RunRow>(keys.run(...partsOfRun(run.id)))?.state ?? run.state },
+    reason: `${reasonOf(state, about, picture.roster)}${happening === 'failed' && isPaused ? describePause(paused) : ''}`,
+    failures,
+    lastSuccessMs,
+    heldBack,
+    ...(endOf === undefined ? {} : { endOf }),
+    ...(summed === undefined ? {} : { summed }),
+    ...(isForPrograms === true ? { isForPrograms } : {}),
+  };
+  return { type: 'send', message, only };
+}
+
+/** A paused job sends nothing more until it is resumed, so the notification must say so. */
+function describePause({ reason }: Pause): string {
+  return `. The job is paused${reason === '' ? '' : `: ${reason}`}`;
+}
+
+function reasonOf(state: State, event: NotifiedEvent, roster: Roster): string {
+  const { happening, endOf, run, reason, count = 1, limitMs = 0, heldBack, summed = happening } = event;
+  switch (happening) {
+    case 'failed':
+      return run === null ? '' : describeFailure(state, event.uid, run);
+    case 'missed':
+      return `${count > 1 ? `${count} nominal times: ` : ''}${describeMiss(reason, recordedWaitContext(event, roster))}`;
+    case 'waiting':
+      return `it has waited for ${shortDuration(limitMs)} ${describeWait(event.reason, currentWaitContext(state, event, roster))}`;
+    case 'recovered':
+      return endOf === undefined ? '' : `it took long, and ended after ${roundDuration(runDurationMs(run) ?? 0)}`;
+    case 'slow':
+      return `it has been running for more than ${shortDuration(limitMs)}`;
+    case 'not-started':
+      return `no run had begun ${shortDuration(limitMs)} after its nominal time${describeNodeShortage(recordedWaitContext(event, roster))}`;
+    case 'not-succeeded':
+      return `no run had succeeded ${shortDuration(limitMs)} after its nominal time${describeNodeShortage(recordedWaitContext(event, roster))}`;
+    case 'summary':
+      return `${summed.replace('-', ' ')} ${heldBack} more times in this hour`;
+    default:
+      return '';
+  }
+}
+
+function describeFailure(state: State, uid: string, run: RunSummary): string {
+  const job = jobRow(state, uid)?.job;
+  const why = job === undefined ? '' : describeLostRetry(job, { outcome: run.outcome, attempt: run.attempts });
+  return `${describeEnding({ ...run, exit_code: run.exitCode })}${why}`;
+}
+
+/** Describes the nodes as they are now, since the run is still waiting. */
+function currentWaitContext(state: State, { reason, run }: NotifiedEvent, roster: Roster): WaitContext {
+  const job = run === null || reason !== '' ? undefined : jobOfRun(state, run.id);
+  return { lack: job && roster.lackFor(job), tags: job?.tags ?? null, nodes: roster.tagsPresent };
+}
+
+function recordedWaitContext({ lack, tags = null }: NotifiedEvent, roster: Roster): WaitContext {
+  return { lack, tags, nodes: lack?.matching === 0 ? roster.tagsPresent : null };
+}

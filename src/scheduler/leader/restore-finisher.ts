@@ -1,0 +1,112 @@
+/**
+ * Finishes a restore by ending the backup's active runs, whose real outcome is unknown. Attempts are lost and waits are
+ * missed, both with the reason `restored`, and none is retried. Then the cluster resumes.
+ */
+
+import type { AskOutcome } from '../../actors/actor.ts';
+import { UNKNOWN_FINISH } from '../../jobs/execution.ts';
+import { partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
+import type { RaftAnswer } from '../../raft/model/raft-protocol.ts';
+import { jobRow } from '../state/core/apply-context.ts';
+import { quarantineOf } from '../state/core/quarantine.ts';
+import type { State } from '../state/core/state.ts';
+import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
+import { RESTORED } from '../state/model/restore-types.ts';
+import type { WaitRow } from '../state/model/rows.ts';
+import { scanAll } from './cache/sweep.ts';
+import { isAppended } from './client-requests.ts';
+import type { Leader } from './leader.ts';
+
+/** The last proposals are usually applied by then; ending something twice is harmless. */
+const RETRY_MS = 50;
+/** Time for nodes to deliver results. A recovered server may hold some that it could not commit without a quorum. */
+const RESULTS_GRACE_MS = 2_000;
+
+export class RestoreFinisher {
+  readonly #state: State;
+  readonly #leader: Leader;
+  #isBusy = false;
+  #hasWaited = false;
+
+  constructor(state: State, leader: Leader) {
+    this.#state = state;
+    this.#leader = leader;
+  }
+
+  /** Resets on a leadership change. */
+  restart(): void {
+    this.#isBusy = false;
+    this.#hasWaited = false;
+  }
+
+  look(): void {
+    const { restoring } = this.#state.meta;
+    if (this.#isBusy || restoring?.isComplete !== true) return;
+    this.#isBusy = true;
+    if (this.#hasWaited || restoring.rows > 0) return this.#end();
+    this.#hasWaited = true;
+    this.#leader.after(RESULTS_GRACE_MS, () => this.#end());
+  }
+
+  #end(): void {
+    const open: string[] = [];
+    const waits: Pick<WaitRow, 'run' | 'ordinal'>[] = [];
+    const take = (read: () => void) => this.#leader.inTurn(read)();
+    scanAll(
+      this.#state,
+      [
+        ['open/', 'open0'],
+        ['wait/', 'wait0'],
+      ],
+      ({ key, row }) => {
+        if (row.type === 'open') open.push(key.slice('open/'.length));
+        // A deleted job's waits are removed by its purge.
+        else if (row.type === 'wait' && jobRow(this.#state, partsOfRun(row.run)[0]) !== undefined)
+          waits.push({ run: row.run, ordinal: row.ordinal });
+      },
+      (error) =>
+        take(() => {
+          if (error !== null) throw error;
+          this.#propose(this.#commands(open, waits));
+        }),
+    );
+  }
+
+  #commands(open: readonly string[], waits: readonly Pick<WaitRow, 'run' | 'ordinal'>[]): Command[] {
+    const { nowMs } = this.#leader;
+    // A run that cannot be ended must not hold up the restore.
+    const canEnd = (uid: string | undefined, command: Command['type']): boolean =>
+      uid === undefined || quarantineOf(this.#state, uid)?.commands.includes(command) !== true;
+    const expiring = waits.filter(({ run }) => canEnd(partsOfRun(run)[0], 'expire'));
+    const finishes = open
+      .filter((execution) => canEnd(uidOfExecution(execution), 'finish'))
+      .map((execution) => ({ ...LOST, execution, finishedAtMs: nowMs }));
+    const commands: Command[] = [
+      ...parts(finishes).map((part): Command => ({ type: 'finish', nowMs, finishes: part })),
+      ...parts(expiring).map((part): Command => ({ type: 'expire', nowMs, waits: part, isRestored: true })),
+    ];
+    return commands.length > 0 ? commands : [{ type: 'end-restore', nowMs }];
+  }
+
+  /** Proposes the commands one at a time, since there may be more than the log accepts at once. */
+  #propose([first, ...rest]: readonly Command[]): void {
+    const again = () => {
+      this.#isBusy = false;
+      this.look();
+    };
+    if (first === undefined) return this.#leader.after(RETRY_MS, again);
+    this.#leader.propose(first, (outcome: AskOutcome<RaftAnswer>) => {
+      if (isAppended(outcome)) this.#propose(rest);
+      else this.#leader.after(RETRY_MS, again);
+    });
+  }
+}
+
+const LOST = { ...UNKNOWN_FINISH, outcome: 'lost', reason: RESTORED } as const;
+
+function parts<Item>(items: readonly Item[]): Item[][] {
+  const count = Math.ceil(items.length / COMMAND_ITEMS_MAX);
+  return Array.from({ length: count }, (_, part) =>
+    items.slice(part * COMMAND_ITEMS_MAX, (part + 1) * COMMAND_ITEMS_MAX),
+  );
+}

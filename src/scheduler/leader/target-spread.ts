@@ -1,0 +1,71 @@
+/** Tracks which nodes already have a target of a run, so that retries never put two of its targets on one node. */
+import type { ExecutionState } from '../../jobs/execution.ts';
+import { partsOfRun } from '../../jobs/ids.ts';
+import type { State } from '../state/core/state.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { ExecutionRow, RunRow, WaitRow } from '../state/model/rows.ts';
+import type { Reservations } from './cache/reservations.ts';
+
+interface Nodes {
+  /** Target ordinal by node. */
+  readonly taken: Map<string, number>;
+  readonly untilMs: number;
+}
+
+/** Cache lifetime: a run with thousands of targets is too expensive to read for every freed slot. */
+const CACHE_MS = 1_000;
+
+export class TargetSpread {
+  readonly #state: State;
+  readonly #reservations: Reservations;
+  readonly #cache = new Map<string, Nodes>();
+
+  constructor(state: State, reservations: Reservations) {
+    this.#state = state;
+    this.#reservations = reservations;
+  }
+
+  /** Whether the run has several targets, which need distinct nodes. */
+  hasSeveral(run: string): boolean {
+    return this.#targets(run) > 1;
+  }
+
+  /** Returns a test for nodes used by the run's other targets, or null while one is being assigned. */
+  taken(run: string, ordinal: number, nowMs: number): ((node: string) => boolean) | null {
+    if (!this.hasSeveral(run)) return () => false;
+    for (const [other, { untilMs }] of this.#cache) if (untilMs <= nowMs) this.#cache.delete(other);
+    const taken = this.#cache.get(run)?.taken ?? this.#read(run);
+    if (taken === null) return null;
+    if (!this.#cache.has(run)) this.#cache.set(run, { taken, untilMs: nowMs + CACHE_MS });
+    return (node) => (taken.get(node) ?? ordinal) !== ordinal;
+  }
+
+  /** Records that a target is being assigned to a node. */
+  take(run: string, ordinal: number, node: string): void {
+    this.#cache.get(run)?.taken.set(node, ordinal);
+  }
+
+  #read(run: string): Map<string, number> | null {
+    const taken = new Map<string, number>();
+    const targets = this.#targets(run);
+    for (let ordinal = 0; ordinal < targets; ordinal += 1) {
+      if (this.#reservations.has(keys.wait(run, ordinal))) return null;
+      let last: ExecutionState | null = null;
+      for (let attempt = 1; ; attempt += 1) {
+        const row = this.#state.get<ExecutionRow>(keys.execution(...partsOfRun(run), ordinal, attempt));
+        if (row === undefined) break;
+        last = row.state;
+        // A node that refused a target stays available; one that lost it may have done the work.
+        if (last !== 'refused') taken.set(row.node, ordinal);
+      }
+      // A refused target may still be waiting for its node.
+      const waiting = last === 'refused' ? this.#state.get<WaitRow>(keys.wait(run, ordinal)) : undefined;
+      if (waiting !== undefined && waiting.node !== null) taken.set(waiting.node, ordinal);
+    }
+    return taken;
+  }
+
+  #targets(run: string): number {
+    return this.#state.get<RunRow>(keys.run(...partsOfRun(run)))?.targets ?? 0;
+  }
+}

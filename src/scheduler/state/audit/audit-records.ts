@@ -1,0 +1,213 @@
+/** Derives audit records by comparing the rows before and after a client command. */
+import { unreachable } from '../../../base/errors.ts';
+import { isSameJson } from '../../../base/json/same-json.ts';
+import { type Job, type ShortJob, shortJob } from '../../../jobs/job.ts';
+import { hasPauseEnded, type Pause } from '../../../jobs/pause.ts';
+import { writeRate } from '../../../jobs/placement/rate-limit.ts';
+import { jobNamed, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import type { AuditedFields, AuditRow } from '../model/audit-rows.ts';
+import type { ClientCommand } from '../model/command.ts';
+import type { PauseChange, Result } from '../model/intent.ts';
+import type { RecordKind, RecordRow } from '../model/record-rows.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, NodeRow } from '../model/rows.ts';
+
+/** An audit row without its index and time. */
+export type AuditRecord = Omit<AuditRow, 'type' | 'index' | 'atMs'>;
+
+type Jobs = ReadonlyMap<string, JobRow | undefined>;
+
+/** The affected jobs by name, or the one other affected object. Rows are immutable, so no copy is needed. */
+type Before = { readonly jobs: Jobs } | { readonly thing: AuditedFields | undefined };
+
+export function captureBefore(state: State, command: ClientCommand): Before {
+  const names = jobsOf(command);
+  return names === undefined
+    ? { thing: auditedFieldsOf(state, command) }
+    : { jobs: new Map(names.map((name) => [name, jobNamed(state, name)])) };
+}
+
+export function changesOf(
+  state: State,
+  command: ClientCommand,
+  { before, result }: { readonly before: Before; readonly result: Result },
+): readonly AuditRecord[] {
+  if ('jobs' in before) return [...before.jobs].flatMap(([name, job]) => jobChange(name, job, jobNamed(state, name)));
+  if (result.type === 'run') return [{ operation: operationOf(command), about: result.run.job, run: result.run.id }];
+  if (command.type === 'run-jobs') {
+    // Like a single event that is refused, a batch of refused events leaves no row.
+    const isRefused = result.type === 'runs' && result.runs.every(({ type }) => type === 'refused');
+    return command.events !== undefined && isRefused ? [] : [{ operation: operationOf(command), about: command.name }];
+  }
+  if (result.type === 'jobs')
+    return result.jobs.flatMap((noted) =>
+      noted.type === 'job' ? [{ operation: operationOf(command), about: noted.job.job.name }] : [],
+    );
+  const after = auditedFieldsOf(state, command);
+  // A record whose secret changed may be equal in every visible field.
+  if (command.type !== 'set-record' && isSameJson(before.thing, after)) return [];
+  const changed = withoutEqual(before.thing, after);
+  return [{ operation: operationOf(command), about: subjectName(command, result), ...changed }];
+}
+
+function jobsOf(command: ClientCommand): readonly string[] | undefined {
+  if (command.type === 'put-job') return [command.job.name];
+  if (command.type === 'put-jobs') return command.puts.map(({ job }) => job.name);
+  return command.type === 'toggle-job' || command.type === 'delete-job' ? [command.name] : undefined;
+}
+
+/** Returns nothing if the job is unchanged. The values are kept in the job's versions. */
+function jobChange(name: string, before: JobRow | undefined, after: JobRow | undefined): readonly AuditRecord[] {
+  if (before === after) return [];
+  if (after === undefined) return [{ operation: 'delete', about: name }];
+  if (before === undefined) return [{ operation: 'put', about: name }];
+  const fields = changedFields(before.job, after.job);
+  if (fields.length === 0) return [];
+  const isSwitch = fields.length === 1 && fields[0] === 'disabled';
+  return [{ operation: !isSwitch ? 'put' : after.job.disabled ? 'disable' : 'enable', about: name, fields }];
+}
+
+/** Returns the changed fields in table order. Each executor option counts as a field. */
+export function changedFields(before: Job, after: Job): readonly string[] {
+  const [left, right]: readonly ShortJob[] = [shortJob(before), shortJob(after)];
+  return changedKeys(left, right).flatMap((field) => {
+    if (field !== 'executorConfig') return [field];
+    const options = changedKeys(before.executorConfig ?? {}, after.executorConfig ?? {});
+    return options.map((option) => `${field}.${option}`);
+  });
+}
+
+function changedKeys(left: object = {}, right: object = {}): readonly string[] {
+  const [before, after] = [new Map(Object.entries(left)), new Map(Object.entries(right))];
+  const names = new Set([...before.keys(), ...after.keys()]);
+  return [...names].filter((name) => !isSameJson(before.get(name), after.get(name)));
+}
+
+/** Returns the audited fields of the object that the command changes, or undefined if it does not exist. */
+function auditedFieldsOf(state: State, command: ClientCommand): AuditedFields | undefined {
+  switch (command.type) {
+    case 'set-limit': {
+      const limit = state.limits.find(({ name }) => name === command.name);
+      return limit && { units: limit.units, ...(limit.rate === undefined ? {} : { rate: writeRate(limit.rate) }) };
+    }
+    case 'set-settings':
+      return { ...state.meta.settings };
+    case 'drain-node':
+      return { isDrained: state.get<NodeRow>(keys.node(command.node))?.isDrained === true };
+    case 'set-pause':
+      return pauseOf(state, command.of);
+    case 'take-job': {
+      const row = jobNamed(state, command.name);
+      return { untilMs: row === undefined ? null : (statusRow(state, row.uid).taken?.untilMs ?? null) };
+    }
+    case 'unquarantine-job': {
+      const row = jobNamed(state, command.name);
+      return row && { isQuarantined: statusRow(state, row.uid).quarantine !== null };
+    }
+    case 'forget-runs': {
+      const row = jobNamed(state, command.name);
+      if (row === undefined) return undefined;
+      const { successCount, errorCount } = statusRow(state, row.uid);
+      return { successCount, errorCount };
+    }
+    case 'set-record': {
+      const row = state.get<RecordRow>(keys.record(command.kind, command.name));
+      return row && withoutSecrets(row.value);
+    }
+    default:
+      return undefined;
+  }
+}
+
+function pauseOf(state: State, of: PauseChange['of']): AuditedFields | undefined {
+  const pause = of.type === 'job' ? ownPause(state, of.name) : sharedPause(state, of);
+  // A pause ended by this entry counts as over.
+  if (pause === undefined || hasPauseEnded(pause, state.meta.loggedMs)) return undefined;
+  return { reason: pause.reason, untilMs: pause.untilMs };
+}
+
+function ownPause(state: State, name: string): Pause | undefined {
+  const row = jobNamed(state, name);
+  return row && (statusRow(state, row.uid).paused ?? undefined);
+}
+
+function sharedPause(state: State, of: Exclude<PauseChange['of'], { readonly type: 'job' }>): Pause | undefined {
+  const label = of.type === 'label' ? of.label : null;
+  return state.pauses.find((pause) => isSameJson(pause.label, label));
+}
+
+/** Fields that are secret or long. */
+const HIDDEN_FIELDS: ReadonlySet<string> = new Set(['hash', 'sealed', 'closed', 'version', 'earlier']);
+
+function withoutSecrets(value: object): AuditedFields {
+  return Object.fromEntries(Object.entries(value).filter(([name]) => !HIDDEN_FIELDS.has(name))) as AuditedFields;
+}
+
+/** Keeps only the fields that differ. */
+function withoutEqual(
+  before: AuditedFields | undefined,
+  after: AuditedFields | undefined,
+): Pick<AuditRecord, 'before' | 'after'> {
+  const changed = changedKeys(before, after);
+  const only = (values: AuditedFields) =>
+    Object.fromEntries(changed.flatMap((key) => (key in values ? [[key, values[key]]] : [])));
+  return {
+    ...(before === undefined ? {} : { before: only(before) }),
+    ...(after === undefined ? {} : { after: only(after) }),
+  };
+}
+
+const RECORD_OPERATIONS: Readonly<Record<RecordKind, readonly [set: string, remove: string]>> = {
+  token: ['token-create', 'token-revoke'],
+  secret: ['secret-set', 'secret-delete'],
+  calendar: ['calendar-put', 'calendar-delete'],
+};
+
+/** Returns the command's API operation name. */
+function operationOf(command: ClientCommand): string {
+  switch (command.type) {
+    case 'run-job':
+      return command.isEvent === true ? 'hook' : 'run';
+    case 'run-jobs':
+      return command.events === undefined ? 'run-many' : 'hook';
+    case 'stop-run':
+      return 'run-stop';
+    case 'drain-node':
+      return command.isDrained ? 'node-drain' : 'node-undrain';
+    case 'set-pause':
+      return command.pause === null ? 'resume' : 'pause';
+    case 'take-job':
+      return 'take';
+    case 'unquarantine-job':
+      return 'unquarantine';
+    case 'set-limit':
+      return command.units === null ? 'limit-delete' : 'limit-set';
+    case 'set-record':
+      return RECORD_OPERATIONS[command.kind][command.value === null ? 1 : 0];
+    case 'forget-runs':
+      return 'delete-executions';
+    case 'set-settings':
+      return 'settings-set';
+    case 'note-results':
+    // The rest are audited through their job rows, audit themselves, or are not audited.
+    case 'put-job':
+    case 'put-jobs':
+    case 'toggle-job':
+    case 'delete-job':
+    case 'note':
+    case 'restore':
+    case 'refuse':
+      return command.type;
+    default:
+      return unreachable(command);
+  }
+}
+
+function subjectName(command: ClientCommand, result: Result): string {
+  if (result.type === 'node') return result.name;
+  if ('name' in command) return command.name;
+  if (command.type !== 'set-pause') return '';
+  const { of } = command;
+  return of.type === 'job' ? of.name : of.type === 'label' ? of.label.join('=') : '';
+}

@@ -1,0 +1,114 @@
+/**
+ * The audit log. `apply` writes each record in the entry that makes the change, so a failover cannot lose it and it
+ * costs no extra entry.
+ *
+ *   audit/change/<n>   first ─── next ◄── a change       audit/run/<n> ◄── a run by hand       audit/refusal/<n> ◄── a refusal
+ */
+import type { Applied, ApplyContext } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import {
+  AUDIT_LISTS,
+  AUDIT_MAX,
+  type AuditCounts,
+  type AuditList,
+  type AuditNote,
+  type AuditRow,
+} from '../model/audit-rows.ts';
+import type { ClientCommand } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
+import { DEFAULT_KEEP_AUDIT_MS } from '../model/settings.ts';
+import { type AuditRecord, captureBefore, changesOf } from './audit-records.ts';
+import { dropVersions } from './job-versions.ts';
+
+/** Maximum expired rows that one entry drops per list. */
+const DROPPED_PER_ENTRY = 3;
+/** Cluster-wide limit on individually recorded refusals. */
+export const REFUSALS_PER_MINUTE = 60;
+const MINUTE_MS = 60_000;
+
+const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['type']>([
+  'run-job',
+  'run-jobs',
+  'stop-run',
+]);
+
+/** Applies a client command and records its changes. */
+export function audited(applying: ApplyContext, command: ClientCommand, act: () => Applied): Applied {
+  const { state } = applying;
+  if (!isAtLevel(state, 8)) return act();
+  const before = captureBefore(state, command);
+  const applied = act();
+  if (applied.result.type === 'refused') return applied;
+  for (const done of changesOf(state, command, { before, result: applied.result })) {
+    add(applying, RUN_COMMANDS.has(command.type) ? 'run' : 'change', done);
+  }
+  return applied;
+}
+
+export function addAuditNotes(applying: ApplyContext, notes: readonly AuditNote[]): Applied {
+  for (const { isRefused, ...note } of notes) {
+    if (isRefused === true) addRefusal(applying, note);
+    else add(applying, 'change', note);
+  }
+  return { result: { type: 'noted' }, answer: { type: 'noted' } };
+}
+
+/** Enforces audit retention by logged time. Called for every entry. */
+export function dropOldAudit({ state, loggedMs }: ApplyContext): void {
+  const { audit } = state.meta;
+  if (audit === undefined) return;
+  const keptSinceMs = loggedMs - (state.meta.settings.keepAuditMs ?? DEFAULT_KEEP_AUDIT_MS);
+  for (const list of AUDIT_LISTS) {
+    for (let dropped = 0; dropped < DROPPED_PER_ENTRY; dropped += 1) {
+      const ends = state.meta.audit?.[list];
+      if (ends === undefined || ends.first === ends.next) break;
+      if (ends.sinceMs >= keptSinceMs) break;
+      dropFirst(state, list, ends);
+    }
+  }
+}
+
+function dropFirst(state: State, list: AuditList, { first, next }: NonNullable<AuditCounts[AuditList]>): void {
+  const key = keys.audit(list, first);
+  const row = state.get<AuditRow>(key);
+  state.delete(key);
+  if (row?.operation === 'delete') dropVersions(state, row.about, row.index);
+  const following = first + 1 === next ? undefined : state.get<AuditRow>(keys.audit(list, first + 1));
+  count(state, { [list]: { first: first + 1, next, sinceMs: following?.atMs ?? 0 } });
+}
+
+/**
+ * Appends a row and returns its number. A full list drops its oldest row immediately, since one entry may add hundreds.
+ */
+function add({ state, index, loggedMs, signature }: ApplyContext, list: AuditList, done: AuditRecord): number {
+  const full = state.meta.audit?.[list];
+  if (full !== undefined && full.next - full.first >= AUDIT_MAX[list]) dropFirst(state, list, full);
+  const { first, next, sinceMs } = state.meta.audit?.[list] ?? { first: 0, next: 0, sinceMs: loggedMs };
+  state.create(keys.audit(list, next), { type: 'audit', index, atMs: loggedMs, ...signature, ...done });
+  count(state, { [list]: { first, next: next + 1, sinceMs: first === next ? loggedMs : sinceMs } });
+  return next;
+}
+
+/** Refusals beyond `REFUSALS_PER_MINUTE` share one summary row. */
+function addRefusal(applying: ApplyContext, note: Omit<AuditNote, 'isRefused'>): void {
+  const { state, loggedMs } = applying;
+  const known = state.meta.audit?.minute;
+  const minute =
+    known === undefined || known.untilMs <= loggedMs ? { untilMs: loggedMs + MINUTE_MS, noted: 0, sum: null } : known;
+  if (note.count === undefined && minute.noted < REFUSALS_PER_MINUTE) {
+    add(applying, 'refusal', note);
+    return count(state, { minute: { ...minute, noted: minute.noted + 1 } });
+  }
+  const { count: more = 1 } = note;
+  const key = minute.sum === null ? undefined : keys.audit('refusal', minute.sum);
+  const row = key === undefined ? undefined : state.get<AuditRow>(key);
+  if (key !== undefined && row !== undefined) return state.put(key, { ...row, count: (row.count ?? 0) + more });
+  const { signature: _signature, ...unsigned } = applying;
+  const sum = add({ ...unsigned, signature: {} }, 'refusal', { operation: '', about: '', count: more });
+  count(state, { minute: { ...minute, sum } });
+}
+
+function count(state: State, change: AuditCounts): void {
+  state.meta = { ...state.meta, audit: { ...state.meta.audit, ...change } };
+}

@@ -1,0 +1,41 @@
+/**
+ * Ids and fences are the entry's index plus an offset. They must not repeat even if two clusters start from the same
+ * backup, data directory or disk image, so the offset grows whenever the cluster may be continuing from a copy:
+ *
+ *   restore or recovery   ids continue at the current time in ms, times `IDS_PER_MS`
+ *   new leader            one id is skipped per ms since the last entry: the directories may be restored copies,
+ *                         and the cluster that last used them wrote fewer entries than that
+ *
+ * Fences thus fit in 32 bits until the cluster's downtime totals 24 days. Below feature level 9 the offset only grows
+ * by `INDEX_GAP`.
+ */
+import { isAtLevel } from '../model/feature-level.ts';
+import type { MetaRow } from '../model/rows.ts';
+
+type Indexed = Pick<MetaRow, 'appliedIndex' | 'indexOffset'>;
+
+/** Skips the ids that the lost cluster used after the backup was made. */
+export const INDEX_GAP = 1_000_000_000;
+/** Exceeds any cluster's id rate. The ids fit in a uid and in a safe integer until the year 2500. */
+const IDS_PER_MS = 16;
+
+/** Returns the index from which ids are derived. */
+export function idIndex({ appliedIndex, indexOffset = 0 }: Indexed): number {
+  return appliedIndex + indexOffset;
+}
+
+/** Returns an offset beyond every id that any cluster can have used up to `nowMs`. */
+export function offsetForNow({ appliedIndex, indexOffset = 0 }: Indexed, nowMs: number): number {
+  return Math.max(indexOffset, nowMs * IDS_PER_MS - appliedIndex);
+}
+
+/** Returns the meta changes for a leader's first command. `sinceMs` is the logged time when it took office. */
+export function newLeaderMeta(
+  meta: MetaRow,
+  { term, loggedMs, sinceMs = meta.loggedMs }: { term: number; loggedMs: number; sinceMs?: number },
+): Partial<MetaRow> {
+  if (!isAtLevel({ meta }, 9) || meta.ledTerm === term) return {};
+  // A new cluster has no ids yet.
+  const downtimeMs = sinceMs === 0 ? 0 : loggedMs - sinceMs;
+  return { ledTerm: term, indexOffset: (meta.indexOffset ?? 0) + downtimeMs };
+}

@@ -1,0 +1,259 @@
+/**
+ * Restores a backup into a new cluster through log entries:
+ *
+ *   begin ──► rows … ──► end ──► the leader ends the backup's active runs ──► restored
+ *             in key order       finish lost:restored, expire missed:restored
+ *
+ * Until then nothing runs and other changes are refused. An interrupted restore resumes after the last row received.
+ */
+
+import { addAuditNotes } from '../audit/audit.ts';
+import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { AUDIT_LISTS } from '../model/audit-rows.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { RecordRow } from '../model/record-rows.ts';
+import {
+  isPartial,
+  PARTIAL_BACKUP_MESSAGE,
+  type RestoredRow,
+  type RestoreStep,
+  type Restoring,
+} from '../model/restore-types.ts';
+import { readRow } from '../model/row-bytes.ts';
+import { keys } from '../model/row-keys.ts';
+import type { MetaRow, NodeRow, StateRow } from '../model/rows.ts';
+import { nextCalendarVersion } from './calendars.ts';
+import { INDEX_GAP, idIndex, offsetForNow } from './id-index.ts';
+
+/**
+ * Row types that a restore copies. Nodes and responses belong to the old cluster, and its notifications have been sent
+ * since. A record never replaces an existing one, since an admin may be using that token.
+ */
+const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
+  meta: true,
+  name: true,
+  job: true,
+  status: true,
+  orphans: true,
+  generation: true,
+  run: true,
+  execution: true,
+  open: true,
+  later: true,
+  key: true,
+  line: true,
+  batch: true,
+  held: true,
+  wait: true,
+  fire: true,
+  purge: true,
+  trigger: true,
+  due: true,
+  finished: true,
+  ended: true,
+  check: true,
+  record: true,
+  audit: true,
+  version: true,
+  versions: true,
+  node: false,
+  request: false,
+  message: false,
+};
+
+export function isKnownKind({ type }: StateRow): boolean {
+  return Object.hasOwn(RESTORED_TYPES, type);
+}
+
+/** Which cluster's value each meta field takes. */
+const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
+  type: 'own',
+  appliedIndex: 'own',
+  appliedTerm: 'own',
+  loggedMs: 'own',
+  featureLevel: 'own',
+  featureVersion: 'own',
+  cluster: 'own',
+  settings: 'backup',
+  jobs: 'backup',
+  namesIndex: 'own',
+  waits: 'backup',
+  lateFinishes: 'backup',
+  requests: 'own',
+  refusals: 'own',
+  requestOldest: 'own',
+  requestNewest: 'own',
+  orphans: 'backup',
+  triggers: 'backup',
+  later: 'backup',
+  zoneVersion: 'backup',
+  quarantined: 'backup',
+  applyFailedMs: 'own',
+  shortage: 'own',
+  pauses: 'backup',
+  limits: 'backup',
+  goneLimits: 'backup',
+  wishes: 'own',
+  messages: 'own',
+  records: 'own',
+  calendarsChanged: 'own',
+  calendarsPlanned: 'own',
+  calendarJobs: 'backup',
+  subjectsIndex: 'backup',
+  audit: 'backup',
+  indexOffset: 'own',
+  ledTerm: 'own',
+  restoring: 'own',
+  restored: 'own',
+};
+
+export const RESTORING_MESSAGE =
+  'a backup is being restored, and the cluster changes and runs nothing until that is done';
+
+export function restore(applying: ApplyContext, command: RestoreStep): Applied {
+  const { state } = applying;
+  const { backup } = command;
+  const { restoring, restored } = state.meta;
+  if (restoring === undefined && restored?.backup === backup && command.step !== 'begin') return progress(state);
+  if (restoring === undefined && command.step !== 'begin')
+    return refused('conflict', 'no backup is being restored here');
+  const isUntouched = restoring?.rows === 0 && isPartial(state.meta) && isAtLevel(state, 9);
+  if (restoring !== undefined && restoring.backup !== backup && !(isUntouched && command.step === 'begin'))
+    return refused('conflict', 'another backup was being restored here: go on with that file, or take a new cluster');
+  switch (command.step) {
+    case 'begin': {
+      const isNew = restoring?.backup !== backup;
+      const refusal = isNew ? refusalOf(state, command) : undefined;
+      if (refusal !== undefined) return refused('conflict', refusal);
+      if (isNew) startRestore(state, backup);
+      break;
+    }
+    case 'rows':
+      if (isAtLevel(state, 9) && command.rows.some(isOfPartialState))
+        return refused('conflict', PARTIAL_BACKUP_MESSAGE);
+      for (const row of command.rows) restoreRow(applying, row);
+      break;
+    case 'end':
+      if (restoring?.isComplete === true) break;
+      state.meta = { ...state.meta, restoring: { ...(restoring as Restoring), isComplete: true } };
+      addAuditNotes(applying, [{ operation: 'restore', about: backup }]);
+      applying.events.push({ type: 'restore-complete' });
+  }
+  return progress(state);
+}
+
+function isOfPartialState([key, written]: RestoredRow): boolean {
+  return key === keys.meta && isPartial(readRow<MetaRow>(written));
+}
+
+function startRestore(state: State, backup: string): void {
+  const { audit, ...meta } = state.meta;
+  // The backup's audit log uses the same keys.
+  for (const list of AUDIT_LISTS) {
+    const { first, next } = audit?.[list] ?? { first: 0, next: 0 };
+    for (let number = first; number < next; number += 1) state.delete(keys.audit(list, number));
+  }
+  state.meta = { ...meta, restoring: { backup, after: '', rows: 0 } };
+}
+
+function refusalOf(
+  { meta }: State,
+  { backup, level, version }: Extract<RestoreStep, { step: 'begin' }>,
+): string | undefined {
+  if (meta.restored?.backup === backup) return 'the cluster was restored from this backup already';
+  // Uids of earlier jobs could collide with the backup's, and their rows may remain.
+  if (meta.jobs > 0 || meta.namesIndex > 0)
+    return `the cluster has ${meta.jobs > 0 ? '' : 'had '}jobs, and a whole backup goes into a new one only; --jobs-only adds jobs to this one`;
+  if (level <= meta.featureLevel) return undefined;
+  return `the backup was made at feature level ${level}, and this cluster works at level ${meta.featureLevel}: it takes carillon ${version} or a newer one on all servers`;
+}
+
+function progress({ meta }: State): Applied {
+  const { after = '', rows = 0 } = meta.restoring ?? {};
+  const result = { type: 'restore', progress: { after, rows, isDone: meta.restoring === undefined } } as const;
+  return { result, answer: result };
+}
+
+function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
+  const { state } = applying;
+  const { restoring } = state.meta;
+  if (restoring === undefined || restoring.isComplete === true || key <= restoring.after) return;
+  const row = readRow(written);
+  if (row.type === 'meta') restoreMeta(applying, row);
+  else if (row.type === 'record') restoreRecord(applying, key, row);
+  else if (RESTORED_TYPES[row.type]) state.put(key, row);
+  state.meta = { ...state.meta, restoring: { ...restoring, after: key, rows: restoring.rows + 1 } };
+}
+
+function restoreMeta({ state }: ApplyContext, backup: MetaRow): void {
+  const { meta } = state;
+  const taken = Object.fromEntries(
+    Object.entries(backup).filter(([field]) => META[field as keyof MetaRow] === 'backup'),
+  ) as Partial<MetaRow>;
+  // Logged time must not precede any row of the backup.
+  const loggedMs = Math.max(meta.loggedMs, backup.loggedMs);
+  const own = isAtLevel(state, 9) ? offsetForNow(meta, loggedMs) : (meta.indexOffset ?? 0);
+  const indexOffset = Math.max(own, idIndex(backup) + INDEX_GAP - meta.appliedIndex);
+  state.meta = { ...meta, ...taken, loggedMs, indexOffset };
+}
+
+function restoreRecord({ state, index }: ApplyContext, key: string, row: RecordRow): void {
+  if (state.has(key)) return;
+  state.put(key, row);
+  const [kind = ''] = key.split('/');
+  const { records } = state.meta;
+  const count = (records as Readonly<Record<string, number>> | undefined)?.[kind] ?? 0;
+  state.meta = { ...state.meta, records: { ...records, [kind]: count + 1, index } };
+}
+
+/**
+ * Finishes a restore once all its active runs have ended. The outcomes of scheduled times up to `untilMs` are unknown.
+ */
+export function endRestore({ state, index, loggedMs, events }: ApplyContext): void {
+  const { restoring, ...meta } = state.meta;
+  if (restoring?.isComplete !== true) return;
+  // A calendar of this cluster may have replaced one that a job was planned with.
+  const calendars =
+    meta.records?.calendar === undefined ? {} : { calendarsChanged: nextCalendarVersion(meta, loggedMs) };
+  const subjects = meta.subjectsIndex === undefined ? {} : { subjectsIndex: index };
+  const restored = { backup: restoring.backup, untilMs: loggedMs };
+  state.meta = { ...meta, ...calendars, ...subjects, namesIndex: index, restored };
+  events.push({ type: 'restored' });
+}
+
+export interface Recovery {
+  /** Identifies the state from which the new cluster starts. */
+  readonly backup: string;
+  readonly term: number;
+  /** This build's feature level and version. */
+  readonly level: number;
+  readonly version: string;
+  readonly nowMs: number;
+  /** The server's old and new node ids. */
+  readonly oldNode: string;
+  readonly node: string;
+}
+
+/** Turns one server's state into that of a new cluster, like a completed restore. Takes the place of a log entry. */
+export function beginRecovery(state: State, { backup, term, level, version, nowMs, oldNode, node }: Recovery): void {
+  const { meta } = state;
+  const row = state.get<NodeRow>(keys.node(oldNode));
+  if (row !== undefined) {
+    state.delete(keys.node(oldNode));
+    state.put(keys.node(node), { ...row, node });
+  }
+  state.meta = {
+    ...meta,
+    // Joining servers run this build or a newer one.
+    ...(level > meta.featureLevel ? { featureLevel: level, featureVersion: version } : {}),
+    appliedIndex: meta.appliedIndex + 1,
+    appliedTerm: term,
+    indexOffset: offsetForNow({ ...meta, indexOffset: (meta.indexOffset ?? 0) + INDEX_GAP }, nowMs),
+    restoring: { backup, after: '', rows: 0, isComplete: true },
+  };
+}
+
+export function isRestoring({ meta }: Pick<State, 'meta'>): boolean {
+  return meta.restoring !== undefined;
+}

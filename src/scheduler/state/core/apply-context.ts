@@ -1,0 +1,122 @@
+import type { Attributed } from '../../../jobs/caller.ts';
+import { causeOfRun, partsOfRun, uidKey } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { isRequestedCause, type JobOfRun, type RunOverrides } from '../../../jobs/run.ts';
+import { triggersOf } from '../../../jobs/triggers.ts';
+import type { Command } from '../model/command.ts';
+import type { StateEvent } from '../model/event.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { Refusal, Result } from '../model/intent.ts';
+import type { RequestRow } from '../model/request-row.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
+import type { StatusRow } from '../model/status-row.ts';
+import type { State } from './state.ts';
+
+/** The context in which one log entry is applied. */
+export interface ApplyContext {
+  readonly state: State;
+  readonly command: Command['type'];
+  readonly index: number;
+  /** Logged time of this entry in ms: the leader's clock, but never before an earlier entry's. */
+  readonly loggedMs: number;
+  readonly events: StateEvent[];
+  /** The caller to record in changed rows; empty for the cluster's own commands. */
+  readonly signature: Attributed;
+  /** Work done by this entry so far. Once a budget is spent, the rest is deferred to later entries. */
+  readonly work: {
+    /** Child jobs started, plus the active runs examined for them. */
+    children: number;
+    /** Attempts dropped by retention. */
+    dropped: number;
+    /** Runs examined in serial queues to find one that can go first. */
+    linedUp: number;
+  };
+}
+
+/** Another entry changed the state after the leader built this command, so the leader must build it again. */
+export class StaleCommand extends Error {}
+
+export function jobRow(state: State, uid: string): JobRow | undefined {
+  return state.get<JobRow>(keys.job(uid));
+}
+
+export function jobNamed(state: State, name: string): JobRow | undefined {
+  const uid = state.get<NameRow>(keys.name(name))?.uid;
+  return uid === undefined ? undefined : jobRow(state, uid);
+}
+
+/** Throws if the row is missing: every job has one. */
+export function statusRow(state: State, uid: string): StatusRow {
+  const row = state.get<StatusRow>(keys.status(uid));
+  if (row === undefined) throw new Error(`job ${uidKey(uid)} has no status row`);
+  return row;
+}
+
+export function patchStatus(state: State, uid: string, change: Partial<StatusRow>): StatusRow {
+  const row = { ...statusRow(state, uid), ...change };
+  state.put(keys.status(uid), row);
+  return row;
+}
+
+/** Returns a run referenced by a row or an entry, which exists as long as its job does. */
+export function runRow(state: State, run: string): RunRow {
+  return state.get<RunRow>(keys.run(...partsOfRun(run))) as RunRow;
+}
+
+export function patchRun(state: State, uid: string, key: string, change: Partial<RunRow>): RunRow {
+  const row = state.get<RunRow>(keys.run(uid, key));
+  if (row === undefined) throw new Error(`job ${uidKey(uid)} has no run ${key}`);
+  const changed = { ...row, ...change };
+  state.put(keys.run(uid, key), changed);
+  return changed;
+}
+
+/**
+ * Follows a link in a list of runs. A run id collision below feature level 10 can leave a dangling link. Since level 10
+ * such a link ends the list, so that the other runs can proceed.
+ */
+export function linkedRun(state: State, uid: string, key: string | null): string | null {
+  return key === null || !isAtLevel(state, 10) || state.has(keys.run(uid, key)) ? key : null;
+}
+
+const DUE = { type: 'due' } as const;
+
+/** Moves the job's entry in the due index, which is ordered on disk. */
+export function moveDue(applying: ApplyContext, uid: string, fromMs: number | null, toMs: number | null): void {
+  const { state, events } = applying;
+  if (fromMs !== null && fromMs !== toMs) state.remove(keys.due(fromMs, uid), DUE);
+  if (toMs !== null && fromMs !== toMs) state.create(keys.due(toMs, uid), DUE);
+  events.push({ type: 'due-moved', uid, nextMs: toMs });
+}
+
+/** Makes servers reload their NATS subscriptions if the job has subjects. */
+export function markSubjectsChanged({ state, index }: ApplyContext, job: Job): void {
+  if (triggersOf(job).subjects.length > 0) state.meta = { ...state.meta, subjectsIndex: index };
+}
+
+/** The outcome of a client command. */
+export interface Applied {
+  readonly result: Result;
+  /** The response as stored in the request row. */
+  readonly answer: RequestRow['answer'];
+}
+
+export function refused(code: Refusal['code'], message: string): Applied {
+  const refusal = { type: 'refused', code, message } as const;
+  return { result: refusal, answer: refusal };
+}
+
+/** Returns the job with the run's overrides, which also apply to retries; undefined if the job was deleted. */
+export function jobOfRun(state: State, run: string): JobOfRun | undefined {
+  const [uid] = partsOfRun(run);
+  const job = jobRow(state, uid)?.job;
+  const change = job === undefined ? undefined : overridesOfRun(state, run);
+  return job === undefined || change === undefined ? job : { ...job, ...change };
+}
+
+/** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
+export function overridesOfRun(state: State, run: string): RunOverrides | undefined {
+  if (!isRequestedCause(causeOfRun(run))) return undefined;
+  return state.get<RunRow>(keys.run(...partsOfRun(run)))?.change;
+}

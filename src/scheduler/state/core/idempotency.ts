@@ -1,0 +1,260 @@
+/**
+ * Idempotency. The response to each mutating request is kept for ten minutes of logged time, so that a repeat by the
+ * client or a forwarding server gets the first response and has no second effect. If the request created a run, the ten
+ * minutes start when the run ends. A refusal is kept only for copies of the same call: a delete that found no job must
+ * not succeed a second later, but the client may try again.
+ *
+ *   oldest ──► … ──► newest     a row that is still valid when it reaches the old end is appended again
+ */
+import { sha256Hex } from '../../../base/hash.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { jobAtLevel } from '../../../jobs/job.ts';
+import { isFinished, type RunOverrides, withoutSupplied } from '../../../jobs/run.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type {
+  DesiredJob,
+  Intent,
+  JobResult,
+  Refusal,
+  RequestKey,
+  Result,
+  RunOutcome,
+  Submission,
+  WriteCall,
+} from '../model/intent.ts';
+import { jobView, runView } from '../model/reader.ts';
+import type { RequestRow, StoredJob } from '../model/request-row.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+import { type ApplyContext, jobRow } from './apply-context.ts';
+import type { State } from './state.ts';
+
+export const RESPONSE_RETENTION_MS = 600_000;
+/** Maximum expired responses dropped per entry. Below feature level 7, leftovers still answer a reused id. */
+const DROPPED_PER_ENTRY = 100;
+const DROPPED_BELOW_LEVEL_6 = 4;
+/** A response may expire this much early, so that the rows of short runs need not be appended again. */
+const EARLY_MS = 60_000;
+
+export function callOf(submission: Submission, callId: string, awaitsEnd = false): WriteCall {
+  const { requestId, bodyHash, intent, by, again } = submission;
+  const key = {
+    scope: scopeOf(submission),
+    bodyHash: bodyHash.slice(0, 32),
+    callId,
+    ...(again === undefined ? {} : { again }),
+  };
+  const request = by === undefined ? key : { ...key, by };
+  return { requestId, request, intent, ...(awaitsEnd ? { awaitsEnd } : {}) };
+}
+
+/**
+ * Strips the fields that the cluster's feature level does not support. Older servers would omit them from the job's row
+ * but keep them in the response to a deletion.
+ */
+export function limitToFeatureLevel(state: State, given: Submission): Submission {
+  const { by: _by, ...unsigned } = given;
+  const submission = isAtLevel(state, 7) ? given : unsigned;
+  const { intent } = submission;
+  const known = <Wanted extends DesiredJob>(wanted: Wanted): Wanted => ({
+    ...wanted,
+    job: jobAtLevel(wanted.job, state.meta.featureLevel),
+  });
+  if (intent.type === 'put-job') return { ...submission, intent: known(intent) };
+  if (intent.type === 'put-jobs') return { ...submission, intent: { ...intent, jobs: intent.jobs.map(known) } };
+  if (isAtLevel(state, 10)) return submission;
+  if (intent.type === 'run-job') return { ...submission, intent: belowLevel10(intent) };
+  if (intent.type === 'run-jobs') return { ...submission, intent: { ...intent, runs: intent.runs.map(belowLevel10) } };
+  return submission;
+}
+
+function belowLevel10<Run extends { readonly change?: RunOverrides }>(run: Run): Run {
+  return run.change === undefined ? run : { ...run, change: withoutSupplied(run.change) };
+}
+
+/** The empty string is part of the hash in released builds, whose stored responses must stay valid after an upgrade. */
+export function scopeOf({ intent, requestId }: Pick<Submission, 'intent' | 'requestId'>): string {
+  return sha256Hex(JSON.stringify(['', operationOf(intent), nameOf(intent), requestId])).slice(0, 40);
+}
+
+/** Enable and disable share an intent type but are distinct operations, as are pause and resume. */
+function operationOf(intent: Intent): string {
+  if (intent.type === 'set-pause') return intent.pause === null ? 'resume' : 'pause';
+  if (intent.type !== 'toggle-job' || intent.disabled === undefined) return intent.type;
+  return intent.disabled ? 'disable-job' : 'enable-job';
+}
+
+/**
+ * Returns the stored response to this request, or a refusal if the id was used with another body. Rows older than
+ * `sinceMs` are ignored, except in `apply` below feature level 7.
+ */
+export function storedResponse(state: State, request: RequestKey, sinceMs = keptSinceMs(state)): Result | undefined {
+  const { scope, callId } = request;
+  // Refusals are rare, and checking their count first saves a disk read for each new request.
+  const refusal = () => (state.meta.refusals === 0 ? undefined : unexpiredRow(state, callId, sinceMs));
+  const own = unexpiredRow(state, scope, sinceMs);
+  const isAnother = own?.bodyHash === request.bodyHash && isRerunRequest(state, request, own);
+  const row = isAnother ? refusal() : (own ?? refusal());
+  if (row === undefined) return undefined;
+  if (row.bodyHash !== request.bodyHash) {
+    return {
+      type: 'refused',
+      code: 'request-id-reused',
+      message: 'this request id was used with another body lately: use a new id for a new request',
+    };
+  }
+  return rebuild(state, row, request);
+}
+
+/** Whether the request asks to repeat its unsuccessful run. The run id in it makes duplicates harmless. */
+function isRerunRequest(state: State, { again }: RequestKey, { answer }: RequestRow): boolean {
+  if (answer.type !== 'run' || answer.run !== again || !isAtLevel(state, 9)) return false;
+  const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
+  return run === undefined || (isFinished(run.state) && run.state !== 'succeeded');
+}
+
+function keptSinceMs(state: State): number {
+  return isAtLevel(state, 7) ? state.meta.loggedMs - RESPONSE_RETENTION_MS : 0;
+}
+
+/** Returns the row unless both the request and the end of its run are older than `sinceMs`. */
+function unexpiredRow(state: State, key: string, sinceMs: number): RequestRow | undefined {
+  const row = state.get<RequestRow>(keys.request(key));
+  if (row === undefined) return undefined;
+  return (row.calledMs ?? row.atMs) > sinceMs || hasRunSince(state, row, sinceMs) ? row : undefined;
+}
+
+function hasRunSince(state: State, { answer }: RequestRow, sinceMs: number): boolean {
+  if (answer.type !== 'run' || !isAtLevel(state, 7)) return false;
+  const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
+  return run !== undefined && (run.finishedMs ?? Number.POSITIVE_INFINITY) > sinceMs;
+}
+
+export function storeResponse(applying: ApplyContext, request: RequestKey, given: RequestRow['answer']): void {
+  const { state, loggedMs } = applying;
+  const { bodyHash, callId } = request;
+  const answer = given.type === 'run' && isAtLevel(state, 9) ? { callId, ...given } : given;
+  const scope = answer.type === 'refused' ? request.callId : request.scope;
+  const known = isAtLevel(state, 7) ? state.get<RequestRow>(keys.request(scope)) : undefined;
+  // Overwrite an expired response, keeping the row's position in the list.
+  if (known !== undefined) state.put(keys.request(scope), { ...known, bodyHash, calledMs: loggedMs, answer });
+  else append(state, scope, { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer });
+}
+
+/** Appends a row to the expiry list. */
+function append(state: State, scope: string, row: RequestRow): void {
+  const { requests, refusals, requestOldest, requestNewest } = state.meta;
+  if (requestNewest !== null) {
+    const key = keys.request(requestNewest);
+    state.put(key, { ...(state.get<RequestRow>(key) as RequestRow), newer: scope });
+  }
+  state.put(keys.request(scope), row);
+  state.meta = {
+    ...state.meta,
+    requests: requests + 1,
+    refusals: refusals + (row.answer.type === 'refused' ? 1 : 0),
+    requestOldest: requestOldest ?? scope,
+    requestNewest: scope,
+  };
+}
+
+/** Expires responses by logged time. Called for every entry. */
+export function expireResponses({ state, loggedMs }: ApplyContext): void {
+  const most = isAtLevel(state, 6) ? DROPPED_PER_ENTRY : DROPPED_BELOW_LEVEL_6;
+  const oldMs = loggedMs - RESPONSE_RETENTION_MS;
+  for (let dropped = 0; dropped < most; dropped += 1) {
+    const { requests, refusals, requestOldest, requestNewest } = state.meta;
+    if (requestOldest === null) return;
+    const row = state.get<RequestRow>(keys.request(requestOldest)) as RequestRow;
+    if (row.atMs > oldMs) return;
+    state.delete(keys.request(requestOldest));
+    state.meta = {
+      ...state.meta,
+      requests: requests - 1,
+      refusals: refusals - (row.answer.type === 'refused' ? 1 : 0),
+      requestOldest: row.newer,
+      requestNewest: row.newer === null ? null : requestNewest,
+    };
+    const calledMs = row.calledMs ?? row.atMs;
+    const delayed = delayedRun(state, row);
+    // Take the row out of the list: a million delayed runs may wait for months.
+    if (delayed?.request === requestOldest)
+      state.put(keys.request(requestOldest), { ...row, calledMs, newer: null, isAside: true });
+    // A request deduplicated onto another's delayed run can expire, since its key still finds the run.
+    else if (calledMs > oldMs || (delayed === undefined && hasRunSince(state, row, oldMs + EARLY_MS)))
+      append(state, requestOldest, { ...row, atMs: loggedMs, calledMs, newer: null });
+  }
+}
+
+function delayedRun(state: State, { answer }: RequestRow): RunRow | undefined {
+  const run = answer.type === 'run' ? state.get<RunRow>(keys.run(...partsOfRun(answer.run))) : undefined;
+  return run?.state === 'delayed' ? run : undefined;
+}
+
+/** Returns a delayed run's response to the expiry list when the delay ends. */
+export function relistResponse({ state, loggedMs }: ApplyContext, scope: string): void {
+  const row = state.get<RequestRow>(keys.request(scope));
+  if (row?.isAside !== true) return;
+  const { isAside: _aside, ...answer } = row;
+  append(state, scope, { ...answer, atMs: loggedMs });
+}
+
+/** Deletes the response of a delayed run that was removed. */
+export function dropUnlistedResponse({ state }: ApplyContext, scope: string): void {
+  const key = keys.request(scope);
+  if (state.get<RequestRow>(key)?.isAside === true) state.delete(key);
+}
+
+/** Rebuilds a response from the ids stored in the row and the current state. */
+function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result {
+  const { answer } = row;
+  if (answer.type === 'refused' || answer.type === 'node' || answer.type === 'record' || answer.type === 'noted')
+    return answer;
+  if (answer.type === 'restore') return answer;
+  if (answer.type === 'deleted') return { type: 'job', job: answer.job, isNew: false };
+  if (answer.type === 'settings') return { type: 'settings', settings: state.meta.settings };
+  if (answer.type === 'pauses') return { type: 'pauses', pauses: state.pauses };
+  if (answer.type === 'limits') return { type: 'limits', limits: state.limits };
+  if (answer.type === 'job') {
+    const job = jobRow(state, answer.uid);
+    return job === undefined ? deletedSince(answer) : { type: 'job', job: jobView(state, job), isNew: answer.isNew };
+  }
+  if (answer.type === 'jobs') return { type: 'jobs', jobs: answer.jobs.map((stored) => rebuildJob(state, stored)) };
+  if (answer.type === 'runs')
+    return { ...answer, runs: answer.runs.map((kept) => (kept.type === 'run' ? rebuildRun(state, kept) : kept)) };
+  const [uid, key] = partsOfRun(answer.run);
+  const run = state.get<RunRow>(keys.run(uid, key));
+  const job = jobRow(state, uid) as JobRow | undefined;
+  if (run === undefined || job === undefined) return noLongerKept(answer.run);
+  const isCopy = answer.callId === callId || !isAtLevel(state, 9);
+  return { type: 'run', job: jobView(state, job), run: runView(run), ...(isCopy ? {} : { isRepeated: true }) };
+}
+
+function rebuildRun(state: State, kept: { readonly run: string; readonly isRepeated?: true }): RunOutcome {
+  const run = state.get<RunRow>(keys.run(...partsOfRun(kept.run)));
+  return run === undefined ? noLongerKept(kept.run) : { ...kept, type: 'run', run: runView(run) };
+}
+
+function noLongerKept(run: string): Refusal {
+  return { type: 'refused', code: 'not-found', message: `run ${run} was made, and is no longer kept` };
+}
+
+/** A job that was not saved may be submitted again, like a refused request. */
+function rebuildJob(state: State, stored: StoredJob | null): JobResult {
+  if (stored === null) return { type: 'later' };
+  const job = jobRow(state, stored.uid);
+  return job === undefined ? deletedSince(stored) : { type: 'job', job: jobView(state, job), change: stored.change };
+}
+
+function deletedSince({ name }: Pick<StoredJob, 'name'>): Extract<Result, { type: 'refused' }> {
+  return { type: 'refused', code: 'not-found', message: `done, and job '${name}' has been deleted since` };
+}
+
+function nameOf(intent: Intent): string {
+  if (intent.type === 'put-job') return intent.job.name;
+  if (intent.type === 'stop-run') return intent.run;
+  if (intent.type === 'set-pause') return JSON.stringify(intent.of);
+  if (intent.type === 'restore') return intent.backup;
+  if (intent.type === 'set-record') return `${intent.kind}/${intent.name}`;
+  return 'name' in intent ? intent.name : '';
+}

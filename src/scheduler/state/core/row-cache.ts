@@ -1,0 +1,96 @@
+/** The row cache: a cell holds one row in memory, and clean cells are evicted with a second-chance policy. */
+import { Ring } from '../../../actors/ring.ts';
+import type { StateRow } from '../model/rows.ts';
+
+export interface Cell {
+  readonly key: string;
+  /** Null if the row does not exist. Undefined if not decoded yet; many rows are deleted without being read. */
+  row: StateRow | null | undefined;
+  /** The row's last computed contribution to the row hash; 0 for no row. */
+  hash: number;
+  /** The stored or last encoded bytes; undefined once the row is changed or decoded. */
+  bytes: Uint8Array | null | undefined;
+  isDirty: boolean;
+  /** The current flush has not encoded this cell yet. */
+  isAwaited: boolean;
+  /** Whether the key exists on disk or is being written. If not, a delete need not be written. */
+  isStored: boolean;
+  /** Number of unfinished flushes that include this cell. */
+  writing: number;
+  /** Accessed since it was last considered for eviction. */
+  isUsed: boolean;
+  /** Its eviction queue. */
+  queue: Ring<Cell> | null;
+}
+
+/** Capacity for rows that the next fire or finish reads: enough for 10,000 running jobs, at about 600 bytes each. */
+const LIVE_MAX = 60_000;
+/** Capacity for all other rows. */
+const OTHERS_MAX = 10_000;
+
+export class RowCache {
+  readonly #cells: Map<string, Cell>;
+  /** Oldest first. May contain cells that have since been changed or removed. */
+  readonly #live = new Ring<Cell>();
+  readonly #others = new Ring<Cell>();
+
+  constructor(cells: Map<string, Cell>) {
+    this.#cells = cells;
+  }
+
+  /** Makes a clean cell eligible for eviction. */
+  keep(cell: Cell): void {
+    // It is offered again after its next flush.
+    if (cell.isDirty || cell.writing > 0) return;
+    if (cell.queue === null) this.#push(cell);
+    else if (cell.queue === this.#live && !isLive(cell.row)) this.#forget(cell);
+  }
+
+  evict(): void {
+    this.#evictFrom(this.#live, LIVE_MAX);
+    this.#evictFrom(this.#others, OTHERS_MAX);
+  }
+
+  clear(): void {
+    this.#live.clear();
+    this.#others.clear();
+  }
+
+  #push(cell: Cell): void {
+    cell.queue = isLive(cell.row) ? this.#live : this.#others;
+    cell.queue.push(cell);
+  }
+
+  /** A recently used cell gets a second chance at the back of the queue. */
+  #evictFrom(queue: Ring<Cell>, max: number): void {
+    while (queue.size > max) {
+      const cell = queue.shift() as Cell;
+      cell.queue = null;
+      if (cell.isDirty || cell.writing > 0 || this.#cells.get(cell.key) !== cell) continue;
+      if (cell.isUsed) this.#push(cell);
+      else this.#forget(cell);
+      cell.isUsed = false;
+    }
+  }
+
+  #forget(cell: Cell): void {
+    this.#cells.delete(cell.key);
+    // Free the row, since the queue may reference the cell for a long time.
+    cell.row = null;
+  }
+}
+
+function isLive(row: StateRow | null | undefined): boolean {
+  switch (row?.type) {
+    case 'job':
+    case 'status':
+    case 'fire':
+    case 'open':
+      return true;
+    case 'run':
+    case 'execution':
+      return row.finishedMs === null;
+    default:
+      return false;
+  }
+}

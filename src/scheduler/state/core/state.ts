@@ -1,0 +1,396 @@
+/**
+ * The state machine's storage: rows on disk, with an in-memory overlay of rows not yet written.
+ *
+ *   apply ──get/put/delete──► cells (decoded rows: dirty, being written, or clean and cached)
+ *                                │ one synced batch at a time, with the meta row and row hash
+ *                                ▼
+ *                             Storage ──► reads of uncached rows
+ *
+ * Responses never wait for a flush, because the Raft log is already durable. Rows are immutable: a change puts a new
+ * row.
+ *
+ * `model/` has the row, command and event types, and `apply.ts` dispatches each command to the rules in the other
+ * folders. Consensus is in raft/, communication with nodes in dispatcher/, and execution in executors/.
+ */
+import { CodedError, messageOf } from '../../../base/errors.ts';
+import { crc32Of, mix32 } from '../../../base/hash.ts';
+import type { SharedPause } from '../../../jobs/pause.ts';
+import type { SharedLimit } from '../../../jobs/placement/concurrency-limit.ts';
+import type { Row, ScanRange, Storage, Write } from '../../../store/storage.ts';
+import { checkLevel, isAtLevel, KNOWN_LEVEL } from '../model/feature-level.ts';
+import { decodeRow, encodeRow } from '../model/row-bytes.ts';
+import { keys } from '../model/row-keys.ts';
+import type { MetaRow, StateRow } from '../model/rows.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../model/settings.ts';
+import { type Cell, RowCache } from './row-cache.ts';
+
+export const EMPTY_META: MetaRow = {
+  type: 'meta',
+  appliedIndex: 0,
+  appliedTerm: 0,
+  loggedMs: 0,
+  featureLevel: 1,
+  cluster: '',
+  settings: DEFAULT_CLUSTER_SETTINGS,
+  jobs: 0,
+  namesIndex: 0,
+  waits: 0,
+  lateFinishes: 0,
+  requests: 0,
+  refusals: 0,
+  requestOldest: null,
+  requestNewest: null,
+  orphans: 0,
+};
+
+/** A flush in progress: the cells that were dirty when it started. */
+interface Flush {
+  readonly storage: Storage;
+  readonly cells: readonly Cell[];
+  /** Index of the first cell not yet encoded. */
+  next: number;
+  readonly batch: Write[];
+  readonly meta: MetaRow;
+  readonly done: (error: Error | null) => void;
+}
+
+/** A cell's content before a change. */
+interface Undo extends Pick<Cell, 'row' | 'bytes'> {
+  readonly cell: Cell;
+}
+
+/** Key of the stored row hash, which is itself not hashed. */
+export const HASH_KEY = 'hash';
+
+export class State {
+  #storage: Storage;
+  readonly #cells = new Map<string, Cell>();
+  readonly #cache = new RowCache(this.#cells);
+  /** Changed cells, in the order of their first change. */
+  #dirty: Cell[] = [];
+  /** Cells of flushes in progress, and of flushes that finished during a scan. */
+  #flushed: (readonly Cell[])[] = [];
+  #flushing = 0;
+  /** The first flush error. */
+  #failure: Error | null = null;
+  /** Runs once all flushes have finished. */
+  #last: (() => void) | null = null;
+  /** The flush that is still being encoded. */
+  #encoding: Flush | null = null;
+  /** Sum of all rows' hashes modulo 2^32, and so independent of write order. */
+  #rowHash: number;
+  #scans = 0;
+  /** Changes made by the open transactions, oldest first; null outside a transaction. */
+  #undo: Undo[] | null = null;
+  meta: MetaRow;
+  /** The highest feature level at which this server can apply entries. */
+  readonly knownLevel: number;
+
+  /** Throws `newer-directory` if the cluster's feature level is above `knownLevel`. */
+  constructor(storage: Storage, knownLevel = KNOWN_LEVEL) {
+    this.#storage = storage;
+    this.knownLevel = knownLevel;
+    this.meta = readMeta(storage);
+    checkLevel(this.meta, knownLevel);
+    this.#rowHash = readRowHash(storage);
+  }
+
+  /** The durable rows, for snapshots. */
+  get storage(): Storage {
+    return this.#storage;
+  }
+
+  /** Switches to an installed snapshot and discards unflushed changes. */
+  replaceStorage(storage: Storage): void {
+    // Complete the pending flush, whose caller is waiting.
+    this.encode();
+    this.#storage = storage;
+    this.#cells.clear();
+    this.#cache.clear();
+    this.#dirty = [];
+    this.#flushed = [];
+    this.meta = readMeta(storage);
+    this.#rowHash = readRowHash(storage);
+  }
+
+  get pauses(): readonly SharedPause[] {
+    return this.meta.pauses ?? [];
+  }
+
+  get limits(): readonly SharedLimit[] {
+    return this.meta.limits ?? [];
+  }
+
+  get<RowType extends StateRow>(key: string): RowType | undefined {
+    return (rowOf(this.#cell(key)) ?? undefined) as RowType | undefined;
+  }
+
+  has(key: string): boolean {
+    return this.#cell(key).row !== null;
+  }
+
+  put(key: string, row: StateRow): void {
+    this.#change(this.#cell(key), row);
+  }
+
+  /** Inserts a new row, and throws if the key is taken. Below feature level 10 it overwrites, as released builds do. */
+  create(key: string, row: StateRow): void {
+    const cell = this.#cells.get(key) ?? this.#load(key);
+    if (cell.row !== null && isAtLevel(this, 10)) throw new Error(`row ${key} already exists`);
+    this.#change(cell, row);
+  }
+
+  delete(key: string): void {
+    this.#change(this.#cell(key), null);
+  }
+
+  /** Like `delete`, but skips the disk read because the caller supplies the exact row. */
+  remove(key: string, row: StateRow): void {
+    this.#change(this.#cells.get(key) ?? this.#add(key, encodeRow(row)), null);
+  }
+
+  /** Runs `change`. If it throws, its changes to rows and to `meta` are rolled back. Transactions can be nested. */
+  transact(change: () => void): void {
+    const { meta } = this;
+    const outer = this.#undo;
+    const undo = outer ?? [];
+    const savepoint = undo.length;
+    this.#undo = undo;
+    try {
+      change();
+    } catch (error) {
+      // The cells stay dirty, so the next flush writes their old content again.
+      for (const { cell, row, bytes } of undo.splice(savepoint).reverse())
+        cell.row = row === undefined ? decodeStored(cell.key, bytes as Uint8Array) : row;
+      this.meta = meta;
+      throw error;
+    } finally {
+      this.#undo = outer;
+    }
+  }
+
+  /** Number of rows changed since the last flush started. */
+  get unflushed(): number {
+    return this.#dirty.length;
+  }
+
+  /** Returns the keys that the next flush will write. */
+  unflushedKeys(): string[] {
+    return this.#dirty.map((cell) => cell.key);
+  }
+
+  /** Returns the row hash, which is equal on all servers at the same index. Encodes changed rows first. */
+  rowHash(): number {
+    this.encode();
+    for (const cell of this.#dirty) this.#encodeAndHash(cell);
+    return this.#rowHash;
+  }
+
+  /** Writes all changes, the meta row and the row hash as one batch. Do not call it again before `done`. */
+  flush(done: (error: Error | null) => void): void {
+    this.beginFlush(done);
+    this.encode();
+  }
+
+  /** The final flush at shutdown. Its meta row covers earlier flushes, so it waits for them and fails if one did. */
+  flushLast(done: (error: Error | null) => void): void {
+    this.encode();
+    if (this.#flushing > 0) this.#last = () => this.flushLast(done);
+    else if (this.#failure === null) this.flush(done);
+    else done(this.#failure);
+  }
+
+  /** Starts an incremental flush of all changes so far. It is written once `encode` has processed every row. */
+  beginFlush(done: (error: Error | null) => void): void {
+    this.encode();
+    const cells = this.#dirty;
+    for (const cell of cells) cell.isAwaited = true;
+    this.#dirty = [];
+    this.#flushed.push(cells);
+    this.#flushing += 1;
+    this.#encoding = { storage: this.#storage, cells, next: 0, batch: [], meta: this.meta, done };
+  }
+
+  /** Encodes up to `rows` rows of the current flush. Returns true if more remain. */
+  encode(rows = Number.POSITIVE_INFINITY): boolean {
+    const flush = this.#encoding;
+    if (flush === null) return false;
+    const end = Math.min(flush.cells.length, flush.next + rows);
+    for (; flush.next < end; flush.next += 1) {
+      const cell = flush.cells[flush.next] as Cell;
+      if (cell.isAwaited) this.#addToBatch(cell, flush);
+    }
+    if (end < flush.cells.length) return true;
+    this.#encoding = null;
+    this.#write(flush);
+    return false;
+  }
+
+  #addToBatch(cell: Cell, { batch }: Flush): void {
+    const { key } = cell;
+    const value = this.#encodeAndHash(cell);
+    if (value !== null) batch.push({ type: 'put', key, value });
+    else if (cell.isStored) batch.push({ type: 'delete', key });
+    cell.isStored = value !== null;
+    cell.bytes = undefined;
+    cell.isAwaited = false;
+    cell.isDirty = false;
+    cell.writing += 1;
+  }
+
+  #write({ storage, cells, batch, meta, done }: Flush): void {
+    batch.push({ type: 'put', key: keys.meta, value: encodeRow(meta) });
+    batch.push({ type: 'put', key: HASH_KEY, value: Buffer.from(String(this.#rowHash)) });
+    storage.write(batch, (error) => {
+      this.#flushing -= 1;
+      this.#failure ??= error;
+      if (error === null && storage === this.#storage) {
+        for (const cell of cells) cell.writing -= 1;
+        this.#evictClean();
+      }
+      done(error);
+      const last = this.#last;
+      this.#last = null;
+      last?.();
+    });
+  }
+
+  /**
+   * Reads a page of a range, merging disk and overlay as of the call of `done`. `nextFrom` is the start of the next
+   * page. Meant for small ranges and leader changes.
+   */
+  scan(
+    range: ScanRange,
+    done: (error: Error | null, rows: readonly { key: string; row: StateRow }[], nextFrom: string | null) => void,
+  ): void {
+    this.#scans += 1;
+    this.#storage.scan(range, (error, rows) => {
+      this.#scans -= 1;
+      if (error !== null) return done(error, [], null);
+      const last = rows.at(-1);
+      done(null, this.#merge(range, rows), last === undefined || rows.length < range.limit ? null : `${last.key}\0`);
+    });
+  }
+
+  #merge(range: ScanRange, rows: readonly Row[]): { key: string; row: StateRow }[] {
+    const merged = new Map<string, StateRow>();
+    // After a full page the disk has unread rows, so overlay rows must not be merged beyond its last key.
+    const last = rows.at(-1);
+    const to = rows.length >= range.limit && last !== undefined ? `${last.key}\0` : range.to;
+    for (const { key, value } of rows) {
+      const cell = this.#cells.get(key);
+      const row = cell === undefined ? decodeRow(value) : rowOf(cell);
+      if (row !== null) merged.set(key, row);
+    }
+    // All other cells match the disk.
+    for (const cell of [...this.#flushed, this.#dirty].flat()) {
+      const row = cell.key >= range.from && cell.key < to ? rowOf(cell) : null;
+      if (row !== null) merged.set(cell.key, row);
+    }
+    return [...merged].sort(([left], [right]) => (left < right ? -1 : 1)).map(([key, row]) => ({ key, row }));
+  }
+
+  #cell(key: string): Cell {
+    const known = this.#cells.get(key);
+    if (known !== undefined) {
+      known.isUsed = true;
+      return known;
+    }
+    const cell = this.#load(key);
+    this.#cache.keep(cell);
+    return cell;
+  }
+
+  #load(key: string): Cell {
+    try {
+      return this.#add(key, this.#storage.get(key) ?? null);
+    } catch (error) {
+      throw unreadable(key, error);
+    }
+  }
+
+  /** Caches a row as stored on disk. */
+  #add(key: string, bytes: Uint8Array | null): Cell {
+    const cell: Cell = {
+      key,
+      row: bytes === null ? null : undefined,
+      hash: bytes === null ? 0 : hashRow(key, bytes),
+      bytes,
+      isDirty: false,
+      isAwaited: false,
+      isStored: bytes !== null,
+      writing: 0,
+      isUsed: false,
+      queue: null,
+    };
+    this.#cells.set(key, cell);
+    return cell;
+  }
+
+  #change(cell: Cell, row: StateRow | null): void {
+    // A flush must write the content from when it started.
+    if (cell.isAwaited) this.#addToBatch(cell, this.#encoding as Flush);
+    this.#undo?.push({ cell, row: cell.row, bytes: cell.bytes });
+    cell.row = row;
+    cell.bytes = undefined;
+    if (cell.isDirty) return;
+    cell.isDirty = true;
+    this.#dirty.push(cell);
+  }
+
+  /** Encodes a dirty row, updates the row hash once per change, and returns the bytes. */
+  #encodeAndHash(cell: Cell): Uint8Array | null {
+    if (cell.bytes !== undefined) return cell.bytes;
+    const row = rowOf(cell);
+    const bytes = row === null ? null : encodeRow(row);
+    const hash = bytes === null ? 0 : hashRow(cell.key, bytes);
+    this.#rowHash = (this.#rowHash + hash - cell.hash) >>> 0;
+    cell.hash = hash;
+    cell.bytes = bytes;
+    return bytes;
+  }
+
+  /** Evicts clean cells, but never during a scan, which may have read older versions of them from disk. */
+  #evictClean(): void {
+    if (this.#scans > 0 || this.#flushing > 0) return;
+    for (const cells of this.#flushed) for (const cell of cells) this.#cache.keep(cell);
+    this.#flushed = [];
+    this.#cache.evict();
+  }
+}
+
+function rowOf(cell: Cell): StateRow | null {
+  if (cell.row !== undefined) return cell.row;
+  cell.row = decodeStored(cell.key, cell.bytes as Uint8Array);
+  cell.bytes = undefined;
+  return cell.row;
+}
+
+function decodeStored(key: string, bytes: Uint8Array): StateRow {
+  try {
+    return decodeRow(bytes);
+  } catch (error) {
+    throw unreadable(key, error);
+  }
+}
+
+/** I/O errors and corrupt rows are local to one server. They have a code, which tells `apply` not to contain them. */
+function unreadable(key: string, cause: unknown): CodedError {
+  if (cause instanceof CodedError) return cause;
+  return new CodedError('storage-failed', `row ${key} cannot be read: ${messageOf(cause)}`, { cause });
+}
+
+export function readMeta(storage: Pick<Storage, 'get'>): MetaRow {
+  const bytes = storage.get(keys.meta);
+  return bytes === undefined ? EMPTY_META : decodeRow<MetaRow>(bytes);
+}
+
+export function readRowHash(storage: Pick<Storage, 'get'>): number {
+  const bytes = storage.get(HASH_KEY);
+  return bytes === undefined ? 0 : Number(Buffer.from(bytes).toString('utf8'));
+}
+
+/** What one row adds to the row hash. */
+export function hashRow(key: string, value: Uint8Array): number {
+  return mix32(crc32Of(value, crc32Of(key)));
+}

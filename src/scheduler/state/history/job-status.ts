@@ -1,0 +1,58 @@
+/** Updates a job's `status` and its consecutive failures (`pause_after`) when a run ends. */
+import type { JobStatus } from '../../../jobs/job.ts';
+import { hasPauseEnded } from '../../../jobs/pause.ts';
+import type { RunOverrides, RunState } from '../../../jobs/run.ts';
+import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+import type { StatusRow } from '../model/status-row.ts';
+
+/** A missed run leaves the status unchanged. */
+const JOB_STATUS: Readonly<Partial<Record<RunState, JobStatus>>> = {
+  succeeded: 'success',
+  'partially-failed': 'partially_failed',
+  failed: 'failed',
+  cancelled: 'failed',
+};
+/** Executor options that change a run's input but not its work: payloads and environment variables. */
+const INPUTS: ReadonlySet<string> = new Set(['payload', 'input', WRITTEN_INPUT, 'body', 'env']);
+
+type StatusUpdate = Partial<Pick<StatusRow, 'status' | 'failures' | 'paused' | 'taken'>>;
+
+export function statusAfterRun(applying: ApplyContext, { job }: JobRow, status: StatusRow, run: RunRow): StatusUpdate {
+  const { state, loggedMs } = applying;
+  const isRelevant = affectsStatus(state, run);
+  const isCounted = isAtLevel(state, 7) ? isRelevant : run.isStopped !== true;
+  return {
+    status: (isRelevant ? JOB_STATUS[run.state] : undefined) ?? status.status,
+    ...(isRelevant && run.state === 'succeeded' && status.taken !== null ? { taken: null } : {}),
+    ...(job.pauseAfter === null || !isCounted ? {} : countFailures(job.pauseAfter, status, run.state, loggedMs)),
+  };
+}
+
+/** Whether the run's outcome counts towards its job's status. */
+export function affectsStatus(state: State, { state: end, isStopped, change }: RunRow): boolean {
+  const wasCancelled = isStopped === true && end !== 'succeeded';
+  if (isAtLevel(state, 7)) return !wasCancelled && isOwnWork(change);
+  return !isAtLevel(state, 4) || !(wasCancelled || change !== undefined);
+}
+
+/**
+ * A run with a different payload, environment or tags still does the job's work; one with a different command does not.
+ */
+function isOwnWork(change: RunOverrides | undefined): boolean {
+  return Object.keys(change?.executorConfig ?? {}).every((option) => INPUTS.has(option));
+}
+
+/** A success resets the count; a cancelled or missed run leaves it unchanged. */
+function countFailures(pauseAfter: number, status: StatusRow, end: RunState, loggedMs: number): StatusUpdate {
+  if (end === 'succeeded') return { failures: 0 };
+  if (end !== 'failed' && end !== 'partially-failed') return {};
+  const failures = status.failures + 1;
+  if (failures < pauseAfter) return { failures };
+  const reason = `${failures} failed runs in a row`;
+  const isAlreadyPaused = status.paused !== null && !hasPauseEnded(status.paused, loggedMs);
+  return { failures: 0, ...(isAlreadyPaused ? {} : { paused: { sinceMs: loggedMs, untilMs: null, reason } }) };
+}

@@ -1,0 +1,328 @@
+/** Creates, updates, toggles and deletes jobs. An update closes the job's generation and opens the next. */
+import { noSuch } from '../../../base/errors.ts';
+import { isSameJson } from '../../../base/json/same-json.ts';
+import { uidOf } from '../../../jobs/ids.ts';
+import { fullJob, type Job, jobOfAllLevels, shortJob } from '../../../jobs/job.ts';
+import { unknownLimit } from '../../../jobs/placement/concurrency-limit.ts';
+import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
+import { triggersOf } from '../../../jobs/triggers.ts';
+import { keepDeleted, keepVersion } from '../audit/job-versions.ts';
+import { countCalendars, isOutdated, unknownCalendar } from '../cluster/calendars.ts';
+import {
+  type Applied,
+  type ApplyContext,
+  jobNamed,
+  jobRow,
+  markSubjectsChanged,
+  moveDue,
+  patchStatus,
+  refused,
+  StaleCommand,
+  statusRow,
+} from '../core/apply-context.ts';
+import { type LevelFlags, levelFlags } from '../core/level-flags.ts';
+import { contain, failedRequest, refusedByQuarantine } from '../core/quarantine.ts';
+import type { State } from '../core/state.ts';
+import { adoptOrphans, attachToParent, detachFromParent, findDependencyCycle } from '../dependencies/children.ts';
+import { lastTriggerMs } from '../history/triggers.ts';
+import { hasWaitCapacity, tooManyDelayed, tooManyWaiting } from '../limits/backpressure.ts';
+import { hasReachedMaxRuns } from '../limits/max-runs.ts';
+import type { Closing, Command, JobPut, Opening } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { JobResult, Refusal } from '../model/intent.ts';
+import { jobView } from '../model/reader.ts';
+import { keys } from '../model/row-keys.ts';
+import type { FireRow, JobRow, NameRow } from '../model/rows.ts';
+import { NEW_STATUS } from '../model/status-row.ts';
+import type { JobView } from '../model/views.ts';
+import { runOnCreate } from '../runs/apply-enqueue.ts';
+import { applyFireItem } from '../runs/apply-fires.ts';
+import { removeJob } from '../runs/purge.ts';
+import { tooManyBootJobs } from './boot-jobs.ts';
+
+/** Maximum children per job, since its status row lists them all. */
+export const CHILDREN_MAX = 1_000;
+
+export function putJob(applying: ApplyContext, command: Extract<Command, { type: 'put-job' }>): Applied {
+  const put = putOne(applying, command, { place: 0, scope: command.request.scope, mayStay: false });
+  if (put.type === 'refused') return { result: put, answer: put };
+  const { uid, job } = put.job;
+  const isNew = put.change === 'created';
+  return {
+    result: { type: 'job', job: put.job, isNew },
+    answer: { type: 'job', uid, name: job.name, isNew },
+  };
+}
+
+/** Each job succeeds or fails independently. */
+export function putJobs(applying: ApplyContext, command: Extract<Command, { type: 'put-jobs' }>): Applied {
+  const { scope } = command.request;
+  /** Names of deferred jobs. Their children, and later puts of the same name, must be deferred too. */
+  const later = new Set<string>();
+  const jobs = command.puts.map((put, position): JobResult => {
+    const { name } = put.job;
+    if (![name, ...triggersOf(put.job).parents].some((other) => later.has(other))) {
+      const result = putListItem(applying, put, { place: position, scope, mayStay: true });
+      if (result.type !== 'later') return result;
+    }
+    later.add(name);
+    return { type: 'later' };
+  });
+  const stored = jobs.map((put) =>
+    put.type === 'job' ? { uid: put.job.uid, name: put.job.job.name, change: put.change } : null,
+  );
+  return { result: { type: 'jobs', jobs }, answer: { type: 'jobs', jobs: stored } };
+}
+
+function putListItem(applying: ApplyContext, put: JobPut, context: PutContext): JobResult {
+  const known = jobNamed(applying.state, put.job.name);
+  let result: JobResult = { type: 'later' };
+  const isApplied = contain(applying, known?.uid, () => {
+    try {
+      result = putOne(applying, put, context);
+    } catch (error) {
+      // Thrown before anything was changed for this job.
+      if (!(error instanceof StaleCommand)) throw error;
+    }
+  });
+  return isApplied ? result : failedRequest(known?.job.name);
+}
+
+/** Whether a put would change nothing. A map with reordered keys counts as a change, which is harmless. */
+export function isUnchanged(state: State, row: JobRow, job: Job, opening: Opening): boolean {
+  const { zone, zoneVersion, exceptions } = opening;
+  const can = levelFlags(state, job);
+  if ((can.isProcessed && !row.isProcessed) || (can.readsSecrets && !row.readsSecrets)) return false;
+  // Since feature level 7 the leader replans jobs itself when time zone data changes.
+  if (row.zone !== zone || (row.zoneVersion !== zoneVersion && !isAtLevel(state, 7))) return false;
+  if (!isSameJson(row.exceptions, exceptions)) return false;
+  return JSON.stringify(shortJob(row.job)) === JSON.stringify(shortJob(job));
+}
+
+interface PutContext {
+  /** Position within the entry; part of a new job's uid. */
+  readonly place: number;
+  /** The request's scope, used for the id of the first run. */
+  readonly scope: string;
+  /** Leave an unchanged job alone. False for a single put, which always starts a new generation. */
+  readonly mayStay: boolean;
+}
+
+function putOne(
+  applying: ApplyContext,
+  { job: short, closing, opening, firstRun, expectedIndex }: JobPut,
+  { place: position, scope, mayStay }: PutContext,
+): Exclude<JobResult, { type: 'later' }> {
+  const { state, index } = applying;
+  const job = fullJob(short);
+  const known = state.get<NameRow>(keys.name(job.name));
+  const before = known && jobRow(state, known.uid);
+  const isNoOp = mayStay && before !== undefined && isUnchanged(state, before, job, opening);
+  if (!isNoOp && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
+  const conflict = versionConflict(job.name, before, expectedIndex);
+  if (conflict !== undefined) return conflict;
+  const refusal = parentRefusal(state, job, known?.uid);
+  if (refusal !== undefined) return { type: 'refused', code: 'invalid', message: refusal };
+  const limitError = isNoOp ? undefined : unknownLimit(state.limits, job.limits);
+  if (limitError !== undefined) return { type: 'refused', code: 'invalid', message: limitError, field: 'limits' };
+  const calendar = isNoOp ? undefined : unknownCalendar(state, job);
+  if (calendar !== undefined) return { type: 'refused', code: 'invalid', message: calendar, field: 'calendars' };
+  const full = tooManyBootJobs(state, job, known?.uid);
+  if (full !== undefined) return { type: 'refused', code: 'overloaded', message: full };
+  const quarantined = firstRun === null ? undefined : refusedByQuarantine(state, job.name);
+  if (quarantined !== undefined) return quarantined;
+  const isDelayed = firstRun !== null && (job.delayMs ?? 0) > 0;
+  const late = isDelayed ? tooManyDelayed(state) : undefined;
+  if (late !== undefined) return late;
+  if (firstRun?.length === 0 && !isDelayed && !hasWaitCapacity(state)) return tooManyWaiting(state);
+
+  const uid = known?.uid ?? uidOf(position, index);
+  if (known === undefined) openJob(applying, uid, job, opening);
+  else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, levelFlags(state, job));
+  const row = jobRow(state, uid) as JobRow;
+  if (firstRun !== null) runOnCreate(applying, row, { requestId: scope, targets: firstRun });
+  const change = known === undefined ? 'created' : isNoOp ? 'unchanged' : 'changed';
+  return { type: 'job', job: jobView(state, row), change };
+}
+
+/** Optimistic concurrency check; skipped if `expectedIndex` is undefined. */
+function versionConflict(
+  name: string,
+  before: JobRow | undefined,
+  expectedIndex: number | null | undefined,
+): Refusal | undefined {
+  if (expectedIndex === undefined || (before?.modifiedIndex ?? null) === expectedIndex) return undefined;
+  const message =
+    before === undefined
+      ? `job '${name}' has been deleted since it was read`
+      : expectedIndex === null
+        ? `there is a job '${name}' already`
+        : `job '${name}' has been changed since it was read`;
+  return { type: 'refused', code: 'changed', message };
+}
+
+export function toggleJob(applying: ApplyContext, command: Extract<Command, { type: 'toggle-job' }>): Applied {
+  const { state } = applying;
+  const name = state.get<NameRow>(keys.name(command.name));
+  if (name === undefined) return refused('not-found', noSuch('job', command.name));
+  if (name.uid !== command.closing.uid) throw new StaleCommand();
+  const row = jobRow(state, name.uid) as JobRow;
+  const { job, generation } = row;
+  const { disabled = !job.disabled, closing, opening } = command;
+  if (closing.generation !== generation) throw new StaleCommand();
+  const conflict = versionConflict(command.name, row, command.expectedIndex);
+  if (conflict !== undefined) return { result: conflict, answer: conflict };
+  if (disabled !== job.disabled) reopenJob(applying, name.uid, { ...job, disabled }, closing, opening);
+  return {
+    result: { type: 'job', job: jobView(state, jobRow(state, name.uid) as JobRow), isNew: false },
+    answer: { type: 'job', uid: name.uid, name: command.name, isNew: false },
+  };
+}
+
+export function deleteJob(applying: ApplyContext, command: Extract<Command, { type: 'delete-job' }>): Applied {
+  const { state } = applying;
+  const name = state.get<NameRow>(keys.name(command.name));
+  if (name === undefined) return refused('not-found', noSuch('job', command.name));
+  if (name.uid !== command.uid) throw new StaleCommand();
+  const row = jobRow(state, name.uid) as JobRow;
+  const changed = versionConflict(command.name, row, command.expectedIndex);
+  if (changed !== undefined) return { result: changed, answer: changed };
+  const { children, openRuns } = statusRow(state, name.uid);
+  // Other jobs would wait for units held by runs that are no longer listed anywhere.
+  if (row.job.limits !== null && openRuns > 0) {
+    return refused(
+      'conflict',
+      `runs of job '${command.name}' go on, and it has limits that others share: stop them first`,
+    );
+  }
+  if (children.length > 0) {
+    const child = jobRow(state, children[0] as string);
+    return refused(
+      'conflict',
+      `job '${command.name}' is the parent of '${child?.job.name}': delete its children first`,
+    );
+  }
+  const view = deletedView(jobView(state, row));
+  keepDeleted(applying, row);
+  removeJob(applying, row);
+  return {
+    result: { type: 'job', job: view, isNew: false },
+    answer: { type: 'deleted', job: view },
+  };
+}
+
+/** The view is stored for repeated requests, so it omits the fields that builds at feature level 1 do not know. */
+function deletedView({
+  parentStatus: _status,
+  anchorMs: _anchor,
+  paused: _paused,
+  quarantine: _quarantine,
+  exceptions: _exceptions,
+  ...view
+}: JobView): JobView {
+  return { ...view, job: jobOfAllLevels(view.job) };
+}
+
+/** Records a refusal decided by the leader, provided the job it saw is still current. */
+export function refuse({ state }: ApplyContext, command: Extract<Command, { type: 'refuse' }>): Applied {
+  const uid = state.get<NameRow>(keys.name(command.name))?.uid ?? null;
+  if (uid !== command.uid) throw new StaleCommand();
+  return refused('not-found', command.message);
+}
+
+function openJob(applying: ApplyContext, uid: string, job: Job, opening: Opening): void {
+  const { state, index, loggedMs, signature } = applying;
+  const { fromMs = loggedMs } = opening;
+  if (opening.nextMs !== null && opening.nextMs <= fromMs) throw new StaleCommand();
+  if (isOutdated(state, opening.exceptions)) throw new StaleCommand();
+  state.put(keys.name(job.name), { type: 'name', uid });
+  state.create(keys.job(uid), {
+    type: 'job',
+    uid,
+    job,
+    generation: 1,
+    ...scheduleSettingsOf(opening),
+    createdMs: loggedMs,
+    modifiedIndex: index,
+    openedMs: loggedMs,
+    ...levelFlags(state, job),
+    ...signature,
+  });
+  const children = adoptOrphans(applying, job.name);
+  state.create(keys.status(uid), { ...NEW_STATUS, cursorMs: fromMs, nextMs: opening.nextMs, children });
+  state.meta = { ...state.meta, jobs: state.meta.jobs + 1, namesIndex: index };
+  moveDue(applying, uid, null, opening.nextMs);
+  attachToParent(applying, { uid, job });
+  markSubjectsChanged(applying, job);
+  countCalendars(state, job, 1);
+}
+
+/** Ends a job's generation and starts the next. Throws `StaleCommand` before changing anything. */
+export function reopenJob(
+  applying: ApplyContext,
+  uid: string,
+  job: Job,
+  closing: Closing,
+  opening: Opening,
+  flags: LevelFlags = {},
+): void {
+  const { state, index, loggedMs, signature } = applying;
+  const before = jobRow(state, uid) as JobRow;
+  const { by: _by, made: _made, exceptions: _exceptions, ...row } = before;
+  if (closing.generation !== row.generation) throw new StaleCommand();
+  // The closing's items must cover every scheduled time of the old generation up to this entry's logged time.
+  if (closing.nextMs !== null && closing.nextMs <= loggedMs) throw new StaleCommand();
+  const { fromMs = loggedMs } = opening;
+  if (opening.nextMs !== null && opening.nextMs <= fromMs) throw new StaleCommand();
+  if (closing.cursorMs !== statusRow(state, uid).cursorMs) throw new StaleCommand();
+  if (opening.nextMs !== null && opening.nextMs <= lastTriggerMs(state, uid)) throw new StaleCommand();
+  if (isOutdated(state, opening.exceptions)) throw new StaleCommand();
+  for (const item of closing.items) applyFireItem(applying, item);
+
+  const { nextMs, fireHead } = statusRow(state, uid);
+  const newest = fireHead === null ? undefined : state.get<FireRow>(keys.fire(uid, fireHead));
+  if (newest?.generation === row.generation) {
+    state.put(keys.generation(uid, row.generation), {
+      type: 'generation',
+      schedule: row.job.schedule,
+      ...scheduleSettingsOf(before),
+    });
+  }
+  detachFromParent(applying, row);
+  const generation = row.generation + 1;
+  state.put(keys.job(uid), {
+    ...row,
+    ...flags,
+    job,
+    generation,
+    ...scheduleSettingsOf(opening),
+    modifiedIndex: index,
+    openedMs: loggedMs,
+    ...signature,
+    ...keepVersion(applying, before, job),
+  });
+  // Reset the count without `max_runs`, so that a limit set later starts from 0.
+  const startedRuns = job.maxRuns === null ? 0 : statusRow(state, uid).startedRuns;
+  // The closing may have started the last allowed run.
+  const openingMs = hasReachedMaxRuns(job, { startedRuns }) ? null : opening.nextMs;
+  patchStatus(state, uid, { generation, cursorMs: fromMs, nextMs: openingMs, startedRuns });
+  moveDue(applying, uid, nextMs, openingMs);
+  attachToParent(applying, { uid, job });
+  markSubjectsChanged(applying, row.job);
+  markSubjectsChanged(applying, job);
+  countCalendars(state, row.job, -1);
+  countCalendars(state, job, 1);
+}
+
+/** Returns why the job's parents are invalid, phrased to follow the field name `parent_job`, which the API prepends. */
+function parentRefusal(state: State, job: Job, uid: string | undefined): string | undefined {
+  const { parents } = triggersOf(job);
+  for (const name of parents) {
+    const parent = state.get<NameRow>(keys.name(name));
+    if (parent === undefined) return 'there is no such job';
+    const siblings = statusRow(state, parent.uid).children;
+    const isOneOfThem = uid !== undefined && siblings.includes(uid);
+    if (siblings.length >= CHILDREN_MAX && !isOneOfThem) return `has ${CHILDREN_MAX} children already`;
+  }
+  return findDependencyCycle(state, job);
+}

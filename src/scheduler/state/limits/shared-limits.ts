@@ -1,0 +1,92 @@
+/** Shared limits: applies operators' changes, and tracks the units that runs acquire and release. */
+import { noSuch } from '../../../base/errors.ts';
+import { isSameJson } from '../../../base/json/same-json.ts';
+import { UNITS_MAX } from '../../../jobs/fields/run-fields.ts';
+import { isJobName } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { type Units, withAttemptsStarted, withUnitsAcquired } from '../../../jobs/placement/concurrency-limit.ts';
+import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import type { Command } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+
+const LIMITS_MAX = 100;
+
+export function setLimit({ state }: ApplyContext, change: Extract<Command, { type: 'set-limit' }>): Applied {
+  const { name } = change;
+  const known = state.limits.find((limit) => limit.name === name);
+  // A new limit with only a rate gets the maximum number of units.
+  const { units = known?.units ?? (change.rate ? UNITS_MAX : undefined), rate = known?.rate } = change;
+  const others = state.limits.filter((limit) => limit !== known);
+  if (units === undefined) return refused('not-found', noSuch('limit', name));
+  if (units === null) {
+    if (known === undefined) return refused('not-found', noSuch('limit', name));
+    if (known.used > 0)
+      return refused('conflict', `runs take ${known.used} of the limit '${name}': delete it when they have ended`);
+    setLimits(state, others);
+  } else {
+    if (!isJobName(name))
+      return refused(
+        'invalid',
+        `'${name.slice(0, 80)}' is no name of a limit: write lower-case letters, digits, _ and -`,
+      );
+    if (known === undefined && others.length >= LIMITS_MAX)
+      return refused('overloaded', `there are ${LIMITS_MAX} limits already: delete one first`);
+    const used = known?.used ?? takeDeletedUsage(state, name);
+    const started = isSameJson(rate, known?.rate) ? known?.started : undefined;
+    const rated = rate ? { rate, ...(started === undefined ? {} : { started }) } : {};
+    setLimits(state, [...others, { name, units, used, ...rated }]);
+  }
+  return { result: { type: 'limits', limits: state.limits }, answer: { type: 'limits' } };
+}
+
+/** Counts starting attempts against the job's rate limits. */
+export function chargeRateLimits({ state, loggedMs }: ApplyContext, { limits }: Job, attempts = 1): void {
+  if (limits !== null && state.limits.some(({ rate }) => rate !== undefined))
+    setLimits(state, withAttemptsStarted(state.limits, limits, loggedMs, attempts));
+}
+
+/** Acquires units for a run on `nodes` nodes. The run's row stores them, since the job may change meanwhile. */
+export function acquireUnits(applying: ApplyContext, job: Job, nodes: number): { readonly holds?: Units } {
+  const { state } = applying;
+  const { limits } = job;
+  if (limits === null) return {};
+  chargeRateLimits(applying, job, nodes);
+  if (isAtLevel(state, 7)) {
+    changeUsed(state, limits, 1);
+    return { holds: limits };
+  }
+  const holds = Object.fromEntries(
+    state.limits.flatMap(({ name }) => (Object.hasOwn(limits, name) ? [[name, limits[name] as number]] : [])),
+  );
+  setLimits(state, withUnitsAcquired(state.limits, holds));
+  return { holds };
+}
+
+export function releaseUnits(state: State, holds: Units | undefined): void {
+  if (holds !== undefined) changeUsed(state, holds, -1);
+}
+
+/** Also tracks usage of deleted limits, or a recreated limit would treat those units as free. */
+function changeUsed(state: State, units: Units, sign: 1 | -1): void {
+  const gone = Object.keys(units).filter((name) => state.limits.every((limit) => limit.name !== name));
+  setLimits(state, withUnitsAcquired(state.limits, units, sign));
+  if (gone.length === 0 || !isAtLevel(state, 7)) return;
+  const { goneLimits = [] } = state.meta;
+  const added = gone.filter((name) => goneLimits.every((limit) => limit.name !== name));
+  const counted = withUnitsAcquired([...goneLimits, ...added.map((name) => ({ name, used: 0 }))], units, sign);
+  state.meta = { ...state.meta, goneLimits: counted.filter(({ used }) => used > 0) };
+}
+
+/** Removes and returns the usage tracked for a deleted limit. */
+function takeDeletedUsage(state: State, name: string): number {
+  const { goneLimits } = state.meta;
+  const gone = goneLimits?.find((limit) => limit.name === name);
+  if (goneLimits === undefined || gone === undefined) return 0;
+  state.meta = { ...state.meta, goneLimits: goneLimits.filter((limit) => limit !== gone) };
+  return gone.used;
+}
+
+function setLimits(state: State, limits: State['limits']): void {
+  state.meta = { ...state.meta, limits };
+}

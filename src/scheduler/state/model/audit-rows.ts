@@ -1,0 +1,84 @@
+/** Row types of the audit log and of job versions. */
+import type { Attributed } from '../../../jobs/caller.ts';
+import type { ShortJob } from '../../../jobs/job.ts';
+import type { Json } from '../../../jobs/values/field-types.ts';
+
+/** Maximum rows per list. The lists are separate so that frequent runs cannot push out changes. */
+export const AUDIT_MAX = { change: 100_000, run: 200_000, refusal: 50_000 } as const;
+
+export type AuditList = keyof typeof AUDIT_MAX;
+export const AUDIT_LISTS = Object.keys(AUDIT_MAX) as readonly AuditList[];
+
+/** The fields of a changed object before or after the change. Never contains a secret. */
+export type AuditedFields = Readonly<Record<string, Json | undefined>>;
+
+/** `audit/<list>/<n>`. */
+export interface AuditRow extends Attributed {
+  readonly type: 'audit';
+  /** Index of the log entry. */
+  readonly index: number;
+  /** Logged time. */
+  readonly atMs: number;
+  /** An API operation name. */
+  readonly operation: string;
+  /** Name of the affected job, node, limit etc., or ''. */
+  readonly about: string;
+  /** Absent if the object did not exist, and for jobs, whose versions hold the values. */
+  readonly before?: AuditedFields;
+  readonly after?: AuditedFields;
+  /** The changed fields of a job. Executor options appear as `executorConfig.<option>`. */
+  readonly fields?: readonly string[];
+  readonly run?: string;
+  /** Number of refused requests summarised by this row. */
+  readonly count?: number;
+}
+
+interface ListEnds {
+  /** Rows are numbered from `first` to `next` (exclusive). */
+  readonly first: number;
+  readonly next: number;
+  /** Logged time of the first row. */
+  readonly sinceMs: number;
+}
+
+/** Stored in the meta row. */
+export type AuditCounts = Readonly<Partial<Record<AuditList, ListEnds>>> & {
+  /** The current rate-limit window for refusals, in logged time. */
+  readonly minute?: {
+    readonly untilMs: number;
+    readonly noted: number;
+    /** Number of the row that counts the excess refusals, or null if there are none. */
+    readonly sum: number | null;
+  };
+};
+
+/** An audit record of something that `apply` does not see: a refused request or a membership change. */
+export interface AuditNote extends Attributed {
+  readonly operation: string;
+  readonly about: string;
+  readonly isRefused?: true;
+  /** Number of refusals that this note summarises. */
+  readonly count?: number;
+}
+
+/** The entry that made a change, and its author. */
+export interface ChangeStamp extends Attributed {
+  readonly index: number;
+  /** Logged time. */
+  readonly atMs: number;
+}
+
+/** `version/<name>/<n>`: an earlier definition of a job. */
+export interface VersionRow extends ChangeStamp {
+  readonly type: 'version';
+  readonly job: ShortJob;
+  /** Set if this version ended with the job's deletion. */
+  readonly deleted?: ChangeStamp;
+}
+
+/** `versions/<name>`: retained versions are numbered from `first` to `next` (exclusive). */
+export interface VersionsRow {
+  readonly type: 'versions';
+  readonly first: number;
+  readonly next: number;
+}

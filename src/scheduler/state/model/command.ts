@@ -1,0 +1,346 @@
+/**
+ * Commands: the payload of log entries. `apply` never reads a clock: `nowMs` is the leader's time and `nextMs` is
+ * computed by the leader. Commands are encoded as versioned JSON, and a server stops at one that it does not know.
+ */
+import type { Finish } from '../../../jobs/execution.ts';
+import type { FireReason } from '../../../jobs/fire.ts';
+import type { ShortJob } from '../../../jobs/job.ts';
+import type { MachineStart } from '../../../jobs/machine-boot.ts';
+import type { LimitChange } from '../../../jobs/placement/concurrency-limit.ts';
+import type { NodeShortage, RunOverrides } from '../../../jobs/run.ts';
+import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
+import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
+import type { Undelivered } from '../../../messages/notification.ts';
+import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
+import type { AuditNote } from './audit-rows.ts';
+import type { ClusterShortage } from './disk-shortage.ts';
+import { checkVersion } from './feature-level.ts';
+import type { ImportedResults, ManyRuns, PauseChange, RequestKey, VersionCondition } from './intent.ts';
+import type { RecordChange } from './record-rows.ts';
+import type { RestoreStep } from './restore-types.ts';
+import type { ClusterSettings } from './settings.ts';
+
+/** A node and its session. An assignment for an outdated session is ignored. */
+export interface Target {
+  readonly node: string;
+  readonly session: number;
+}
+
+/**
+ * One link of a job's cursor chain. It accounts for every scheduled time in (previousMs, lastMs], and nextMs is the
+ * first time after that. A `run` link covers exactly one time.
+ */
+export interface FireItem {
+  readonly uid: string;
+  readonly generation: number;
+  readonly previousMs: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly count: number;
+  readonly nextMs: number | null;
+  readonly plan: 'run' | 'skipped' | 'missed';
+  readonly reason: FireReason;
+  /** For a `run` link; empty if the run must wait for a slot. */
+  readonly targets: readonly Target[];
+  /** Why there are no targets. Since feature level 4. */
+  readonly lack?: NodeShortage;
+  /** The success deadline, if the job specifies it as a time of day. Since feature level 7. */
+  readonly succeedByMs?: number;
+  /** For a scheduled job with parents: the start of that day in the job's time zone. Since feature level 9. */
+  readonly dayStartMs?: number;
+  /** Delays the run until its jitter ends, if the job was edited before then. Since feature level 9. */
+  readonly beginsMs?: number;
+}
+
+/** Closes a job's current generation: the remaining links up to now, and the next scheduled time. */
+export interface Closing {
+  readonly uid: string;
+  readonly generation: number;
+  /** The committed cursor that `items` continue. */
+  readonly cursorMs: number;
+  readonly items: readonly FireItem[];
+  readonly nextMs: number | null;
+}
+
+/** Opens a job's new generation. */
+export interface Opening extends ScheduleSettings {
+  readonly nextMs: number | null;
+  /** Times after this are due even if they precede the put. Defaults to the time of the put. Since feature level 9. */
+  readonly fromMs?: number;
+}
+
+/** A job definition with the fields that the leader adds. */
+export interface JobPut {
+  readonly job: ShortJob;
+  /** Closes the existing job of this name; null if there is none. */
+  readonly closing: Closing | null;
+  readonly opening: Opening;
+  /** Targets of the `runoncreate` run, or null for no run. */
+  readonly firstRun: readonly Target[] | null;
+  /** See `Expecting`. */
+  readonly expectedIndex?: number | null;
+}
+
+/** Replans an unchanged job with newer time zone data or calendars. */
+export interface Replan {
+  readonly closing: Closing;
+  readonly opening: Opening;
+}
+
+/** The position of a backfilled time within the job's fire history. */
+export interface BackfillPosition {
+  /** The range that contains the time, as the leader saw it. */
+  readonly firstMs: number;
+  readonly count: number;
+  /** The parts of the range before and after the time. */
+  readonly before: { readonly lastMs: number; readonly count: number } | null;
+  readonly after: { readonly firstMs: number; readonly count: number } | null;
+}
+
+export interface AssignItem {
+  readonly run: string;
+  /** The target to retry, or null for a whole run. */
+  readonly ordinal: number | null;
+  readonly targets: readonly Target[];
+}
+
+export type Command =
+  | { readonly type: 'genesis'; readonly nowMs: number; readonly cluster: string; readonly settings: ClusterSettings }
+  | ({ readonly type: 'put-job'; readonly nowMs: number; readonly request: RequestKey } & JobPut)
+  /** Each put is applied independently, in order. Since feature level 3. */
+  | {
+      readonly type: 'put-jobs';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly puts: readonly JobPut[];
+    }
+  | ({
+      readonly type: 'delete-job';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly name: string;
+      readonly uid: string;
+    } & VersionCondition)
+  | ({
+      readonly type: 'toggle-job';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly name: string;
+      /** The desired value. Absent at feature level 1, where the command flips the flag. */
+      readonly disabled?: boolean;
+      readonly closing: Closing;
+      readonly opening: Opening;
+    } & VersionCondition)
+  | {
+      readonly type: 'run-job';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly name: string;
+      readonly uid: string;
+      readonly requestId: string;
+      readonly targets: readonly Target[];
+      /** Since feature level 4. */
+      readonly change?: RunOverrides;
+      /** The time that a backfill covers. Since feature level 4. */
+      readonly scheduledAtMs?: number;
+      /** Set for a backfill of a time that already has an outcome. Since feature level 7. */
+      readonly place?: BackfillPosition;
+      /** The run was triggered by a NATS message or a webhook. Since feature level 9. */
+      readonly isEvent?: true;
+      /** Since feature level 9. */
+      readonly terms?: EnqueueOptions;
+    }
+  /** One part of a batch. Since feature level 9. */
+  | ({
+      readonly type: 'run-jobs';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly uid: string;
+      readonly requestId: string;
+    } & ManyRuns)
+  /** Since feature level 3. */
+  | { readonly type: 'stop-run'; readonly nowMs: number; readonly request: RequestKey; readonly run: string }
+  /** Stops or resumes assigning work to a node. Since feature level 4. */
+  | {
+      readonly type: 'drain-node';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly node: string;
+      readonly isDrained: boolean;
+    }
+  /** Since feature level 4. */
+  | ({ readonly type: 'set-pause'; readonly nowMs: number; readonly request: RequestKey } & PauseChange)
+  /** Acknowledges a job's problem until `untilMs`; null clears the acknowledgement. Since feature level 9. */
+  | {
+      readonly type: 'take-job';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly name: string;
+      readonly untilMs: number | null;
+    }
+  /** Since feature level 10. */
+  | { readonly type: 'unquarantine-job'; readonly nowMs: number; readonly request: RequestKey; readonly name: string }
+  /** Since feature level 4. */
+  | ({ readonly type: 'set-limit'; readonly nowMs: number; readonly request: RequestKey } & LimitChange)
+  /** Since feature level 8. */
+  | ({ readonly type: 'set-record'; readonly nowMs: number; readonly request: RequestKey } & RecordChange)
+  /** Since feature level 8. */
+  | {
+      readonly type: 'note';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly notes: readonly AuditNote[];
+    }
+  /** Imports job counters from another scheduler. Since feature level 8. */
+  | {
+      readonly type: 'note-results';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly results: readonly ImportedResults[];
+    }
+  /** Since feature level 8. */
+  | { readonly type: 'forget-runs'; readonly nowMs: number; readonly request: RequestKey; readonly name: string }
+  /** Since feature level 8. */
+  | ({ readonly type: 'restore'; readonly nowMs: number; readonly request: RequestKey } & RestoreStep)
+  /** Records a refusal, so that a late copy of the request cannot succeed after the client was told that it failed. */
+  | {
+      readonly type: 'refuse';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly name: string;
+      /** The job that had this name, or null if there was none. */
+      readonly uid: string | null;
+      readonly message: string;
+    }
+  | {
+      readonly type: 'set-settings';
+      readonly nowMs: number;
+      readonly request: RequestKey;
+      readonly settings: Partial<ClusterSettings>;
+    }
+  | { readonly type: 'fire'; readonly nowMs: number; readonly items: readonly FireItem[] }
+  | { readonly type: 'assign'; readonly nowMs: number; readonly items: readonly AssignItem[] }
+  /** Fires the timers of these delayed runs, run keys or batches. Since feature level 9. */
+  | { readonly type: 'end-delays'; readonly nowMs: number; readonly ids: readonly string[] }
+  /** Waits that have passed their deadline. */
+  | {
+      readonly type: 'expire';
+      readonly nowMs: number;
+      readonly waits: readonly { run: string; ordinal: number | null; lack?: NodeShortage }[];
+      /** The waits come from a backup and end regardless of their deadline. Since feature level 8. */
+      readonly isRestored?: true;
+    }
+  /** All runs that were active in the backup have been ended. Since feature level 8. */
+  | { readonly type: 'end-restore'; readonly nowMs: number }
+  | { readonly type: 'finish'; readonly nowMs: number; readonly finishes: readonly Finish[] }
+  | {
+      readonly type: 'open-session';
+      readonly nowMs: number;
+      readonly node: string;
+      readonly boot: number;
+      readonly name: string;
+      readonly isServer: boolean;
+      readonly tags: Readonly<Record<string, string>>;
+      readonly slots: number;
+      readonly version: string;
+      /** Defaults to 1. */
+      readonly knownLevel?: number;
+      readonly address: string;
+      /** Since feature level 7. */
+      readonly executors?: readonly string[];
+      /** Since feature level 9. */
+      readonly machine?: MachineStart;
+      /** See `NodeFacts`. Since feature level 9. */
+      readonly outlivedMs?: number;
+      /** See `NodeFacts`. Since feature level 9. */
+      readonly via?: string;
+    }
+  /** Updates the executors of an open session. Since feature level 7. */
+  | {
+      readonly type: 'note-executors';
+      readonly nowMs: number;
+      readonly node: string;
+      readonly session: number;
+      readonly executors: readonly string[];
+    }
+  | {
+      readonly type: 'close-session';
+      readonly nowMs: number;
+      readonly node: string;
+      readonly session: number;
+      /** True if the node left gracefully, false if it timed out. */
+      readonly hasLeft: boolean;
+    }
+  /** Removes long-absent agents and removed servers from the registry. */
+  | { readonly type: 'forget-nodes'; readonly nowMs: number; readonly nodes: readonly Target[] }
+  /** All servers support `level`, as does `version`. `sinceMs` is the logged time when the leader took office. */
+  | {
+      readonly type: 'raise-level';
+      readonly nowMs: number;
+      readonly level: number;
+      readonly version: string;
+      readonly sinceMs?: number;
+    }
+  /** Records low disk space on the servers; null clears it. */
+  | { readonly type: 'note-shortage'; readonly nowMs: number; readonly shortage: ClusterShortage | null }
+  /**
+   * The subscriptions of the leader's notification rules. This command and the next two exist since feature level 7.
+   */
+  | { readonly type: 'note-wishes'; readonly nowMs: number; readonly wishes: readonly NotificationSubscription[] }
+  /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */
+  | {
+      readonly type: 'settle-messages';
+      readonly nowMs: number;
+      readonly settled: readonly { readonly key: string; readonly undelivered: readonly Undelivered[] | null }[];
+    }
+  /** These checks are due, and these runs have exceeded `limitMs`. */
+  | {
+      readonly type: 'check-times';
+      readonly nowMs: number;
+      readonly checks: readonly string[];
+      readonly slow: readonly { readonly run: string; readonly limitMs: number }[];
+      /** Jobs in a blackout, whose waiting runs cause no notification. Since feature level 9. */
+      readonly held?: readonly string[];
+    }
+  /** Replans jobs. `version` is the time zone data version, sent once all jobs are replanned. Since feature level 7. */
+  | {
+      readonly type: 'renew-zones';
+      readonly nowMs: number;
+      readonly jobs: readonly Replan[];
+      readonly version?: string;
+      /** Likewise for calendars: the number of their last change. Since feature level 9. */
+      readonly calendars?: number;
+    }
+  /** Starts more of the children that earlier entries deferred. Since feature level 9. */
+  | { readonly type: 'start-children'; readonly nowMs: number }
+  /** Removes more rows of a deleted job. */
+  | { readonly type: 'purge'; readonly nowMs: number; readonly uid: string };
+
+/** A command that carries a client request. */
+export type ClientCommand = Extract<Command, { readonly request: RequestKey }>;
+
+/**
+ * Per-command limits on links or waits, targets and results, so that no command overflows an entry or stalls a server.
+ */
+export const COMMAND_ITEMS_MAX = 200;
+export const COMMAND_TARGETS_MAX = 1_000;
+export const FINISHES_MAX = 100;
+
+/** Version 2 omits job fields that have their default value. */
+const COMMAND_VERSION = 2;
+
+export function encodeCommand(command: Command): Uint8Array {
+  const text = JSON.stringify([COMMAND_VERSION, command]);
+  // Unpooled because the log retains the buffer: a small pooled buffer would pin a whole 64 KiB slab.
+  const bytes = Buffer.allocUnsafeSlow(Buffer.byteLength(text));
+  bytes.write(text);
+  return bytes;
+}
+
+/** Throws for an unknown version: the server must stop, never skip a command. */
+export function decodeCommand(data: Uint8Array): Command {
+  const text = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('utf8');
+  const [version, command] = JSON.parse(text) as [number, Command];
+  checkVersion('command', version, COMMAND_VERSION);
+  return command;
+}

@@ -1,0 +1,101 @@
+/**
+ * Events emitted by `apply`. The leader's cache follows the rows through these alone, so every change to due jobs,
+ * waits, open executions or nodes needs an event. A new leader reads the rows instead of past events.
+ */
+
+import type { ExecutionOutcome } from '../../../jobs/execution.ts';
+import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
+import type { RunState } from '../../../jobs/run.ts';
+import type { FinishedRun, Result } from './intent.ts';
+import type { WaitRow } from './rows.ts';
+
+export type StateEvent =
+  /** The job's next scheduled time. Also emitted after a rejected fire, so that the leader plans it again. */
+  | { readonly type: 'due-moved'; readonly uid: string; readonly nextMs: number | null }
+  | { readonly type: 'job-deleted'; readonly uid: string; readonly name: string; readonly hasOpenRuns: boolean }
+  /** A range of scheduled times has an outcome. An `open` fire is emitted again when it is resolved. */
+  | {
+      readonly type: 'fired';
+      readonly uid: string;
+      readonly firstMs: number;
+      readonly count: number;
+      readonly outcome: FireOutcome;
+      readonly reason: FireReason;
+      /** Triggered by a parent instead of a schedule. */
+      readonly isTrigger?: true;
+    }
+  | { readonly type: 'waiting'; readonly wait: WaitRow }
+  /** A timer in `later/…` is set to `atMs`, or removed if that is null. */
+  | { readonly type: 'later'; readonly id: string; readonly atMs: number | null }
+  /** An `end-delays` was applied. */
+  | { readonly type: 'delays-ended' }
+  | { readonly type: 'wait-ended'; readonly run: string; readonly ordinal: number | null }
+  | {
+      readonly type: 'assigned';
+      readonly execution: string;
+      readonly node: string;
+      readonly session: number;
+      /** The entry's term, which identifies the leader that proposed it. */
+      readonly term: number;
+    }
+  | {
+      readonly type: 'finished';
+      readonly execution: string;
+      readonly node: string;
+      readonly outcome: ExecutionOutcome;
+      readonly latenessMs: number | null;
+      readonly reason: string;
+    }
+  /** The execution must be killed, or must not start. */
+  | { readonly type: 'stopped'; readonly execution: string; readonly node: string }
+  /** A result for an unknown or already finished execution. The node may discard it. */
+  | { readonly type: 'late-finish'; readonly execution: string }
+  | {
+      readonly type: 'run-ended';
+      readonly run: string;
+      readonly job: string;
+      readonly state: RunState;
+      readonly reason: string;
+      /**
+       * The final state for waiting clients, since the run or its job may be deleted before they are notified. Null for
+       * a large run (`large-run.ts`), whose rows they read instead.
+       */
+      readonly finished: FinishedRun | null;
+    }
+  | { readonly type: 'session-opened'; readonly node: string; readonly boot: number; readonly session: number }
+  | { readonly type: 'session-closed'; readonly node: string; readonly session: number; readonly hasLeft: boolean }
+  /** The node was drained or undrained, or its executors changed. */
+  | { readonly type: 'node-changed'; readonly node: string }
+  | { readonly type: 'node-forgotten'; readonly node: string; readonly name: string }
+  | { readonly type: 'purge-left'; readonly uid: string }
+  /** A `start-children` was applied; more may be left (`deferred-children.ts`). */
+  | { readonly type: 'children-started' }
+  /** The cluster's feature level was raised. */
+  | { readonly type: 'level-raised' }
+  /** A new notification is due. Retries are found by sweeps instead. */
+  | { readonly type: 'message-due'; readonly key: string }
+  /** All rows of a backup have arrived; its active runs must now be ended. */
+  | { readonly type: 'restore-complete' }
+  /** The restore has finished, and the leader must reload its cache. */
+  | { readonly type: 'restored' }
+  /** A step threw and was rolled back. `job` is the name of the job that is now quarantined. */
+  | {
+      readonly type: 'apply-failed';
+      readonly index: number;
+      readonly command: string;
+      readonly job: string | null;
+      readonly stack: string;
+    }
+  /** The result was not recorded because of a quarantine. Its node keeps it and sends it again. */
+  | { readonly type: 'finish-deferred'; readonly execution: string }
+  /** The job was released or deleted. */
+  | { readonly type: 'quarantine-ended'; readonly uid: string }
+  /** A client command was applied. With `isStale` it was outdated, and the leader must build it again. */
+  | {
+      readonly type: 'answered';
+      readonly scope: string;
+      readonly bodyHash: string;
+      readonly callId: string;
+      readonly result: Result;
+      readonly isStale: boolean;
+    };

@@ -1,0 +1,59 @@
+/**
+ * The feature level: the formats and behaviour that all servers of a cluster support. During a rolling upgrade, two
+ * builds apply the same entries and must produce the same rows. New behaviour therefore stays off until every server
+ * supports it; the leader then raises the level permanently with a `raise-level` entry.
+ *
+ * To change what `apply` does, or the format of a command or row:
+ *   1. Raise `KNOWN_LEVEL` by one, at most once per release.
+ *   2. Guard the change with `isAtLevel(state, <that level>)`, both in `apply` and where commands are built, and keep the
+ *      old behaviour otherwise. An entry built below a level may be applied at that level.
+ *
+ * The levels are listed under "Feature levels" in docs/internals/state.md.
+ */
+import { CodedError } from '../../../base/errors.ts';
+
+/** The highest feature level that this build supports. */
+export const KNOWN_LEVEL = 10;
+
+export interface ClusterLevel {
+  /** Never decreases. */
+  readonly featureLevel: number;
+  /** A version that supports this level, shown by older builds when they refuse to start. Absent at level 1. */
+  readonly featureVersion?: string;
+}
+
+export function isAtLevel({ meta }: { readonly meta: ClusterLevel }, level: number): boolean {
+  return meta.featureLevel >= level;
+}
+
+/** Throws `newer-directory` if the level is unsupported, since this build would diverge from the other servers. */
+export function checkLevel(level: ClusterLevel, knownLevel: number): void {
+  if (level.featureLevel <= knownLevel) return;
+  throw new CodedError('newer-directory', `this build of carillon is too old: ${neededBuild(level, knownLevel)}`);
+}
+
+/** Explains which build to install. Includes the level, since builds of one version may support different levels. */
+export function neededBuild({ featureLevel, featureVersion }: ClusterLevel, knownLevel: number): string {
+  const version = featureVersion === undefined ? 'a newer version' : `version ${featureVersion} or a newer one`;
+  const known = `this build knows level ${knownLevel}`;
+  return `the cluster works at feature level ${featureLevel}, which takes ${version}, and ${known}: install the build that the other servers run`;
+}
+
+/** Checks the format version of stored data. A server must stop at an unknown format, never skip or guess. */
+export function checkVersion(what: string, version: number, known: number): void {
+  if (version === known) return;
+  if (version > known) {
+    throw new CodedError(
+      'newer-directory',
+      `the directory holds a ${what} of version ${version}: start a newer carillon`,
+    );
+  }
+  const remedy = 'it is left as it is; start with an empty directory';
+  throw new CodedError(
+    'directory-unusable',
+    `the directory holds a ${what} of version ${version}, of a build before the first release: ${remedy}`,
+  );
+}
+
+/** A row's JSON form. */
+export type WrittenRow = readonly [version: number, row: object];

@@ -1,0 +1,96 @@
+/** Rows for notifications and output processing. They are self-contained, since the run or job may be deleted. */
+import type { ExecutionOutcome } from '../../../jobs/execution.ts';
+import type { Happening } from '../../../jobs/happening.ts';
+import type { Tags } from '../../../jobs/placement/placement.ts';
+import type { NodeShortage } from '../../../jobs/run.ts';
+import type { JobNotification, NotificationRun, OutputDue, Undelivered } from '../../../messages/notification.ts';
+
+type NotifiedJob = Omit<JobNotification['job'], 'nextMs'>;
+
+/** An event to notify about. */
+export interface NotifiedEvent {
+  readonly type: 'news';
+  readonly happening: Happening;
+  readonly atMs: number;
+  readonly uid: string;
+  readonly job: NotifiedJob;
+  readonly nominalMs: number | null;
+  readonly run: RunSummary | null;
+  readonly endOf?: JobNotification['endOf'];
+  /** The fire's or run's reason. */
+  readonly reason: string;
+  readonly failures: number;
+  readonly heldBack: number;
+  readonly summed?: Happening;
+  readonly isForPrograms?: true;
+  /** For a run that found no slot: the node shortage and the required tags. */
+  readonly lack?: NodeShortage;
+  readonly tags?: Tags | null;
+  /** Number of scheduled times missed together. */
+  readonly count?: number;
+  /** The deadline or usual duration that a late or slow run exceeded. */
+  readonly limitMs?: number;
+}
+
+/** The added fields describe the deciding attempt. */
+export interface RunSummary extends NotificationRun {
+  readonly outcome: ExecutionOutcome | null;
+  readonly signal: string | null;
+  readonly reason: string;
+}
+
+/** An execution whose output goes to the processors of its job. */
+export interface Output extends Omit<OutputDue, 'mayBeRepeated' | 'job'> {
+  readonly type: 'output';
+  readonly job: NotifiedJob;
+}
+
+/** `message/<ms>/<n>`: due at that time. `undelivered/<n>`: recently abandoned. */
+export interface MessageRow {
+  readonly type: 'message';
+  readonly about: NotifiedEvent | Output;
+  /** Term of the entry that wrote the row. If the term has changed, an earlier leader may have sent it. */
+  readonly term: number;
+  readonly sinceMs: number;
+  /** When the last attempt's result was recorded. */
+  readonly triedMs: number | null;
+  readonly tries: number;
+  /** The channels that the last attempt did not reach; null means all of them, or unknown. */
+  readonly undelivered: readonly Undelivered[] | null;
+}
+
+/** Stored in the meta row. */
+export interface MessageCounts {
+  /** Number of the next row. */
+  readonly next: number;
+  readonly due: number;
+  readonly undeliveredFirst: number;
+  readonly undeliveredNext: number;
+}
+
+export const NO_MESSAGES: MessageCounts = { next: 0, due: 0, undeliveredFirst: 0, undeliveredNext: 0 };
+
+/** `check/<ms>/<uid>`: all checks of a job, keyed by the earliest (`checks.ts`). */
+export interface CheckRow {
+  readonly type: 'check';
+  readonly checks: readonly Check[];
+}
+
+export interface Check {
+  readonly what: 'summary' | 'waiting' | 'not-started' | 'not-succeeded';
+  readonly nominalMs: number;
+  /** Logged time at which the check is due. */
+  readonly atMs: number;
+}
+
+/** Notification state in the status row of a job with subscribers. */
+export interface NotificationState {
+  /** End of the current throttling hour, in logged time. */
+  readonly untilMs: number;
+  /** Counted per event type, so that successes cannot suppress a failure. */
+  readonly counts: Readonly<Partial<Record<Happening, number>>>;
+  /** Consecutive failed runs. */
+  readonly failures: number;
+  /** The next success is reported as `recovered`. */
+  readonly isTroubled: boolean;
+}

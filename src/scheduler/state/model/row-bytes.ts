@@ -1,0 +1,29 @@
+/** Encodes rows as JSON with a format version. */
+import { withDefaults, withoutDefaults } from '../../../base/json/defaults.ts';
+import { fullJob, shortJob } from '../../../jobs/job.ts';
+import { checkVersion, type WrittenRow } from './feature-level.ts';
+import type { StateRow } from './rows.ts';
+import { NEW_STATUS, type StatusRow } from './status-row.ts';
+
+/** Version 2 omits job and status fields that have their default value. */
+const ROW_VERSION = 2;
+
+export function encodeRow(row: StateRow): Uint8Array {
+  return Buffer.from(JSON.stringify([ROW_VERSION, shortRow(row)]), 'utf8');
+}
+
+function shortRow(row: StateRow): object {
+  if (row.type === 'job') return { ...row, job: shortJob(row.job) };
+  return row.type === 'status' ? { type: row.type, ...withoutDefaults(row, NEW_STATUS) } : row;
+}
+
+export function decodeRow<Row extends StateRow>(bytes: Uint8Array): Row {
+  return readRow<Row>(JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8')));
+}
+
+export function readRow<Row extends StateRow>([version, written]: WrittenRow): Row {
+  const row = written as Row;
+  checkVersion('row', version, ROW_VERSION);
+  if (row.type === 'job') return { ...row, job: fullJob(row.job) };
+  return row.type === 'status' ? (withDefaults<StatusRow>(row, NEW_STATUS) as Row) : row;
+}

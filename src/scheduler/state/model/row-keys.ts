@@ -1,0 +1,72 @@
+/** The keys of all rows. Range scans rely on their lexicographic order. */
+import { uidFromKey, uidKey } from '../../../jobs/ids.ts';
+import type { AuditList } from './audit-rows.ts';
+import type { RecordKind } from './record-rows.ts';
+
+export const keys = {
+  meta: 'meta',
+  name: (name: string) => `name/${escaped(name)}`,
+  orphans: (name: string) => `orphans/${escaped(name)}`,
+  job: (uid: string) => keysOfJob(uid).job,
+  status: (uid: string) => keysOfJob(uid).status,
+  generation: (uid: string, generation: number) => `generation/${uidKey(uid)}/${padded(generation, 8)}`,
+  due: (nextMs: number, uid: string) => `due/${padded(nextMs, 15)}/${uidKey(uid)}`,
+  run: (uid: string, key: string) => `run/${uidKey(uid)}/${key}`,
+  /** `id` is that of a run, a batch or a run key (`run-keys.ts`). */
+  later: (atMs: number, id: string) => `later/${padded(atMs, 15)}/${id}`,
+  batch: (id: string) => `batch/${id}`,
+  line: (uid: string, hash: string) => `line/${uidKey(uid)}/${hash}`,
+  key: (uid: string, hash: string) => `key/${uidKey(uid)}/${hash}`,
+  execution: (uid: string, key: string, ordinal: number, attempt: number) =>
+    `execution/${uidKey(uid)}/${key}/${padded(ordinal, 5)}/${padded(attempt, 5)}`,
+  open: (execution: string) => `open/${execution}`,
+  held: (run: string) => `held/${run}`,
+  wait: (run: string, ordinal: number | null) => (ordinal === null ? `wait/${run}` : `wait/${run}/${ordinal}`),
+  waitsOfJob: (uid: string): [from: string, to: string] => [`wait/${uid}-`, `wait/${uid}.`],
+  finished: (uid: string, number: number) => `finished/${uidKey(uid)}/${padded(number, 12)}`,
+  failed: (uid: string, number: number) => `failed/${uidKey(uid)}/${padded(number, 12)}`,
+  ended: (finishedMs: number, run: string) => `ended/${padded(finishedMs, 15)}/${run}`,
+  fire: (uid: string, firstMs: number) => `fire/${uidKey(uid)}/${padded(firstMs, 15)}`,
+  node: (node: string) => `node/${node}`,
+  record: (kind: RecordKind, name: string) => `${kind}/${escaped(name)}`,
+  request: (scope: string) => `request/${scope}`,
+  trigger: (number: number) => `trigger/${padded(number, 12)}`,
+  purge: (uid: string) => `purge/${uidKey(uid)}`,
+  message: (dueMs: number, number: number) => `message/${padded(dueMs, 15)}/${padded(number, 12)}`,
+  undelivered: (number: number) => `undelivered/${padded(number, 12)}`,
+  audit: (list: AuditList, number: number) => `audit/${list}/${padded(number, 12)}`,
+  versions: (name: string) => `versions/${escaped(name)}`,
+  version: (name: string, number: number) => `version/${escaped(name)}/${padded(number, 8)}`,
+  check: (atMs: number, uid: string) => `check/${padded(atMs, 15)}/${uidKey(uid)}`,
+  /** Returns the exclusive upper bound of a time index for rows up to and including `untilMs`. */
+  endOf: (index: 'due' | 'later' | 'message' | 'check', untilMs: number) => `${index}/${padded(untilMs + 1, 15)}`,
+  partsOfDue: (key: string): [uid: string, nextMs: number] => [uidOfKey(key), Number(key.split('/')[1])],
+  /** Returns the uid at the end of a key, such as a status key. */
+  uidAtEnd: (key: string) => uidOfKey(key),
+};
+
+/** Caches the last job's keys: an entry uses them repeatedly, and a reused string is hashed only once. */
+function keysOfJob(uid: string): typeof recent {
+  if (uid !== recent.uid) recent = { uid, job: `job/${uidKey(uid)}`, status: `status/${uidKey(uid)}` };
+  return recent;
+}
+
+let recent = { uid: '', job: '', status: '' };
+
+const LONE_SURROGATE = /\p{Surrogate}/gu;
+
+/** Replaces lone surrogates, on which `encodeURIComponent` throws. No job has such a name. */
+function escaped(name: string): string {
+  return encodeURIComponent(name.replace(LONE_SURROGATE, '\ufffd'));
+}
+
+function uidOfKey(key: string): string {
+  const uid = uidFromKey(key.slice(key.lastIndexOf('/') + 1));
+  if (uid === undefined) throw new Error(`no uid in key ${key}`);
+  return uid;
+}
+
+/** Zero-pads a number so that lexicographic order equals numeric order. */
+export function padded(value: number, width: number): string {
+  return String(value).padStart(width, '0');
+}

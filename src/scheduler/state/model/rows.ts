@@ -1,0 +1,394 @@
+/**
+ * The row types of the replicated state; `row-keys.ts` has their keys. Keys use fixed-width uids, so one job's rows
+ * never mix with another's. `apply` never scans: it reaches a job's active runs, finished runs and fires through lists
+ * whose ends are in the status row. Property order is part of the stored bytes.
+ */
+
+import type { Attributed, Caller } from '../../../jobs/caller.ts';
+import type { ExecutionState } from '../../../jobs/execution.ts';
+import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
+import type { Job } from '../../../jobs/job.ts';
+import type { MachineStart } from '../../../jobs/machine-boot.ts';
+import type { SharedPause } from '../../../jobs/pause.ts';
+import type { SharedLimit, Units } from '../../../jobs/placement/concurrency-limit.ts';
+import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
+import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
+import type { AuditCounts, AuditRow, ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
+import type { ClusterShortage } from './disk-shortage.ts';
+import type { ClusterLevel } from './feature-level.ts';
+import type { CheckRow, MessageCounts, MessageRow } from './notification-rows.ts';
+import type { BatchRow, RunKeyRow, SerialQueueRow, TimerRow, TriggerCounts, TriggerRow } from './queue-rows.ts';
+import type { RecordCounts, RecordRow } from './record-rows.ts';
+import type { RequestRow } from './request-row.ts';
+import type { Restored, Restoring } from './restore-types.ts';
+import type { ClusterSettings } from './settings.ts';
+import type { ParentRunEnd, StatusRow } from './status-row.ts';
+
+export interface MetaRow extends ClusterLevel {
+  readonly type: 'meta';
+  readonly appliedIndex: number;
+  readonly appliedTerm: number;
+  /** Logged time: the greatest `nowMs` of any applied command. */
+  readonly loggedMs: number;
+  /** '' before genesis. */
+  readonly cluster: string;
+  readonly settings: ClusterSettings;
+  readonly jobs: number;
+  /** Index of the last entry that added or removed a job name. Listings cache the name order until it changes. */
+  readonly namesIndex: number;
+  /** Number of runs and targets waiting for a slot. */
+  readonly waits: number;
+  readonly lateFinishes: number;
+  /** Stored responses: their count, how many are refusals, and the ends of their expiry list. */
+  readonly requests: number;
+  readonly refusals: number;
+  readonly requestOldest: string | null;
+  readonly requestNewest: string | null;
+  /** Number of `orphans/…` rows. */
+  readonly orphans: number;
+  /** Ends of the `trigger/…` list; absent until first used. Since feature level 9. */
+  readonly triggers?: TriggerCounts;
+  /** Version of the time zone data that the last leader planned with. Since feature level 7. */
+  readonly zoneVersion?: string;
+  /** Numbers of the last calendar change, and of the last one applied to all jobs. Since feature level 9. */
+  readonly calendarsChanged?: number;
+  readonly calendarsPlanned?: number;
+  /** Number of jobs using each calendar. A calendar in use cannot be deleted. Since feature level 9. */
+  readonly calendarJobs?: Readonly<Record<string, number>>;
+  /** Number of `later/…` rows; absent until first used. Since feature level 9. */
+  readonly later?: number;
+  /** The number of quarantined jobs; absent if there are none. */
+  readonly quarantined?: number;
+  /** Logged time of the last contained failure that concerned no job. */
+  readonly applyFailedMs?: number;
+  /** Absent while the servers have enough disk space. */
+  readonly shortage?: ClusterShortage;
+  /** Pauses by label or of all jobs, including recently ended ones; absent until first used. */
+  readonly pauses?: readonly SharedPause[];
+  /** Absent until first used. */
+  readonly limits?: readonly SharedLimit[];
+  /** Units in use of deleted limits; a recreated limit starts with them. Since feature level 7. */
+  readonly goneLimits?: readonly Omit<SharedLimit, 'units'>[];
+  /** Subscriptions from the last leader's notification rules, if any. Since feature level 7. */
+  readonly wishes?: readonly NotificationSubscription[];
+  /** Absent until first used. */
+  readonly messages?: MessageCounts;
+  /** Absent until first used. Since feature level 8. */
+  readonly records?: RecordCounts;
+  /** Index of the last entry that put or deleted a job with `nats_subjects`, if any. */
+  readonly subjectsIndex?: number;
+  /** Absent until first used. Since feature level 8. */
+  readonly audit?: AuditCounts;
+  /** Added to an entry's index to derive ids (`id-index.ts`). Defaults to 0. Since feature level 8. */
+  readonly indexOffset?: number;
+  /** Term of the last command. A new leader's first command changes `indexOffset`. Since feature level 9. */
+  readonly ledTerm?: number;
+  /** Set during a restore, when nothing runs. Since feature level 8. */
+  readonly restoring?: Restoring;
+  /** Since feature level 8. */
+  readonly restored?: Restored;
+}
+
+/** `name/<escaped name>`: maps a job name to its uid. */
+export interface NameRow {
+  readonly type: 'name';
+  readonly uid: string;
+}
+
+/** `job/<uid>`: the job's definition and its current generation's schedule settings. `by` is the last editor. */
+export interface JobRow extends Attributed, ScheduleSettings {
+  readonly type: 'job';
+  readonly uid: string;
+  readonly job: Job;
+  readonly generation: number;
+  readonly createdMs: number;
+  readonly modifiedIndex: number;
+  /** Logged time at which the current generation started. */
+  readonly openedMs: number;
+  /** The job's processors are active, because it was saved at feature level 7 or later. */
+  readonly isProcessed?: true;
+  /** The last put that changed the job, if later puts changed nothing. Since feature level 8. */
+  readonly made?: ChangeStamp;
+  /** Secret references in the job's options are resolved, because it was saved at feature level 8 or later. */
+  readonly readsSecrets?: true;
+}
+
+/** `generation/<uid>/<n>`: the schedule of a closed generation, kept as long as its fires. */
+export interface GenerationRow extends ScheduleSettings {
+  readonly type: 'generation';
+  readonly schedule: string;
+}
+
+/** `run/<uid>/<cause><key>`. `by`: who started it. */
+export interface RunRow extends Attributed {
+  readonly type: 'run';
+  readonly id: string;
+  readonly job: string;
+  readonly cause: Cause;
+  readonly state: RunState;
+  readonly reason: string;
+  readonly scheduledAtMs: number | null;
+  readonly createdMs: number;
+  readonly finishedMs: number | null;
+  /** Start deadline, in logged time. */
+  readonly startByMs: number;
+  readonly group: string;
+  readonly targets: number;
+  readonly openTargets: number;
+  readonly succeeded: number;
+  readonly failed: number;
+  readonly cancelled: number;
+  /** Highest attempt number of any target, so that all its executions can be found by key. */
+  readonly attempts: number;
+  /** Whether any attempt may have started. */
+  readonly hasStarted: boolean;
+  /** Overrides of the job's fields for this run. */
+  readonly change?: RunOverrides;
+  /** Secret references in `change` are resolved. Since feature level 8. */
+  readonly readsSecrets?: true;
+  /** Why no node was available, if the run had to wait or was missed. */
+  readonly lack?: NodeShortage;
+  /** Nodes skipped because an earlier run was still using them (`busy-nodes.ts`). Since feature level 7. */
+  readonly leftOut?: SkippedNodes;
+  /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
+  readonly isStopped?: true;
+  /** Absent if another run replaced it, or below feature level 7. */
+  readonly stoppedBy?: Caller;
+  /** The last caller who updated or postponed the run by its key. Since feature level 10. */
+  readonly updatedBy?: Caller;
+  /** The run is a backfill counted in its fire's `fills`. Since feature level 7. */
+  readonly isFilling?: true;
+  /** For a run triggered by a parent: the key time of its fire. Since feature level 7. */
+  readonly triggeredMs?: number;
+  /** The parent runs that triggered it or that it waited for. Since feature level 9. */
+  readonly parents?: readonly ParentRunEnd[];
+  /** The run needs parent runs that end at or after this time. Since feature level 9. */
+  readonly needsSinceMs?: number;
+  /** Shared-limit units held until the run ends. */
+  readonly holds?: Units;
+  /** For a multi-node run: the final attempt of the target that failed last. Since feature level 9. */
+  readonly judgedBy?: readonly [ordinal: number, attempt: number];
+  /** A `slow` notification has been sent. Since feature level 7. */
+  readonly isSlow?: true;
+  /** When a delayed run's delay ends or ended. Since feature level 9. */
+  readonly beginsMs?: number;
+  /** For a delayed run: the scope of the request that created it. Since feature level 9. */
+  readonly request?: string;
+  /** Deduplication key, unique among the job's active runs. Empty for gathered events. Since feature level 9. */
+  readonly key?: string;
+  /** Priority among the job's waiting runs. Since feature level 9. */
+  readonly priority?: number;
+  /** Batch id. Since feature level 9. */
+  readonly batch?: string;
+  /** The concurrency key of its serial queue, and its neighbours there while it waits. Since feature level 9. */
+  readonly line?: string;
+  readonly ahead?: string;
+  readonly behind?: string;
+  /** When it joined its serial queue after a delay. Defaults to `createdMs`. Since feature level 9. */
+  readonly linedUpMs?: number;
+  /** Neighbours in the list of active or delayed runs, as `<cause><key>`. */
+  readonly newer: string | null;
+  readonly older: string | null;
+}
+
+/** `execution/<uid>/<cause><key>/<ordinal>/<attempt>`. */
+export interface ExecutionRow {
+  readonly type: 'execution';
+  readonly id: string;
+  readonly node: string;
+  readonly nodeName: string;
+  readonly session: number;
+  /** Index of the entry that assigned it. */
+  readonly fence: number;
+  /** Number of this target's earlier attempts that may have started. */
+  readonly tries: number;
+  /** Start deadline, in logged time. It is kept when a refused attempt is reassigned. */
+  readonly startByMs: number;
+  readonly assignedMs: number;
+  /** At assignment, the job retried lost attempts. The node follows this even if the job changes later. */
+  readonly isTriedAgain?: true;
+  /** On a target's first attempt in a multi-node run: its attempt count. Absent if 1, or below feature level 9. */
+  readonly attempts?: number;
+  readonly state: ExecutionState;
+  readonly reason: string;
+  readonly startedMs: number | null;
+  readonly finishedMs: number | null;
+  readonly exitCode: number | null;
+  readonly signal: string | null;
+  readonly result: string | null;
+  readonly outputTail: string;
+  readonly outputBytes: number;
+  readonly storedBytes: number;
+}
+
+/** `open/<execution>`: an assigned, unfinished execution, which a new leader takes over. */
+export interface OpenRow {
+  readonly type: 'open';
+  readonly node: string;
+  readonly session: number;
+  readonly assignedMs: number;
+}
+
+/** `wait/<run>` (a pending run) or `wait/<run>/<ordinal>` (a target awaiting a retry). */
+export interface WaitRow {
+  readonly type: 'wait';
+  readonly run: string;
+  readonly ordinal: number | null;
+  /** Start of the wait in logged time; for a retry, the end of its backoff. 0 below feature level 3. */
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** The deadline, if `untilMs` is only the time of a recheck (`start-deadlines.ts`). Since feature level 9. */
+  readonly endMs?: number;
+  /** A pause outlasted the deadline, so the run gets a new one after the pause. Since feature level 9. */
+  readonly wasHeld?: true;
+  /** Later runs of its serial queue go first, because no node could take it. Since feature level 9. */
+  readonly isBehind?: true;
+  /** The node that the target is pinned to, or null for any matching node. */
+  readonly node: string | null;
+  /** The node on which it failed, if the retry should use another. */
+  readonly avoid?: string;
+  readonly attempt: number;
+  readonly tries: number;
+  /** Set only for a whole run. Since feature level 9. */
+  readonly priority?: number;
+}
+
+/** `fire/<uid>/<first time>`: a range of scheduled times or parent triggers with the same outcome. */
+export interface FireRow {
+  readonly type: 'fire';
+  readonly generation: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly count: number;
+  readonly outcome: FireOutcome;
+  readonly reason: FireReason;
+  readonly firstIndex: number;
+  readonly lastIndex: number;
+  readonly latenessMs: number | null;
+  /** A backfill for it has succeeded. Since feature level 7. */
+  readonly isMadeUp?: true;
+  /** Number of active backfills for it. The row is not merged until they end. Since feature level 7. */
+  readonly fills?: number;
+  /** Its times are parent triggers instead of scheduled times. Since feature level 7. */
+  readonly isTrigger?: true;
+  /** Sequence number, used to bound the row count. Since feature level 8. */
+  readonly number?: number;
+  /** `firstMs` of the neighbouring rows. */
+  readonly newer: number | null;
+  readonly older: number | null;
+}
+
+/** `node/<nodeId>`: a registered node and its current session. */
+export interface NodeRow {
+  readonly type: 'node';
+  readonly node: string;
+  readonly boot: number;
+  readonly name: string;
+  readonly isServer: boolean;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly slots: number;
+  readonly version: string;
+  /** The highest feature level that its build supports. Defaults to 1. */
+  readonly knownLevel?: number;
+  readonly address: string;
+  readonly session: number;
+  readonly isOpen: boolean;
+  /** Logged time at which the session was opened; absent in rows from older builds. */
+  readonly openedMs?: number;
+  /** Logged time at which the session was closed; null while it is open. */
+  readonly closedMs: number | null;
+  /** The node left gracefully, so nothing can still be running on it. False if it timed out. */
+  readonly hasLeft: boolean;
+  /** An operator has drained the node. This persists across sessions. */
+  readonly isDrained?: true;
+  readonly drainedBy?: Caller;
+  /** Absent if the node has not reported them. Since feature level 7. */
+  readonly executors?: readonly string[];
+  /** Absent if the node's build does not report it. Since feature level 9. */
+  readonly machine?: MachineStart;
+  /** See `NodeFacts`. Since feature level 9. */
+  readonly outlivedMs?: number;
+  /** See `NodeFacts`. Since feature level 9. */
+  readonly via?: string;
+}
+
+/** `due/<next ms>/<uid>`, and `finished/<uid>/<n>` with `failed/<uid>/<n>`. */
+export interface DueRow {
+  readonly type: 'due';
+}
+export interface FinishedRow {
+  readonly type: 'finished';
+  readonly run: string;
+  /** In `failed/…`: the number that the run had in `finished/…`. */
+  readonly number?: number;
+}
+
+/** `ended/<ms>/<run>`: the ended runs of all jobs, by end time. Since feature level 4. */
+export interface EndedRow {
+  readonly type: 'ended';
+  readonly state: RunState;
+}
+
+export type StateRow =
+  | MetaRow
+  | NameRow
+  | JobRow
+  | StatusRow
+  | OrphansRow
+  | GenerationRow
+  | RunRow
+  | ExecutionRow
+  | OpenRow
+  | TimerRow
+  | RunKeyRow
+  | SerialQueueRow
+  | BatchRow
+  | HeldRow
+  | WaitRow
+  | FireRow
+  | NodeRow
+  | RequestRow
+  | PurgeRow
+  | TriggerRow
+  | DueRow
+  | FinishedRow
+  | EndedRow
+  | MessageRow
+  | CheckRow
+  | RecordRow
+  | AuditRow
+  | VersionsRow
+  | VersionRow;
+
+/** 9999-12-31, which every build can read and write. */
+export const NEVER_MS = 253_402_214_400_000;
+
+/** `purge/<uid>`: the lists of a job that still have rows to remove. */
+export interface PurgeRow {
+  readonly type: 'purge';
+  readonly openHead: string | null;
+  /** Absent if there are no delayed runs. */
+  readonly delayedHead?: string;
+  readonly finishedFirst: number;
+  readonly finishedNext: number;
+  /** Absent if there are no retained failures. */
+  readonly failedFirst?: number;
+  readonly failedNext?: number;
+  readonly fireHead: number | null;
+  readonly generation: number;
+}
+
+/** `held/<run>`: shared-limit units still held by a deleted job's running attempts. Since feature level 7. */
+export interface HeldRow {
+  readonly type: 'held';
+  readonly units: Units;
+  /** Number of attempts still running. */
+  readonly attempts: number;
+}
+
+/** `orphans/<escaped name>`: uids of jobs whose parent of that name does not exist. */
+export interface OrphansRow {
+  readonly type: 'orphans';
+  readonly children: readonly string[];
+}

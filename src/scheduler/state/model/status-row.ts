@@ -1,0 +1,121 @@
+/** A job's mutable state, kept apart from its definition. */
+import type { Attributed } from '../../../jobs/caller.ts';
+import type { JobStatus } from '../../../jobs/job.ts';
+import type { Pause } from '../../../jobs/pause.ts';
+import type { RunState } from '../../../jobs/run.ts';
+import type { NotificationState } from './notification-rows.ts';
+
+/** `status/<uid>`: changes with every fire and every ended run. */
+export interface StatusRow {
+  readonly type: 'status';
+  readonly generation: number;
+  /** Every scheduled time up to here is accounted for. */
+  readonly cursorMs: number;
+  readonly nextMs: number | null;
+  readonly successCount: number;
+  readonly errorCount: number;
+  readonly lastSuccessMs: number | null;
+  readonly lastErrorMs: number | null;
+  readonly status: JobStatus;
+  /** The newest run's logged time, and the ordinal that makes its group unique. */
+  readonly groupMs: number;
+  readonly groupOrdinal: number;
+  /** Number of active (pending or running) runs, and the newest in their list. */
+  readonly openRuns: number;
+  readonly openHead: string | null;
+  /** Number of delayed runs, and the newest in their list. Since feature level 9. */
+  readonly delayedRuns: number;
+  readonly delayedHead: string | null;
+  /** Number of active runs that are backfills. */
+  readonly backfills: number;
+  /** The run that waits for the others to end. It has no wait row until then. */
+  readonly queued: string | null;
+  /** Consecutive failed runs, counted only for `pause_after`. */
+  readonly failures: number;
+  /** Retained finished runs are numbered from `finishedFirst` to `finishedNext` (exclusive). */
+  readonly finishedFirst: number;
+  readonly finishedNext: number;
+  /** Likewise for older failed runs. Since feature level 7. */
+  readonly failedFirst: number;
+  readonly failedNext: number;
+  /** Failures after this time are retained. 0: all of them; null: no run was dropped since feature level 7. */
+  readonly failuresSinceMs: number | null;
+  /** `firstMs` of the newest and oldest fire rows. */
+  readonly fireHead: number | null;
+  readonly fireTail: number | null;
+  /** Uids of the child jobs. */
+  readonly children: readonly string[];
+  /** The job's own pause. An ended pause stays until the next scheduled time after it. */
+  readonly paused: Pause | null;
+  /** Notification state. Since feature level 7. */
+  readonly told: NotificationState | null;
+  /** The time of the job's row in `check/…`. Since feature level 7. */
+  readonly checkMs: number | null;
+  /** The acknowledgement of the job's current problem. Since feature level 9. */
+  readonly taken: Acknowledgement | null;
+  /** Parent runs that have not yet triggered a run, at most one per parent. Since feature level 9. */
+  readonly arrived: readonly ParentRunEnd[];
+  /** Number of scheduled runs, counted only for `max_runs`. Since feature level 9. */
+  readonly startedRuns: number;
+  /** Set when `apply` has failed for this job (`quarantine.ts`). */
+  readonly quarantine: Quarantine | null;
+}
+
+export interface Quarantine {
+  readonly sinceMs: number;
+  /** Log index of the first entry that failed. */
+  readonly index: number;
+  /** The command types that have failed, in the order of their first failure. */
+  readonly commands: readonly string[];
+}
+
+/** An operator's acknowledgement. It ends with the job's next success, or at `untilMs`. */
+export interface Acknowledgement extends Attributed {
+  readonly sinceMs: number;
+  readonly untilMs: number;
+}
+
+/** A new job's status. Fields with these values are not stored, so changing a default requires a new row version. */
+export const NEW_STATUS: StatusRow = {
+  type: 'status',
+  generation: 1,
+  cursorMs: 0,
+  nextMs: null,
+  successCount: 0,
+  errorCount: 0,
+  lastSuccessMs: null,
+  lastErrorMs: null,
+  status: '',
+  groupMs: 0,
+  groupOrdinal: 0,
+  openRuns: 0,
+  openHead: null,
+  backfills: 0,
+  queued: null,
+  failures: 0,
+  finishedFirst: 0,
+  finishedNext: 0,
+  failedFirst: 0,
+  failedNext: 0,
+  failuresSinceMs: null,
+  fireHead: null,
+  fireTail: null,
+  children: [],
+  paused: null,
+  told: null,
+  checkMs: null,
+  taken: null,
+  arrived: [],
+  startedRuns: 0,
+  delayedRuns: 0,
+  delayedHead: null,
+  quarantine: null,
+};
+
+/** A parent's latest run that ended with the required outcome. */
+export interface ParentRunEnd {
+  readonly job: string;
+  readonly run: string;
+  readonly state: RunState;
+  readonly atMs: number;
+}

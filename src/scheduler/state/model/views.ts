@@ -1,0 +1,171 @@
+/** Views: the state as presented to the API, which converts them to Dkron-style JSON. Times are in ms. */
+
+import type { Attributed, Caller } from '../../../jobs/caller.ts';
+import type { ExecutionState } from '../../../jobs/execution.ts';
+import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
+import type { Job, JobStatus } from '../../../jobs/job.ts';
+import type { Label, Pause } from '../../../jobs/pause.ts';
+import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
+import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
+import type { Acknowledgement, ParentRunEnd, Quarantine } from './status-row.ts';
+
+/** `by`: who changed the job last. */
+export interface JobView extends Attributed {
+  readonly uid: string;
+  readonly job: Job;
+  readonly successCount: number;
+  readonly errorCount: number;
+  readonly lastSuccessMs: number | null;
+  readonly lastErrorMs: number | null;
+  readonly status: JobStatus;
+  readonly nextMs: number | null;
+  /** Scheduled runs counted towards `max_runs`; absent if 0. */
+  readonly startedRuns?: number;
+  /** Names of the children. */
+  readonly dependentJobs: readonly string[];
+  /** The schedule's time zone. */
+  readonly zone: string;
+  /** Where `@every` counts from; absent for a job that was deleted. */
+  readonly anchorMs?: number;
+  /** For previews, which need the job's pinned days. Absent: none, or the job was deleted. */
+  readonly exceptions?: ScheduleExceptions;
+  readonly createdMs: number;
+  readonly modifiedIndex: number;
+  /** The latest scheduled times, if they were missed. `status` does not reflect runs that never started. */
+  readonly missed: MissView | null;
+  /** The pause has ended if its `untilMs` is in the past. Absent for a deleted job. */
+  readonly paused?: PauseView | null;
+  /** For a child: whether its parent can trigger it, and how the parent's last run ended. Absent for a deleted job. */
+  readonly parentStatus?: JobStatus | 'disabled' | 'missing';
+  /** For a job with several parents: the parent runs collected for its next run. */
+  readonly arrived?: readonly ParentRunEnd[];
+  /** The acknowledgement, if any. It has expired if its `untilMs` is in the past. */
+  readonly taken?: Acknowledgement;
+  readonly quarantine?: Quarantine;
+  /** For a child: the outcome of its latest triggers, if any are recorded. */
+  readonly triggered?: TriggerView;
+  /** When its oldest active run started waiting for a slot, or null. Absent in the response to a change. */
+  readonly waitingSinceMs?: number | null;
+}
+
+/** Without `label`, the pause is the job's own. */
+export type PauseView = Pause & { readonly label?: Label | null };
+
+/** `skipped` and `missed` triggers have no run. */
+export type TriggerView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'outcome' | 'reason'>;
+
+export type MissView = Pick<FireView, 'firstMs' | 'lastMs' | 'count' | 'reason'>;
+
+/** `by`: who requested the run. */
+export interface RunView extends Attributed {
+  readonly id: string;
+  readonly job: string;
+  readonly cause: Cause;
+  readonly state: RunState;
+  /** Why it ended as it did, or ''. */
+  readonly reason: string;
+  readonly scheduledAtMs: number | null;
+  readonly createdMs: number;
+  readonly finishedMs: number | null;
+  /** Dkron's group: logged ms × 10⁶ + ordinal, as decimal text. */
+  readonly group: string;
+  readonly targets: number;
+  readonly lack?: NodeShortage;
+  readonly leftOut?: SkippedNodes;
+  readonly change?: RunOverrides;
+  readonly parents?: readonly ParentRunEnd[];
+  /** The run needs parent runs that end at or after this time. */
+  readonly needsSinceMs?: number;
+  readonly stoppedBy?: Caller;
+  readonly updatedBy?: Caller;
+  /** When a delayed run's delay ends or ended. */
+  readonly beginsMs?: number;
+  readonly key?: string;
+  readonly concurrencyKey?: string;
+  /** Priority among the job's waiting runs. Defaults to 0. */
+  readonly priority?: number;
+  /** When it started waiting for a slot; absent or null if it is not waiting. */
+  readonly waitingSinceMs?: number | null;
+  /** Shared-limit units held until the run ends. */
+  readonly holds?: Units;
+}
+
+/** An item in the run list across all jobs. */
+export interface ListedRun {
+  readonly run: RunView;
+  /** Names of its assigned nodes. */
+  readonly nodes: readonly string[];
+  /** When its first attempt started or was assigned; null if there is none. */
+  readonly startedMs: number | null;
+  /** Time from `startedMs` to the end of its last attempt; null if it is active or never started. */
+  readonly tookMs: number | null;
+  /** For a run awaiting a retry: when the next attempt may start. */
+  readonly nextTryMs?: number;
+  /** The attempt that explains the failure, if any. */
+  readonly telling?: ExecutionView | undefined;
+}
+
+export interface ExecutionView {
+  readonly id: string;
+  readonly run: string;
+  readonly job: string;
+  readonly attempt: number;
+  readonly group: string;
+  readonly node: string;
+  readonly nodeName: string;
+  readonly state: ExecutionState;
+  readonly reason: string;
+  readonly scheduledAtMs: number | null;
+  /** Commit time of the entry that assigned it. */
+  readonly assignedMs: number;
+  readonly startedMs: number | null;
+  readonly finishedMs: number | null;
+  readonly exitCode: number | null;
+  readonly signal: string | null;
+  readonly result: string | null;
+  readonly outputTail: string;
+  readonly outputBytes: number;
+  readonly storedBytes: number;
+}
+
+/** One scheduled time that ran or is open, or a range that was skipped or missed. */
+export interface FireView {
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly count: number;
+  readonly outcome: FireOutcome;
+  readonly reason: FireReason;
+  /** Run id, for a single time that ran or is open. */
+  readonly run: string | null;
+  readonly latenessMs: number | null;
+  /** The run's state; absent if the run is no longer retained. */
+  readonly ended?: { readonly state: RunState; readonly finishedMs: number | null };
+  /** A backfill for it has succeeded. */
+  readonly isMadeUp?: true;
+  /** The node shortage at its last missed time, as long as that run is retained. */
+  readonly lack?: NodeShortage;
+  readonly merged: number;
+  readonly index: number;
+}
+
+export interface NodeView {
+  readonly node: string;
+  readonly name: string;
+  readonly boot: number;
+  readonly isServer: boolean;
+  readonly isLeader: boolean;
+  readonly isAlive: boolean;
+  /** The node left gracefully instead of timing out. */
+  readonly hasLeft: boolean;
+  /** An operator has stopped new work from being assigned to it. */
+  readonly isDrained: boolean;
+  readonly drainedBy?: Caller;
+  readonly session: number;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly slots: number;
+  readonly slotsUsed: number;
+  readonly version: string;
+  readonly address: string;
+  readonly executors: readonly string[];
+}

@@ -1,0 +1,103 @@
+/**
+ * The notification queue. `apply` writes a notification in the entry that causes it, so a failover cannot lose it. The
+ * leader's notification dispatcher reports the result of each delivery attempt.
+ *
+ *   message/<ms>/<n> ─┬─ delivered ──────────────────────► removed
+ *                     ├─ failed ─────────────────────────► message/<later>/<n'>   after 1, 2, 4 … 60 min
+ *                     └─ failed for a day, or rejected ──► undelivered/<n>        the newest 1,000, for a week
+ */
+import type { ApplyContext } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import type { Command } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { type MessageCounts, type MessageRow, NO_MESSAGES } from '../model/notification-rows.ts';
+import { keys } from '../model/row-keys.ts';
+
+const MINUTE_MS = 60_000;
+const BACKOFF_MS_MAX = 60 * MINUTE_MS;
+/** Retry delay for a notification that was not attempted because its channel was busy. */
+const BUSY_RETRY_MS = 5_000;
+const RETRY_WINDOW_MS = 24 * BACKOFF_MS_MAX;
+export const UNDELIVERED_KEPT_MS = 7 * RETRY_WINDOW_MS;
+const UNDELIVERED_MAX = 1_000;
+/** Queue length at which each kind is dropped. New events go last, so a hanging channel cannot block others. */
+const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000 };
+/** Maximum old undelivered rows dropped per new one. */
+const DROPPED_MAX = 3;
+
+export function queueNotification(applying: ApplyContext, about: MessageRow['about']): void {
+  const { state, loggedMs } = applying;
+  const row = { type: 'message', about, sinceMs: loggedMs, triedMs: null, tries: 0, undelivered: null } as const;
+  if (hasCapacity(state, about.type)) return enqueue(applying, loggedMs, row);
+  abandon(applying, { ...row, undelivered: [{ receiver: '', error: `${DUE_MAX[about.type]} others were waiting` }] });
+}
+
+/** Records delivery results. A notification that another leader has already settled has no row and is ignored. */
+export function settleNotifications(
+  applying: ApplyContext,
+  { settled }: Extract<Command, { type: 'settle-messages' }>,
+): void {
+  const { state, loggedMs } = applying;
+  for (const { key, undelivered: unreached } of settled) {
+    const row = state.get<MessageRow>(key);
+    if (row === undefined) continue;
+    state.delete(key);
+    count(state, { due: -1 });
+    const refused = (unreached ?? []).filter(({ isFinal }) => isFinal && isAtLevel(state, 9));
+    if (refused.length > 0) abandon(applying, { ...row, tries: row.tries + 1, undelivered: refused });
+    const undelivered = unreached?.filter((failure) => !refused.includes(failure));
+    if (undelivered?.length === 0) continue;
+    const isTried = undelivered?.every(({ isUntried }) => isUntried) !== true;
+    const tries = row.tries + (isTried ? 1 : 0);
+    const tried = { ...row, triedMs: loggedMs, tries, undelivered: undelivered ?? markUncertain(row.undelivered) };
+    const backoffMs = isTried ? Math.min(BACKOFF_MS_MAX, MINUTE_MS * 2 ** (tries - 1)) : BUSY_RETRY_MS;
+    const isTriedAgain =
+      loggedMs - row.sinceMs < RETRY_WINDOW_MS && hasCapacity(state, isTried ? 'retry' : row.about.type);
+    if (isTriedAgain) enqueue(applying, loggedMs + backoffMs, tried);
+    else abandon(applying, tried);
+  }
+}
+
+/** Marks the channels as possibly reached, after an attempt with an unknown result. */
+function markUncertain(undelivered: MessageRow['undelivered']): MessageRow['undelivered'] {
+  return undelivered?.map((failure) => ({ ...failure, mayHaveIt: true })) ?? null;
+}
+
+function hasCapacity({ meta }: State, kind: keyof typeof DUE_MAX): boolean {
+  return (meta.messages?.due ?? 0) < DUE_MAX[kind];
+}
+
+function enqueue({ state, loggedMs, events }: ApplyContext, dueMs: number, row: Omit<MessageRow, 'term'>): void {
+  const key = keys.message(dueMs, state.meta.messages?.next ?? 0);
+  state.create(key, { ...row, term: state.meta.appliedTerm });
+  count(state, { next: 1, due: 1 });
+  if (dueMs === loggedMs) events.push({ type: 'message-due', key });
+}
+
+function abandon({ state, loggedMs }: ApplyContext, row: Omit<MessageRow, 'term'>): void {
+  const { undeliveredFirst, undeliveredNext } = state.meta.messages ?? NO_MESSAGES;
+  state.create(keys.undelivered(undeliveredNext), { ...row, triedMs: loggedMs, term: state.meta.appliedTerm });
+  let dropped = 0;
+  for (; dropped < DROPPED_MAX; dropped += 1) {
+    const key = keys.undelivered(undeliveredFirst + dropped);
+    const isExcess = undeliveredNext + 1 - undeliveredFirst - dropped > UNDELIVERED_MAX;
+    if (!isExcess && !isOld(state.get<MessageRow>(key), loggedMs)) break;
+    state.delete(key);
+  }
+  count(state, { undeliveredFirst: dropped, undeliveredNext: 1 });
+}
+
+function isOld(row: MessageRow | undefined, loggedMs: number): boolean {
+  return row?.triedMs != null && loggedMs - row.triedMs > UNDELIVERED_KEPT_MS;
+}
+
+function count(state: State, more: Partial<MessageCounts>): void {
+  const before = state.meta.messages ?? NO_MESSAGES;
+  const messages = {
+    next: before.next + (more.next ?? 0),
+    due: before.due + (more.due ?? 0),
+    undeliveredFirst: before.undeliveredFirst + (more.undeliveredFirst ?? 0),
+    undeliveredNext: before.undeliveredNext + (more.undeliveredNext ?? 0),
+  };
+  state.meta = { ...state.meta, messages };
+}

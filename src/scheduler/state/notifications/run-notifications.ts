@@ -1,0 +1,88 @@
+/** Emits notifications when runs start, end or are missed. */
+import type { FireReason } from '../../../jobs/fire.ts';
+import { type ApplyContext, runRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { affectsStatus } from '../history/job-status.ts';
+import { fireTimeOf } from '../history/triggers.ts';
+import type { Check, NotifiedEvent } from '../model/notification-rows.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+import { addCheck, takeChecks } from './checks.ts';
+import { endOfRun, summarizeRun } from './run-summary.ts';
+import {
+  hasSubscribers,
+  mayHaveSubscribers,
+  notificationStateOf,
+  notifySubscribers,
+  patchNotificationState,
+} from './subscribers.ts';
+
+export function notifyStart(applying: ApplyContext, row: JobRow, run: string): void {
+  const { state, loggedMs } = applying;
+  const startedRun = runRow(state, run);
+  meetDeadlines(state, row.uid, 'not-started', startedRun.createdMs, () => loggedMs);
+  if (!hasSubscribers(state, row.job, 'started')) return;
+  notifySubscribers(applying, row, {
+    happening: 'started',
+    nominalMs: startedRun.scheduledAtMs,
+    run: summarizeRun(state, startedRun),
+  });
+}
+
+/** Notifies about missed scheduled times, or a missed trigger, for which no run was created. */
+export function notifyMiss(
+  applying: ApplyContext,
+  row: JobRow,
+  { lastMs, count, reason }: { readonly lastMs: number; readonly count: number; readonly reason: FireReason },
+): void {
+  const { state } = applying;
+  if (!mayHaveSubscribers(state, row.job)) return;
+  patchNotificationState(state, row.uid, { isTroubled: true });
+  notifySubscribers(applying, row, { happening: 'missed', nominalMs: lastMs, reason, count });
+}
+
+/** Runs that do not affect the job's status (cancelled, or with an overridden command) cause no notification. */
+export function notifyEnd(applying: ApplyContext, row: JobRow, run: RunRow): void {
+  const { state } = applying;
+  const { uid, job } = row;
+  if (run.state === 'succeeded' && affectsStatus(state, run))
+    meetDeadlines(state, uid, 'not-succeeded', run.createdMs, () => endOfRun(state, run));
+  if (!mayHaveSubscribers(state, job)) return;
+  const about = {
+    nominalMs: run.scheduledAtMs,
+    run: summarizeRun(state, run),
+    reason: run.reason,
+  };
+  if (run.state === 'missed') {
+    const nominalMs = fireTimeOf(run);
+    if (nominalMs === null) return;
+    // Assignment cleared the start deadline, but the nodes refused the run, so restore the check.
+    if (run.attempts > 0 && job.mustStartWithinMs !== null && hasSubscribers(state, job, 'not-started'))
+      addCheck(state, uid, { what: 'not-started', nominalMs, atMs: nominalMs + job.mustStartWithinMs });
+    patchNotificationState(state, uid, { isTroubled: true });
+    return notifySubscribers(applying, row, { happening: 'missed', ...about, ...shortageFields(row, run) });
+  }
+  if (!affectsStatus(state, run)) return;
+  const { failures: before, isTroubled } = notificationStateOf(state, uid);
+  if (run.state !== 'succeeded') {
+    const failures = before + 1;
+    const isEarly = failures < (job.notify?.after ?? 1);
+    patchNotificationState(state, uid, { failures, isTroubled: isTroubled || !isEarly });
+    return notifySubscribers(applying, row, { happening: 'failed', ...about, failures }, isEarly);
+  }
+  if (before > 0 || isTroubled) patchNotificationState(state, uid, { failures: 0, isTroubled: false });
+  // People are notified of a recovery only if they were notified of the problem.
+  if (before > 0 || isTroubled)
+    notifySubscribers(applying, row, { happening: 'recovered', ...about, failures: before }, !isTroubled);
+  else if (run.isSlow === true) notifySubscribers(applying, row, { happening: 'recovered', endOf: 'slow', ...about });
+  notifySubscribers(applying, row, { happening: 'succeeded', ...about });
+}
+
+/** A run meets the unexpired deadlines of all scheduled times up to its creation. */
+function meetDeadlines(state: State, uid: string, what: Check['what'], createdMs: number, metMs: () => number): void {
+  takeChecks(state, uid, (check) => check.what === what && check.nominalMs <= createdMs && metMs() <= check.atMs);
+}
+
+/** Returns why the run found no node, if that was recorded. */
+export function shortageFields({ job }: JobRow, { lack, change }: RunRow): Pick<NotifiedEvent, 'lack' | 'tags'> {
+  return lack === undefined ? {} : { lack, tags: change?.tags ?? job.tags };
+}

@@ -1,0 +1,73 @@
+/** Summarises a run for a notification, reading only a few attempts of a large run. */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { State } from '../core/state.ts';
+import { isLarge, lastExecutions } from '../history/large-run.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { RunSummary } from '../model/notification-rows.ts';
+import { executionsOf, executionView } from '../model/reader.ts';
+import { keys } from '../model/row-keys.ts';
+import type { ExecutionRow, RunRow } from '../model/rows.ts';
+import type { ExecutionView } from '../model/views.ts';
+
+const NODES_MAX = 20;
+
+interface Attempts {
+  /** The last attempt of each target. */
+  readonly last: readonly ExecutionView[];
+  readonly all: readonly ExecutionView[];
+}
+
+export function summarizeRun(state: State, run: RunRow): RunSummary {
+  const { id, scheduledAtMs, finishedMs } = run;
+  const { last, all } = attemptsOf(state, run);
+  const decided = decidingAttempt(run, last);
+  const starts = all.flatMap(({ startedMs }) => startedMs ?? []);
+  return {
+    id,
+    state: run.state,
+    scheduledAtMs,
+    startedMs: starts.length === 0 ? null : Math.min(...starts),
+    finishedMs,
+    node: decided?.nodeName ?? '',
+    exitCode: decided?.exitCode ?? null,
+    output: decided?.outputTail ?? '',
+    attempts: decided === undefined ? 0 : countOf(all, decided),
+    nodes: [...new Set(all.map(({ nodeName }) => nodeName))].slice(0, NODES_MAX),
+    outcome: decided === undefined || decided.finishedMs === null ? null : (decided.state as RunSummary['outcome']),
+    signal: decided?.signal ?? null,
+    reason: decided?.reason ?? '',
+  };
+}
+
+/** Returns the run's end by its nodes' clocks, since the result may have been committed much later. */
+export function endOfRun(state: State, run: RunRow): number {
+  return Math.max(...attemptsOf(state, run).all.map(({ finishedMs }) => finishedMs ?? 0));
+}
+
+function attemptsOf(state: State, run: RunRow): Attempts {
+  const [uid, key] = partsOfRun(run.id);
+  if (isAtLevel(state, 9) && isLarge(run)) {
+    const last = lastExecutions(state, run, NODES_MAX);
+    const first = state.get<ExecutionRow>(keys.execution(uid, key, 0, 1));
+    return { last, all: first === undefined ? last : [executionView(run, first), ...last] };
+  }
+  const all = executionsOf(state, uid, run);
+  return { last: all.filter(({ attempt }, position) => all[position + 1]?.attempt !== attempt + 1), all };
+}
+
+/** Counts a target's attempts except refused ones. For a large run, falls back to the attempt number. */
+function countOf(all: readonly ExecutionView[], last: ExecutionView): number {
+  const position = all.indexOf(last) + 1;
+  if (position < last.attempt) return last.attempt;
+  return all.slice(position - last.attempt, position).filter(({ state }) => state !== 'refused').length;
+}
+
+/** Returns the newest unsuccessful attempt, or the newest attempt if all succeeded. */
+function decidingAttempt({ state }: RunRow, last: readonly ExecutionView[]): ExecutionView | undefined {
+  const bad = last.filter((execution) => execution.state !== 'succeeded');
+  const candidates = state === 'succeeded' || bad.length === 0 ? last : bad;
+  return candidates.reduce<ExecutionView | undefined>(
+    (newest, one) => ((one.finishedMs ?? 0) >= (newest?.finishedMs ?? 0) ? one : newest),
+    undefined,
+  );
+}

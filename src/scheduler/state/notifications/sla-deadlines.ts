@@ -1,0 +1,121 @@
+/**
+ * SLA deadlines: after each scheduled time a run must start (`must_start_within`) and succeed (`must_succeed_by`) in
+ * time. Each deadline is a check that a run removes by meeting it. If the leader reports it due first, a notification
+ * is sent.
+ */
+import { partsOfRun, runIdOf } from '../../../jobs/ids.ts';
+import { CAUSE } from '../../../jobs/run.ts';
+import { type ApplyContext, jobRow, patchRun } from '../core/apply-context.ts';
+import { containUnlessSuspended } from '../core/quarantine.ts';
+import type { NewFire } from '../history/fires.ts';
+import { fireTimeOf } from '../history/triggers.ts';
+import type { Command } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { Check } from '../model/notification-rows.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+import { longWaitingRuns } from '../queue/long-waits.ts';
+import { activePauses } from '../queue/paused-runs.ts';
+import { LONG_WAIT_MS } from '../queue/start-deadlines.ts';
+import { addCheck, takeChecks } from './checks.ts';
+import { shortageFields } from './run-notifications.ts';
+import { summarizeRun } from './run-summary.ts';
+import { hasSubscribers, notifySubscribers, patchNotificationState, sendSummaries } from './subscribers.ts';
+
+/**
+ * Adds the deadlines of a scheduled time, unless it was skipped deliberately. Call it before creating the run, which
+ * may meet them immediately. `succeedByMs` is computed by the leader.
+ */
+export function addDeadlines(
+  { state }: ApplyContext,
+  { uid, job }: JobRow,
+  { lastMs: nominalMs, outcome, reason }: Pick<NewFire, 'lastMs' | 'outcome' | 'reason'>,
+  succeedByMs?: number,
+): void {
+  if (outcome === 'skipped' && reason !== 'overlap') return;
+  const addDeadline = (what: Check['what'], atMs: number): void => {
+    if (hasSubscribers(state, job, what)) addCheck(state, uid, { what, nominalMs, atMs });
+  };
+  const { mustStartWithinMs, mustSucceedBy } = job;
+  if (mustStartWithinMs !== null) addDeadline('not-started', nominalMs + mustStartWithinMs);
+  const byMs = typeof mustSucceedBy === 'number' ? nominalMs + mustSucceedBy : succeedByMs;
+  if (mustSucceedBy !== null && byMs !== undefined) addDeadline('not-succeeded', byMs);
+}
+
+/** Waits that become long within the same minute share one check at the end of that minute. */
+const CHECK_ROUNDING_MS = 60_000;
+
+/**
+ * Schedules a `waiting` notification for when a run's or retry's wait becomes long. There is none if the wait expires
+ * first (`untilMs`), since the miss is reported instead.
+ */
+export function watchWait({ state }: ApplyContext, { uid, job }: JobRow, fromMs: number, untilMs: number): void {
+  const atMs = Math.ceil((fromMs + LONG_WAIT_MS) / CHECK_ROUNDING_MS) * CHECK_ROUNDING_MS;
+  if (isAtLevel(state, 9) && atMs < untilMs && hasSubscribers(state, job, 'waiting'))
+    addCheck(state, uid, { what: 'waiting', nominalMs: fromMs, atMs });
+}
+
+/** Two leaders may both report a due check or a slow run; the first wins. */
+export function applyChecks(applying: ApplyContext, command: Extract<Command, { type: 'check-times' }>): void {
+  const { checks, slow, held = [] } = command;
+  const { state } = applying;
+  for (const key of checks) {
+    const row = state.has(key) ? jobRow(state, keys.uidAtEnd(key)) : undefined;
+    if (row !== undefined) containUnlessSuspended(applying, row.uid, () => notifyDueChecks(applying, row, held));
+  }
+  for (const { run, limitMs } of slow)
+    containUnlessSuspended(applying, partsOfRun(run)[0], () => notifySlow(applying, run, limitMs));
+}
+
+function notifyDueChecks(applying: ApplyContext, row: JobRow, held: readonly string[]): void {
+  const due = takeChecks(applying.state, row.uid, ({ atMs }) => atMs <= applying.loggedMs);
+  for (const what of new Set(due.map((check) => check.what)))
+    if (what !== 'waiting' || !held.includes(row.uid))
+      notifyCheck(applying, row, due.findLast((check) => check.what === what) as Check);
+}
+
+function notifySlow(applying: ApplyContext, id: string, limitMs: number): void {
+  const { state } = applying;
+  const [uid, key] = partsOfRun(id);
+  const row = jobRow(state, uid);
+  const run = state.get<RunRow>(keys.run(uid, key));
+  if (row === undefined || run?.state !== 'running' || run.isSlow === true) return;
+  patchRun(state, uid, key, { isSlow: true });
+  notifySubscribers(applying, row, {
+    happening: 'slow',
+    nominalMs: run.scheduledAtMs,
+    run: summarizeRun(state, run),
+    limitMs,
+  });
+}
+
+/** Sends the notification for a due check. Of several due checks of one kind, the caller passes the last. */
+function notifyCheck(applying: ApplyContext, row: JobRow, { what, nominalMs, atMs }: Check): void {
+  const { mustStartWithinMs, mustSucceedBy } = row.job;
+  if (what === 'summary') return sendSummaries(applying, row);
+  if (what === 'waiting') return notifyWaiting(applying, row);
+  // The job may have been changed since.
+  if ((what === 'not-started' ? mustStartWithinMs : mustSucceedBy) === null) return;
+  const { state } = applying;
+  const run = state.get<RunRow>(keys.run(...partsOfRun(runIdOf(row.uid, CAUSE.schedule, nominalMs))));
+  const lack = run?.state === 'pending' ? shortageFields(row, run) : {};
+  patchNotificationState(state, row.uid, { isTroubled: true });
+  notifySubscribers(applying, row, { happening: what, nominalMs, limitMs: atMs - nominalMs, ...lack });
+}
+
+/** Ignores paused jobs, and pending manual runs, since hundreds of those may be queued deliberately. */
+function notifyWaiting(applying: ApplyContext, row: JobRow): void {
+  const { state, loggedMs } = applying;
+  if (activePauses(state, row.uid, loggedMs).length > 0) return;
+  const run = longWaitingRuns(state, row.uid).find((one) => one.state === 'running' || fireTimeOf(one) !== null);
+  if (run === undefined) return;
+  patchNotificationState(state, row.uid, { isTroubled: true });
+  const { scheduledAtMs: nominalMs, reason } = run;
+  notifySubscribers(applying, row, {
+    happening: 'waiting',
+    nominalMs,
+    run: summarizeRun(state, run),
+    reason,
+    limitMs: LONG_WAIT_MS,
+  });
+}

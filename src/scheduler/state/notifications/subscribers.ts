@@ -1,0 +1,112 @@
+/**
+ * Matches notifications to subscribers and throttles them. Programs, such as a heartbeat monitor, receive everything
+ * that they subscribe to. People receive ten per hour for each job and event type, and then a summary of the rest.
+ */
+import type { Happening } from '../../../jobs/happening.ts';
+import type { Job } from '../../../jobs/job.ts';
+import {
+  type Audience,
+  matchingSubscriptions,
+  type NotificationSubscription,
+  type Subject,
+} from '../../../messages/subscriptions.ts';
+import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import type { NotificationState, NotifiedEvent } from '../model/notification-rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import { addCheck } from './checks.ts';
+import { queueNotification } from './notification-queue.ts';
+
+const PER_HOUR_MAX = 10;
+const HOUR_MS = 3_600_000;
+const INITIAL_STATE: NotificationState = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
+
+/** Stores the subscriptions that the leader's messenger reports. */
+export function setSubscriptions(state: State, wishes: readonly NotificationSubscription[]): void {
+  const { wishes: _past, ...meta } = state.meta;
+  state.meta = wishes.length === 0 ? meta : { ...meta, wishes };
+}
+
+/** A cheap check that rules out most jobs. */
+export function mayHaveSubscribers({ meta }: State, { notify }: Job): boolean {
+  return notify !== null || meta.wishes !== undefined;
+}
+
+export function hasSubscribers(state: State, job: Job, happening: Happening): boolean {
+  return mayHaveSubscribers(state, job) && audiencesOf(state, job, { happening }).size > 0;
+}
+
+function audiencesOf({ meta }: State, { notify, metadata, ownerEmail }: Job, subject: Subject): ReadonlySet<Audience> {
+  const wishes = matchingSubscriptions(meta.wishes ?? [], subject, { labels: metadata ?? {}, ownerEmail, notify });
+  return new Set(wishes.map(({ readers }) => readers));
+}
+
+export function notificationStateOf(state: State, uid: string): NotificationState {
+  return statusRow(state, uid).told ?? INITIAL_STATE;
+}
+
+export function patchNotificationState(state: State, uid: string, change: Partial<NotificationState>): void {
+  patchStatus(state, uid, { told: { ...notificationStateOf(state, uid), ...change } });
+}
+
+/** Queues a notification for its subscribers. With `isEarly`, only programs are notified. */
+export function notifySubscribers(
+  applying: ApplyContext,
+  row: JobRow,
+  event: Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>,
+  isEarly = false,
+): void {
+  const { state } = applying;
+  const readers = audiencesOf(state, row.job, event);
+  const isForPeople = !isEarly && readers.has('people') && passesThrottle(applying, row, event.happening);
+  if (isForPeople || readers.has('programs'))
+    queueEvent(applying, row, isForPeople ? event : { ...event, isForPrograms: true });
+}
+
+function queueEvent(
+  applying: ApplyContext,
+  row: JobRow,
+  event: Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>,
+): void {
+  queueNotification(applying, {
+    type: 'news',
+    uid: row.uid,
+    atMs: applying.loggedMs,
+    job: summarizeJob(row),
+    nominalMs: null,
+    run: null,
+    reason: '',
+    failures: 0,
+    heldBack: 0,
+    ...event,
+  });
+}
+
+export function summarizeJob({ job, zone }: Pick<JobRow, 'job' | 'zone'>): NotifiedEvent['job'] {
+  const { name, displayName, owner, ownerEmail, metadata, notify } = job;
+  return { name, displayName, owner, ownerEmail, labels: metadata ?? {}, zone, notify };
+}
+
+/** Counts a notification against the hourly limit; false if it is over. The first excess schedules the summary. */
+function passesThrottle(applying: ApplyContext, row: JobRow, happening: Happening): boolean {
+  const { state, loggedMs } = applying;
+  const { uid } = row;
+  sendSummaries(applying, row);
+  const { untilMs, counts } = notificationStateOf(state, uid);
+  const endMs = untilMs === 0 ? loggedMs + HOUR_MS : untilMs;
+  const count = (counts[happening] ?? 0) + 1;
+  patchNotificationState(state, uid, { untilMs: endMs, counts: { ...counts, [happening]: count } });
+  if (count === PER_HOUR_MAX + 1) addCheck(state, uid, { what: 'summary', nominalMs: loggedMs, atMs: endMs });
+  return count <= PER_HOUR_MAX;
+}
+
+/** Sends the summaries for a throttling hour that has ended. */
+export function sendSummaries(applying: ApplyContext, row: JobRow): void {
+  const { state, loggedMs } = applying;
+  const { untilMs, counts } = notificationStateOf(state, row.uid);
+  if (untilMs === 0 || untilMs > loggedMs) return;
+  patchNotificationState(state, row.uid, { untilMs: 0, counts: {} });
+  for (const [summed, count] of Object.entries(counts) as [Happening, number][])
+    if (count > PER_HOUR_MAX)
+      queueEvent(applying, row, { happening: 'summary', summed, heldBack: count - PER_HOUR_MAX });
+}

@@ -1,0 +1,120 @@
+/**
+ * Per-node overlap for all-nodes jobs with `concurrency: forbid`. While an earlier run is still running on some nodes,
+ * the next run goes to the others and records the nodes that it skipped. A scheduled time is skipped only if every node
+ * is busy with the job.
+ */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
+import { RUN_TARGETS_MAX, runsOnAllNodes } from '../../../jobs/placement/placement.ts';
+import { CAUSE, type SkippedNodes } from '../../../jobs/run.ts';
+import { statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { lastOfTarget } from '../history/large-run.ts';
+import type { Target } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
+
+export interface PartialPlacement {
+  readonly targets: readonly Target[];
+  readonly leftOut: SkippedNodes;
+}
+
+/** Maximum attempts examined below feature level 9, to bound the entry. Beyond that the time is skipped. */
+const ATTEMPTS_MAX = 20_000;
+const NAMES_MAX = 20;
+
+/** Returns the `targets` on which a run can start alongside the active runs, or null if there are none. */
+export function placeOnFreeNodes(
+  state: State,
+  { uid, job }: JobRow,
+  targets: readonly Target[],
+): PartialPlacement | null {
+  const mayBe =
+    isAtLevel(state, 7) &&
+    hasUnits(state.limits, job.limits, state.meta.loggedMs, targets.length) &&
+    forbidsOverlapPerNode(state, job);
+  return mayBe ? skipBusyNodes(state, uid, targets) : null;
+}
+
+/** Whether the job's runs may overlap as long as they use different nodes. */
+export function forbidsOverlapPerNode(state: State, job: JobRow['job']): boolean {
+  return job.concurrency === 'forbid' && runsOnAllNodes(job, state.meta.settings.defaultTargets);
+}
+
+/**
+ * Whether a child run can start on a node where an active run has finished. The leader later assigns all free nodes.
+ */
+export function canWaitForFreeNodes(state: State, { uid, job }: JobRow): boolean {
+  if (!isAtLevel(state, 8) || !forbidsOverlapPerNode(state, job)) return false;
+  const nodes = [...(nodesOfActiveRuns(state, uid) ?? [])];
+  return nodes.some(([node, isBusy]) => !isBusy && isAvailable(state.get<NodeRow>(keys.node(node))));
+}
+
+/** Placeholder in the row of a run that will skip busy nodes once it is assigned. */
+export const SKIPPED_NODES_PENDING: SkippedNodes = { nodes: [], count: 0 };
+
+/** Returns the targets for a run that has waited. They are empty if it skips busy nodes and all are busy. */
+export function placeAfterWait(
+  state: State,
+  run: string,
+  targets: readonly Target[],
+): Pick<PartialPlacement, 'targets'> & Partial<PartialPlacement> {
+  const [uid, key] = partsOfRun(run);
+  const skipsBusy = state.get<RunRow>(keys.run(uid, key))?.leftOut !== undefined;
+  return skipsBusy ? (skipBusyNodes(state, uid, targets, key) ?? { targets: [] }) : { targets };
+}
+
+function skipBusyNodes(
+  state: State,
+  uid: string,
+  targets: readonly Target[],
+  waiting?: string,
+): PartialPlacement | null {
+  const nodes = targets.length === 0 ? null : nodesOfActiveRuns(state, uid, waiting);
+  if (nodes === null) return null;
+  const available = targets.flatMap((target) => {
+    const row = state.get<NodeRow>(keys.node(target.node));
+    return isAvailable(row) && row.session === target.session ? [{ target, name: row.name }] : [];
+  });
+  const free = available.filter(({ target }) => nodes.get(target.node) !== true);
+  const names = available.filter(({ target }) => nodes.get(target.node) === true).map(({ name }) => name);
+  if (free.length === 0) return null;
+  const leftOut = { nodes: names.slice(0, NAMES_MAX), count: names.length };
+  return { targets: free.map(({ target }) => target), leftOut };
+}
+
+function isAvailable(row: NodeRow | undefined): row is NodeRow {
+  return row?.isOpen === true && row.isDrained !== true;
+}
+
+/**
+ * Maps each node of the job's active runs (except `asking`) to whether it is running an attempt or awaiting a retry.
+ * Returns null if any node may be busy: a whole run is pending, or there are too many to examine.
+ */
+function nodesOfActiveRuns(state: State, uid: string, asking?: string): ReadonlyMap<string, boolean> | null {
+  const nodes = new Map<string, boolean>();
+  let key = statusRow(state, uid).openHead;
+  for (let examined = 0; key !== null; ) {
+    const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
+    if (run === undefined) break;
+    const isAsking = key === asking;
+    key = run.older;
+    if (isAsking) continue;
+    // A pending backfill goes after all other runs.
+    if (run.state === 'pending' && run.cause !== CAUSE.backfill) return null;
+    examined += Math.max(1, isAtLevel(state, 9) ? run.targets : run.targets * run.attempts);
+    if (examined > (isAtLevel(state, 9) ? RUN_TARGETS_MAX : ATTEMPTS_MAX)) return null;
+    for (const [node, isBusy] of nodesOf(state, run)) nodes.set(node, isBusy || nodes.get(node) === true);
+  }
+  return nodes;
+}
+
+function* nodesOf(state: State, run: RunRow): Iterable<readonly [string, boolean]> {
+  for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
+    const row = lastOfTarget(state, run, ordinal);
+    if (row === undefined) continue;
+    const wait = row.state === 'assigned' ? undefined : state.get<WaitRow>(keys.wait(run.id, ordinal));
+    yield [wait?.node ?? row.node, row.state === 'assigned' || wait !== undefined];
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Long waits: runs that have waited ten minutes for a slot. They keep waiting but no longer block later runs of a job
+ * that forbids overlap. A scheduled or child run is superseded by the next scheduled time. Manual, backfill and event
+ * runs, which would not recur, are overtaken instead.
+ */
+import { isRequestedCause } from '../../../jobs/run.ts';
+import { linkedRun, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
+import type { RunRow, WaitRow } from '../model/rows.ts';
+import { LONG_WAIT_MS } from './start-deadlines.ts';
+
+/** Maximum rows examined, newest runs first, since the scan blocks every server. */
+const ROWS_MAX = 1_000;
+/** A started run with more targets than this is never considered to be in a long wait. */
+const TARGETS_MAX = 100;
+
+/** Whether an active run blocks the job's next run. True if there are too many active runs to examine. */
+export function hasBlockingRun(state: State, uid: string, isIgnored: (run: RunRow) => boolean): boolean {
+  let runs = 0;
+  let next: string | null = null;
+  for (const run of openRuns(state, uid)) {
+    runs += 1;
+    next = run.older;
+    if (!isIgnored(run) && !(isRequestedCause(run.cause) && longWaits(state, run).length > 0)) return true;
+  }
+  // After a run id collision the count stays too high.
+  return isAtLevel(state, 10) ? linkedRun(state, uid, next) !== null : runs < statusRow(state, uid).openRuns;
+}
+
+/** Returns the job's runs that are in a long wait, newest first. */
+export function longWaitingRuns(state: State, uid: string): readonly RunRow[] {
+  return [...openRuns(state, uid)].filter((run) => longWaits(state, run).length > 0);
+}
+
+/** Returns the run's waits if everything left of it is in a long wait, and otherwise none. */
+export function longWaits(state: State, { id, state: runState, targets, openTargets }: RunRow): readonly WaitRow[] {
+  const isLong = (wait: WaitRow | undefined): wait is WaitRow =>
+    wait !== undefined && wait.fromMs + LONG_WAIT_MS <= state.meta.loggedMs;
+  if (runState === 'pending') return [state.get<WaitRow>(keys.wait(id, null))].filter(isLong);
+  if (targets > TARGETS_MAX) return [];
+  const waits: WaitRow[] = [];
+  // Usually the first target already shows that the run is progressing.
+  for (let ordinal = 0; waits.length + targets - ordinal >= openTargets; ordinal += 1) {
+    if (ordinal === targets) return waits;
+    const wait = state.get<WaitRow>(keys.wait(id, ordinal));
+    if (isLong(wait)) waits.push(wait);
+  }
+  return [];
+}
+
+/** Yields active runs, newest first, up to `ROWS_MAX` rows. Stops at a dangling link, as the leader calls it too. */
+export function* openRuns(state: State, uid: string): Iterable<RunRow> {
+  let key = statusRow(state, uid).openHead;
+  for (let examined = 0; key !== null && examined < ROWS_MAX; ) {
+    const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
+    if (run === undefined) return;
+    key = run.older;
+    examined += 1 + Math.min(run.targets, TARGETS_MAX);
+    yield run;
+  }
+}

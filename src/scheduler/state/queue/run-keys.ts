@@ -1,0 +1,77 @@
+/** Deduplication keys: a job has at most one active run per key. A key can stay reserved after its run ends. */
+import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
+import { isFinished } from '../../../jobs/run.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
+import type { RunKeyRow } from '../model/queue-rows.ts';
+import { runView } from '../model/reader.ts';
+import { keys } from '../model/row-keys.ts';
+import type { RunRow } from '../model/rows.ts';
+import type { RunView } from '../model/views.ts';
+
+/** In `later/…`, a key's id looks like a run id with this letter as its cause. */
+const ID_PREFIX = 'k';
+
+/** Returns the run that holds the key, if any. Checks the expiry itself, since timers fire late under backpressure. */
+export function runWithKey({ state, loggedMs }: ApplyContext, uid: string, key: string): RunRow | RunView | undefined {
+  const row = state.get<RunKeyRow>(keys.key(uid, hashKey(key)));
+  if (row === undefined || (row.ended !== undefined && (row.untilMs ?? 0) <= loggedMs)) return undefined;
+  return state.get<RunRow>(keys.run(uid, row.run)) ?? row.ended;
+}
+
+export function acquireKey(
+  applying: ApplyContext,
+  run: string,
+  { key, keyForMs }: { readonly key: string; readonly keyForMs?: number },
+): void {
+  const { state, loggedMs } = applying;
+  const [uid, own] = partsOfRun(run);
+  const hash = hashKey(key);
+  deleteKey(applying, uid, hash);
+  const untilMs = keyForMs === undefined ? {} : { untilMs: loggedMs + keyForMs };
+  state.put(keys.key(uid, hash), { type: 'key', run: own, ...untilMs });
+  if (untilMs.untilMs !== undefined) addTimer(applying, idOfKey(uid, hash), untilMs.untilMs);
+}
+
+/** Releases the key of an ended or deleted run, unless another run has taken it or it is still reserved. */
+export function releaseKey(applying: ApplyContext, run: RunRow): void {
+  if (run.key === undefined) return;
+  const { state } = applying;
+  const [uid, own] = partsOfRun(run.id);
+  const hash = hashKey(run.key);
+  const row = state.get<RunKeyRow>(keys.key(uid, hash));
+  if (row?.run !== own) return;
+  if (row.untilMs === undefined || !isFinished(run.state)) return deleteKey(applying, uid, hash);
+  const { change: _change, ...ended } = runView(run);
+  state.put(keys.key(uid, hash), { ...row, ended });
+}
+
+export function isKey(id: string): boolean {
+  return partsOfRun(id)[1].startsWith(ID_PREFIX);
+}
+
+/** Ends a key's reservation. A run that is still active keeps the key until it ends. */
+export function onKeyTimer(applying: ApplyContext, id: string): void {
+  const { state, loggedMs, events } = applying;
+  const [uid, letterAndHash] = partsOfRun(id);
+  const key = keys.key(uid, letterAndHash.slice(ID_PREFIX.length));
+  const row = state.get<RunKeyRow>(key);
+  const { untilMs = null, ...rest } = row ?? {};
+  if (row === undefined || untilMs === null || untilMs > loggedMs)
+    return void events.push({ type: 'later', id, atMs: untilMs });
+  removeTimer(applying, id, untilMs);
+  const run = state.get<RunRow>(keys.run(uid, row.run));
+  if (run === undefined || isFinished(run.state)) state.delete(key);
+  else state.put(key, rest as RunKeyRow);
+}
+
+function deleteKey(applying: ApplyContext, uid: string, hash: string): void {
+  const row = applying.state.get<RunKeyRow>(keys.key(uid, hash));
+  if (row === undefined) return;
+  applying.state.delete(keys.key(uid, hash));
+  if (row.untilMs !== undefined) removeTimer(applying, idOfKey(uid, hash), row.untilMs);
+}
+
+function idOfKey(uid: string, hash: string): string {
+  return `${uid}-${ID_PREFIX}${hash}`;
+}

@@ -1,0 +1,286 @@
+/** Ends and cancels runs, and applies the consequences: the fire's outcome, queued runs, child jobs and retention. */
+import { noSuch } from '../../../base/errors.ts';
+import type { ExecutionOutcome } from '../../../jobs/execution.ts';
+import type { FireReason } from '../../../jobs/fire.ts';
+import { parseRunId, partsOfRun } from '../../../jobs/ids.ts';
+import { forbidsOverlap, queuesAllRuns } from '../../../jobs/job.ts';
+import { RUN_TARGETS_MAX } from '../../../jobs/placement/placement.ts';
+import { CAUSE, finalRunState, isFinished, type RunState } from '../../../jobs/run.ts';
+import { satisfiesOutcome } from '../../../jobs/triggers.ts';
+import { dropVersions } from '../audit/job-versions.ts';
+import { isRestoring } from '../cluster/restore.ts';
+import {
+  type Applied,
+  type ApplyContext,
+  jobRow,
+  patchRun,
+  refused,
+  runRow,
+  statusRow,
+} from '../core/apply-context.ts';
+import { contain, quarantineOf } from '../core/quarantine.ts';
+import type { State } from '../core/state.ts';
+import { startedBy } from '../dependencies/children.ts';
+import { countChild, deferChildren, drainTriggers, mayStartChild } from '../dependencies/deferred-children.ts';
+import { recordParentEnd } from '../dependencies/parent-runs.ts';
+import { affectsStatus } from '../history/job-status.ts';
+import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-run.ts';
+import { decideTrigger, recordTrigger } from '../history/triggers.ts';
+import { releaseUnits } from '../limits/shared-limits.ts';
+import type { Command } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { finishedRun, jobView, runView } from '../model/reader.ts';
+import { RESTORED } from '../model/restore-types.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+import type { ParentRunEnd, StatusRow } from '../model/status-row.ts';
+import { notifyEnd, notifyMiss } from '../notifications/run-notifications.ts';
+import { addDeadlines } from '../notifications/sla-deadlines.ts';
+import { countInBatch } from '../queue/batches.ts';
+import { canWaitForFreeNodes, SKIPPED_NODES_PENDING } from '../queue/busy-nodes.ts';
+import { endDelay, postponeRun } from '../queue/delayed-runs.ts';
+import { hasBlockingRun } from '../queue/long-waits.ts';
+import { isEventWaiting } from '../queue/overlaps.ts';
+import { releaseKey } from '../queue/run-keys.ts';
+import { hasDueRunQueued, leaveQueue } from '../queue/serial-queues.ts';
+import { createRun, endWait, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
+import { listAsEnded, recordOutcome } from './ended-run.ts';
+import { removeJob } from './purge.ts';
+
+/** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
+const REPLACED_MAX = 100;
+const MISSED_BY_RESTORE = { outcome: 'missed', reason: RESTORED } as const;
+const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
+
+/** Records that one target has made its final attempt (`last`) and stores the run. The last target ends the run. */
+export function settleTarget(
+  applying: ApplyContext,
+  before: RunRow,
+  outcome: ExecutionOutcome | 'left-out',
+  last: RunRow['judgedBy'],
+): void {
+  const hasFailed = !COUNTED_ELSEWHERE.has(outcome);
+  const run = {
+    ...before,
+    openTargets: before.openTargets - 1,
+    succeeded: before.succeeded + (outcome === 'succeeded' ? 1 : 0),
+    cancelled: before.cancelled + (outcome === 'cancelled' ? 1 : 0),
+    failed: before.failed + (hasFailed ? 1 : 0),
+    ...(hasFailed && last !== undefined && before.targets > 1 && isAtLevel(applying.state, 9)
+      ? { judgedBy: last }
+      : {}),
+  };
+  if (run.openTargets > 0) applying.state.put(keys.run(...partsOfRun(run.id)), run);
+  else if (!run.hasStarted && run.succeeded === 0 && run.cancelled === 0)
+    endRun(applying, run, 'missed', outcome === 'refused' ? 'window-passed' : 'no-target');
+  else endRun(applying, run, finalRunState(run), '');
+}
+
+export function endRun(applying: ApplyContext, before: RunRow, end: RunState, reason: FireReason): void {
+  const { state, index, events, loggedMs } = applying;
+  const { id } = before;
+  const [uid, key] = partsOfRun(id);
+  const run = { ...before, state: end, reason, finishedMs: loggedMs };
+  state.put(keys.run(uid, key), run);
+  releaseUnits(state, run.holds);
+  releaseKey(applying, run);
+  countInBatch(applying, run);
+  recordOutcome(applying, uid, run);
+  const job = jobRow(state, uid) as JobRow;
+  const status = listAsEnded(applying, job, run);
+  if (status.queued !== null && mayStartQueued(applying, job, status)) releaseQueued(applying, job, status.queued);
+  const next = leaveQueue(state, run);
+  if (next !== undefined) startNextInQueue(applying, job, next);
+  notifyEnd(applying, job, run);
+  // Keep the entry cheap: a large run is left out of the event, and waiting clients read its rows instead.
+  const isKept =
+    isAtLevel(state, 9) && !job.job.ephemeral && (isLarge(run) || status.children.length > ATTEMPTS_PER_ENTRY_MAX);
+  const finished = isKept ? null : finishedRun(state, uid, run);
+  events.push({ type: 'run-ended', run: id, job: job.job.name, state: end, reason, finished });
+  if (!satisfiesOutcome(isAtLevel(state, 9) ? 'ended' : 'succeeded', end)) return;
+  // A trial run with an overridden command has not done the work that child jobs depend on.
+  if (isAtLevel(state, 8) && !affectsStatus(state, run)) return;
+  const ended = { job: job.job.name, run: id, state: end, atMs: loggedMs };
+  const children = run.isStopped === true ? [] : startChildren(applying, ended, startedBy(state, uid));
+  if (children.length > 0) deferChildren(applying, ended, children);
+  if (end !== 'succeeded' || !job.job.ephemeral) return;
+  // No audit row records this deletion, so audit retention would never drop the versions.
+  if (job.generation > 1) dropVersions(state, job.job.name, index);
+  removeJob(applying, job);
+}
+
+/** Starts a serial queue's next run. One queued before a restore may have run already, so it counts as overdue. */
+export function startNextInQueue(applying: ApplyContext, job: JobRow, next: RunRow): void {
+  const { state, loggedMs } = applying;
+  const { restored } = state.meta;
+  const { linedUpMs = next.createdMs } = next;
+  // Expire the wait immediately, so that the runs behind it proceed if its nodes are still down.
+  if (next.state === 'pending') resumeWait(applying, next.id, loggedMs);
+  else if (isRestoring(state)) postponeRun(applying, next, loggedMs);
+  else if (restored !== undefined && linedUpMs <= restored.untilMs) postponeRun(applying, next, restored.untilMs);
+  else startWaiting(applying, job, endDelay(applying, next));
+}
+
+/** Releases the queued run if all other runs of its job are in a long wait, since they may not end soon. */
+export function overtakeLongWaits(applying: ApplyContext, row: JobRow): void {
+  const { state } = applying;
+  const { queued } = statusRow(state, row.uid);
+  const isQueued = ({ id }: RunRow) => id === `${row.uid}-${queued}`;
+  if (queued !== null && !hasBlockingRun(state, row.uid, isQueued)) releaseQueued(applying, row, queued);
+}
+
+/** Whether the queued run may start: no other run is active, only backfills are, or the job now allows overlap. */
+function mayStartQueued(
+  { state }: ApplyContext,
+  { uid, job }: JobRow,
+  { openRuns, backfills, queued }: StatusRow,
+): boolean {
+  const others = openRuns - 1;
+  if (others === 0 || (isAtLevel(state, 6) && (others === backfills || !forbidsOverlap(job)))) return true;
+  return isAtLevel(state, 9) && !hasBlockingRun(state, uid, (run) => isBackfill(run) || run.id === `${uid}-${queued}`);
+}
+
+function isBackfill({ cause }: RunRow): boolean {
+  return cause === CAUSE.backfill;
+}
+
+/** Starts as many children as the entry's budget allows, and returns the rest. */
+function startChildren(
+  applying: ApplyContext,
+  ended: ParentRunEnd,
+  children: readonly string[],
+  isRestored = false,
+): readonly string[] {
+  let started = 0;
+  for (; started < children.length && mayStartChild(applying); started += 1) {
+    const child = jobRow(applying.state, children[started] as string);
+    if (child === undefined) continue;
+    const start = () => startChild(applying, child, ended, isRestored);
+    // The failure has quarantined the child, so the second try only records the trigger as missed.
+    if (!contain(applying, child.uid, start)) contain(applying, child.uid, start);
+  }
+  return children.slice(started);
+}
+
+/** Starts deferred children. If the parent ended before a restore they may have run, and are recorded as missed. */
+export function startDeferredChildren(applying: ApplyContext): void {
+  const restoredMs = applying.state.meta.restored?.untilMs ?? 0;
+  drainTriggers(applying, ({ ended, children }) => startChildren(applying, ended, children, ended.atMs < restoredMs));
+  applying.events.push({ type: 'children-started' });
+}
+
+function startChild(applying: ApplyContext, child: JobRow, ended: ParentRunEnd, isRestored: boolean): void {
+  const { state } = applying;
+  const { uid } = child;
+  countChild(applying, child);
+  const parents = recordParentEnd(applying, child, ended);
+  if (parents === null) return;
+  const isQuarantined = quarantineOf(state, uid) !== null;
+  if (isAtLevel(state, 9) && !isQuarantined) overtakeLongWaits(applying, child);
+  const overlaps = !isQuarantined && isBlockedByOverlap(state, child, statusRow(state, uid));
+  const skipsBusyNodes = overlaps && canWaitForFreeNodes(state, child);
+  const decision = isRestored ? MISSED_BY_RESTORE : decideTrigger(applying, child, overlaps && !skipsBusyNodes);
+  const origin = { cause: CAUSE.parent, key: ended.run, scheduledAtMs: null } as const;
+  if (isAtLevel(state, 7)) {
+    const triggeredMs = recordTrigger(applying, child, decision);
+    const fire = { ...decision, lastMs: triggeredMs, count: 1 };
+    addDeadlines(applying, child, fire);
+    if (decision.outcome === 'missed') notifyMiss(applying, child, fire);
+    if (decision.outcome !== 'open') return;
+    const run = createRun(
+      applying,
+      child,
+      { ...origin, triggeredMs },
+      [],
+      !skipsBusyNodes && prepareExclusiveRun(applying, child),
+    );
+    patchRun(state, ...partsOfRun(run), {
+      ...(isAtLevel(state, 9) ? { parents } : {}),
+      ...(skipsBusyNodes ? { leftOut: SKIPPED_NODES_PENDING } : {}),
+    });
+  } else if (decision.outcome === 'open') {
+    createRun(applying, child, origin, [], prepareExclusiveRun(applying, child));
+  } else if (decision.outcome === 'missed') {
+    const run = createRun(applying, child, origin, []);
+    endWait(applying, run, null);
+    endRun(applying, runRow(state, run), 'missed', 'shed');
+  }
+}
+
+/** Whether a due run is skipped because of active runs. Backfills cause no skip: the due run waits for them. */
+export function isBlockedByOverlap(
+  state: State,
+  { uid, job }: JobRow,
+  { openRuns, backfills, queued }: StatusRow,
+): boolean {
+  if (queuesAllRuns(job)) return hasDueRunQueued(state, uid);
+  if (job.concurrency === 'queue') return queued !== null;
+  if (job.concurrency !== 'forbid' || openRuns === backfills) return false;
+  return !isAtLevel(state, 9) || hasBlockingRun(state, uid, isBackfill);
+}
+
+/** Whether `concurrency: forbid` rejects an event that arrives now. */
+export function isForbidden(state: State, row: JobRow): boolean {
+  if (row.job.concurrency !== 'forbid') return false;
+  return isBlockedByOverlap(state, row, statusRow(state, row.uid)) || isEventWaiting(state, row.uid);
+}
+
+/** Cancels active runs under `concurrency: replace`. Returns true if the new run must wait for runs to end. */
+export function prepareExclusiveRun(applying: ApplyContext, { uid, job }: JobRow): boolean {
+  const { state } = applying;
+  if (job.concurrency === 'replace') {
+    const { queued, openHead } = statusRow(state, uid);
+    if (queued !== null) cancelActiveRun(applying, state.get<RunRow>(keys.run(uid, queued)) as RunRow);
+    let key = openHead;
+    let targets = 0;
+    for (let stopped = 0; key !== null && stopped < REPLACED_MAX && targets < RUN_TARGETS_MAX; stopped += 1) {
+      const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
+      if (run === undefined) break;
+      if (isAtLevel(state, 9)) targets += run.targets;
+      key = run.older;
+      if (run.cause !== CAUSE.backfill) cancelActiveRun(applying, run);
+    }
+  }
+  if (!forbidsOverlap(job) || statusRow(state, uid).openRuns === 0) return false;
+  return !isAtLevel(state, 9) || hasBlockingRun(state, uid, () => false);
+}
+
+/**
+ * Cancels a run: waits end immediately, running attempts are signalled, and no retries or children follow. Idempotent.
+ */
+export function cancelActiveRun(applying: ApplyContext, before: RunRow): void {
+  if (isFinished(before.state) || before.isStopped === true) return;
+  const { state, events } = applying;
+  const isDelayed = before.state === 'delayed';
+  const run: RunRow = { ...(isDelayed ? endDelay(applying, before) : before), isStopped: true };
+  const { id, targets } = run;
+  const [uid, key] = partsOfRun(id);
+  state.put(keys.run(uid, key), run);
+  if (run.state === 'pending') {
+    if (!isDelayed && statusRow(state, uid).queued !== key) endWait(applying, id, null);
+    return endRun(applying, run, 'cancelled', 'stopped');
+  }
+  for (let ordinal = 0; ordinal < targets; ordinal += 1) {
+    const row = lastOfTarget(state, run, ordinal);
+    if (row?.state === 'assigned') {
+      events.push({ type: 'stopped', execution: row.id, node: row.node });
+    } else if (state.has(keys.wait(id, ordinal))) {
+      endWait(applying, id, ordinal);
+      settleTarget(applying, runRow(state, id), 'cancelled', undefined);
+    }
+  }
+}
+
+export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { type: 'stop-run' }>): Applied {
+  const { state } = applying;
+  const uid = parseRunId(id)?.uid;
+  const job = uid === undefined ? undefined : jobRow(state, uid);
+  const run = job && state.get<RunRow>(keys.run(...partsOfRun(id)));
+  if (job === undefined || run === undefined) return refused('not-found', noSuch('run', id));
+  const { by } = applying.signature;
+  cancelActiveRun(applying, by === undefined ? run : { ...run, stoppedBy: by });
+  return {
+    result: { type: 'run', job: jobView(state, job), run: runView(runRow(state, id)) },
+    answer: { type: 'run', run: id },
+  };
+}

@@ -1,0 +1,251 @@
+/** Enqueues requested runs: manual runs, event runs and backfills. */
+import { noSuch } from '../../../base/errors.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { CAUSE, type RunOverrides } from '../../../jobs/run.ts';
+import { type EnqueueOptions, withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
+import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
+import { storedKey } from '../../../jobs/runs/repeat-key.ts';
+import { triggersOf } from '../../../jobs/triggers.ts';
+import { requiredInputs } from '../../../jobs/values/inputs.ts';
+import {
+  type Applied,
+  type ApplyContext,
+  jobRow,
+  patchRun,
+  refused,
+  runRow,
+  StaleCommand,
+} from '../core/apply-context.ts';
+import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
+import { secretsFlag } from '../core/level-flags.ts';
+import { isRangeUnchanged, splitForBackfill } from '../history/backfills.ts';
+import { hasWaitCapacity, tooManyDelayed, tooManyWaiting } from '../limits/backpressure.ts';
+import type { Command } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { EventRun, Refusal, RunOutcome } from '../model/intent.ts';
+import type { BatchRow } from '../model/queue-rows.ts';
+import { jobView, runView } from '../model/reader.ts';
+import { keys } from '../model/row-keys.ts';
+import { type JobRow, type NameRow, NEVER_MS, type RunRow } from '../model/rows.ts';
+import type { RunView } from '../model/views.ts';
+import { addToBatch, newBatch } from '../queue/batches.ts';
+import { postponeRun } from '../queue/delayed-runs.ts';
+import { acquireKey, runWithKey } from '../queue/run-keys.ts';
+import { isQueueBusy, queueKeyOfJob } from '../queue/serial-queues.ts';
+import { cancelActiveRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
+import { createRun } from './apply-runs.ts';
+
+type RunJob = Extract<Command, { type: 'run-job' }>;
+type RunJobs = Extract<Command, { type: 'run-jobs' }>;
+
+/** Each event adds a request row, so a large batch removes more expired rows than other entries do. */
+const EVENTS_PER_SWEEP = 50;
+
+/** One requested run. */
+interface RunRequest
+  extends Pick<RunJob, 'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent'> {
+  /** The request's scope, if the request contains only this run. */
+  readonly scope?: string;
+  readonly batch?: string;
+}
+
+export function runJob(applying: ApplyContext, command: RunJob): Applied {
+  const found = jobToRun(applying, command);
+  if ('result' in found) return found;
+  const outcome = submitRun(applying, found, { ...command, scope: command.request.scope });
+  if (outcome.type === 'refused') return { result: outcome, answer: outcome };
+  const { run, isRepeated } = outcome;
+  return {
+    result: { type: 'run', job: jobView(applying.state, found), run, ...(isRepeated === true ? { isRepeated } : {}) },
+    // An empty `callId` makes copies of this request report `isRepeated` too.
+    answer: { type: 'run', run: run.id, ...(isRepeated === true ? { callId: '' } : {}) },
+  };
+}
+
+/** Each run succeeds or fails independently. */
+export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
+  if (command.events !== undefined) return runEvents(applying, command, command.events);
+  const found = jobToRun(applying, command);
+  if ('result' in found) return found;
+  const { requestId, batch = newBatch(applying, found), isLast } = command;
+  // A repeated part has its remembered response, so this one belongs to a longer list with the same request id.
+  if (isAtLevel(applying.state, 10) && applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
+    return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
+  const runs = command.runs.map((run, place) =>
+    submitRun(applying, found, { ...run, batch, targets: [], requestId: `${requestId} ${place}` }),
+  );
+  const made = runs.filter((outcome) => outcome.type === 'run' && outcome.isRepeated !== true).length;
+  addToBatch(applying, batch, { made, isLast });
+  return appliedRuns(batch, runs);
+}
+
+/** Stops after the first event that is refused as overloaded, so that no later event overtakes it. */
+function runEvents(applying: ApplyContext, command: RunJobs, events: readonly EventRun[]): Applied {
+  const found = jobToRun(applying, { ...command, isEvent: true });
+  if ('result' in found) return found;
+  const runs: RunOutcome[] = [];
+  for (const [place, event] of events.entries()) {
+    if (place % EVENTS_PER_SWEEP === EVENTS_PER_SWEEP - 1) expireResponses(applying);
+    const outcome = runEvent(applying, found, event, `${command.request.callId} ${place}`);
+    runs.push(outcome);
+    if (outcome.type === 'refused' && outcome.code === 'overloaded') break;
+  }
+  return appliedRuns('', runs);
+}
+
+/** Uses the same request row as a `run-job` entry for this event, so duplicates are found across both. */
+function runEvent(applying: ApplyContext, row: JobRow, event: EventRun, callId: string): RunOutcome {
+  const { by, bodyHash: _bodyHash, ...requested } = event;
+  const { request } = callOf({ ...event, intent: { type: 'run-job', name: row.job.name } }, callId);
+  const repeated = storedResponse(applying.state, request);
+  if (repeated?.type === 'run') return { type: 'run', run: repeated.run, isRepeated: true };
+  if (repeated?.type === 'refused') return repeated;
+  const signed = { ...applying, signature: by === undefined ? {} : { by } };
+  const outcome = submitRun(signed, row, { ...requested, targets: [], isEvent: true, scope: request.scope });
+  if (outcome.type === 'run') storeResponse(applying, request, { type: 'run', run: outcome.run.id });
+  return outcome;
+}
+
+function appliedRuns(batch: string, runs: readonly RunOutcome[]): Applied {
+  const kept = runs.map((outcome) => (outcome.type === 'run' ? { ...outcome, run: outcome.run.id } : outcome));
+  return { result: { type: 'runs', batch, runs }, answer: { type: 'runs', batch, runs: kept } };
+}
+
+function jobToRun({ state }: ApplyContext, command: Pick<RunJob, 'name' | 'uid' | 'isEvent'>): JobRow | Applied {
+  const name = state.get<NameRow>(keys.name(command.name));
+  if (name === undefined) return refused('not-found', noSuch('job', command.name));
+  if (name.uid !== command.uid) throw new StaleCommand();
+  const row = jobRow(state, name.uid) as JobRow;
+  if (!row.job.disabled || !(command.isEvent === true || triggersOf(row.job).isScheduled)) return row;
+  const remedy = isAtLevel(state, 6) ? 'enable it first' : 'enable it with toggle';
+  return refused('not-found', `job '${command.name}' is disabled: ${remedy}`);
+}
+
+function submitRun(applying: ApplyContext, row: JobRow, requested: RunRequest): RunOutcome {
+  const { state, loggedMs } = applying;
+  const { isEvent = false, change, targets, scheduledAtMs } = requested;
+  const terms = isEvent
+    ? (requested.terms ?? optionsForEvent(row.job, change))
+    : scheduledAtMs === undefined
+      ? optionsForJob(applying, row.job, requested.terms)
+      : (requested.terms ?? {});
+  const [missing] = change === undefined && !isEvent ? requiredInputs(row.job.inputs) : [];
+  if (missing !== undefined) {
+    const message = `job '${row.job.name}' needs a value for its input ${missing}`;
+    return { type: 'refused', code: 'invalid', message };
+  }
+  const beginsMs = terms.atMs ?? loggedMs + (terms.delayMs ?? 0);
+  const known = terms.key === undefined ? undefined : runWithKey(applying, row.uid, terms.key);
+  const shared = known && deduplicate(applying, known, change, { terms, beginsMs });
+  if (shared !== undefined && 'type' in shared) return shared;
+  // An event that joins an existing run is not a duplicate.
+  if (shared !== undefined) return { type: 'run', run: shared, ...(isEvent ? {} : { isRepeated: true }) };
+
+  const { concurrencyKey: line = queueKeyOfJob(row.job) } = terms;
+  const isDelayed = beginsMs > loggedMs || (line !== undefined && isQueueBusy(state, row.uid, line));
+  const full = isDelayed || terms.keyForMs !== undefined ? tooManyDelayed(state) : undefined;
+  if (full !== undefined) return full;
+  if (!isDelayed && targets.length === 0 && !hasWaitCapacity(state)) return tooManyWaiting(state);
+  const checksOverlap = isEvent && !isDelayed;
+  if (checksOverlap && isForbidden(state, row))
+    return { type: 'refused', code: 'conflict', message: overlapMessage(row.job) };
+  const isQueued = checksOverlap && row.job.concurrency === 'replace' && prepareExclusiveRun(applying, row);
+  // Cancel last, so that a refused request cancels nothing.
+  if (terms.onSameKey === 'replace' && known !== undefined && 'type' in known) cancelActiveRun(applying, known);
+  return { type: 'run', run: runView(createRequestedRun(applying, row, requested, { terms, beginsMs, isQueued })) };
+}
+
+/** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
+export function runOnCreate(
+  applying: ApplyContext,
+  row: JobRow,
+  requested: Pick<RunRequest, 'requestId' | 'targets'>,
+): void {
+  const terms = optionsForJob(applying, row.job);
+  if (terms.key !== undefined && runWithKey(applying, row.uid, terms.key) !== undefined) return;
+  createRequestedRun(applying, row, requested, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
+}
+
+/** Applies the job's defaults. Its key is escaped like a caller's, so that it never equals a key of `run again`. */
+function optionsForJob({ state }: ApplyContext, job: Job, given?: EnqueueOptions): EnqueueOptions {
+  const key = isAtLevel(state, 10) ? storedKey(job.key) : job.key;
+  return withEnqueueDefaults(key === job.key ? job : { ...job, key }, given);
+}
+
+export function overlapMessage({ name }: Job): string {
+  return `the event starts no run of job '${name}': another one is open, and its concurrency is forbid`;
+}
+
+/** Events within the `gather` window share one delayed run. An event for a specific node (a reboot) is not gathered. */
+function optionsForEvent({ gatherMs }: Job, change: RunOverrides | undefined): EnqueueOptions {
+  if (gatherMs === null || change?.node !== undefined) return {};
+  return { delayMs: gatherMs, key: '', onSameKey: 'update' };
+}
+
+interface RunPlan {
+  readonly terms: EnqueueOptions;
+  readonly beginsMs: number;
+  /** The run waits for the runs that it replaces to end. */
+  readonly isQueued?: boolean;
+}
+
+/** Deduplicates a request against the run that holds its key. Returns undefined if a new run is required. */
+function deduplicate(
+  applying: ApplyContext,
+  known: RunRow | RunView,
+  change: RunOverrides | undefined,
+  { terms: { onSameKey = 'keep' }, beginsMs }: RunPlan,
+): RunView | Refusal | undefined {
+  const { state, signature } = applying;
+  const run = 'type' in known ? known : undefined;
+  if (onSameKey === 'keep') return run === undefined ? (known as RunView) : runView(run);
+  // Only a delayed run can be updated; a started run has already read its payload.
+  if (onSameKey === 'replace' || run?.state !== 'delayed') return undefined;
+  const isMerging = isAtLevel(state, 10);
+  const merged =
+    isMerging && change !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, change) : change;
+  if (typeof merged === 'string') {
+    const message = `run ${run.id} cannot be updated: ${merged}; use on_same_key replace instead`;
+    return { type: 'refused', code: 'conflict', message };
+  }
+  // A run waiting in a serial queue keeps its position.
+  const isPostponed = onSameKey === 'postpone' && run.beginsMs !== NEVER_MS;
+  if (isPostponed) postponeRun(applying, run, beginsMs);
+  const updates = merged === undefined ? {} : { change: merged, ...secretsFlag(state, merged) };
+  const isUpdated = isMerging && (isPostponed || merged !== undefined);
+  const updater = isUpdated && signature.by !== undefined ? { updatedBy: signature.by } : {};
+  return runView(patchRun(state, ...partsOfRun(run.id), { ...updates, ...updater }));
+}
+
+function createRequestedRun(
+  applying: ApplyContext,
+  row: JobRow,
+  requested: RunRequest,
+  { terms, beginsMs, isQueued }: RunPlan,
+): RunRow {
+  const { state } = applying;
+  const { change, scheduledAtMs, place, isEvent, requestId, targets, scope, batch } = requested;
+  const cause = isEvent === true ? CAUSE.event : scheduledAtMs === undefined ? CAUSE.hand : CAUSE.backfill;
+  if (place !== undefined && scheduledAtMs !== undefined) {
+    if (!isRangeUnchanged(state, row.uid, place)) throw new StaleCommand();
+    splitForBackfill(applying, row.uid, scheduledAtMs, place);
+  }
+  const { key, keyForMs, concurrencyKey: line, priority } = terms;
+  const origin = {
+    ...{ cause, key: requestId, scheduledAtMs: null, beginsMs },
+    ...(line === undefined ? {} : { line }),
+    ...(priority === undefined ? {} : { priority }),
+  };
+  const run = createRun(applying, row, origin, targets, isQueued);
+  if (key !== undefined) acquireKey(applying, run, { key, ...(keyForMs === undefined ? {} : { keyForMs }) });
+  const own = {
+    ...(change === undefined ? {} : { change, ...secretsFlag(state, change) }),
+    ...(scheduledAtMs === undefined ? {} : { scheduledAtMs }),
+    ...(place === undefined ? {} : { isFilling: true as const }),
+    ...(scope !== undefined && runRow(state, run).state === 'delayed' ? { request: scope } : {}),
+    ...(batch === undefined ? {} : { batch }),
+    ...(key === undefined ? {} : { key }),
+  };
+  return Object.keys(own).length === 0 ? runRow(state, run) : patchRun(state, ...partsOfRun(run), own);
+}

@@ -1,0 +1,169 @@
+/** Records finished executions, then schedules a retry or ends the run (`apply-ends.ts`). */
+
+import { type Finish, mayHaveStarted, NODE_STOPPED } from '../../../jobs/execution.ts';
+import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import { runsOnAllNodes } from '../../../jobs/placement/placement.ts';
+import { CAUSE } from '../../../jobs/run.ts';
+import { decideRetry, RETRIES_MADE_MAX } from '../../../jobs/runs/retry.ts';
+import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
+import { type ApplyContext, jobRow, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { resolveFire } from '../history/fires.ts';
+import { fireTimeOf } from '../history/triggers.ts';
+import { endOrphan } from '../limits/orphaned-units.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { RESTORED } from '../model/restore-types.ts';
+import { keys } from '../model/row-keys.ts';
+import type { ExecutionRow, JobRow, RunRow } from '../model/rows.ts';
+import { processOutput } from '../notifications/process-output.ts';
+import { watchWait } from '../notifications/sla-deadlines.ts';
+import { RESTART_MS, retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
+import { settleTarget } from './apply-ends.ts';
+import { DEPARTURE_REASONS } from './apply-expiries.ts';
+import { addWait } from './apply-runs.ts';
+
+export function finishExecution(applying: ApplyContext, reported: Finish): void {
+  const { state, events, loggedMs } = applying;
+  const parts = parseExecutionId(reported.execution);
+  if (parts === undefined) return lateFinish(applying, reported.execution);
+  const [uid, runKey] = partsOfRun(parts.run);
+  const key = keys.execution(uid, runKey, parts.ordinal, parts.attempt);
+  const row = state.get<ExecutionRow>(key);
+  const job = jobRow(state, uid);
+  if (job === undefined) endOrphan(state, parts.run, key, row, reported);
+  if (row === undefined || job === undefined || row.state !== 'assigned')
+    return lateFinish(applying, reported.execution);
+
+  const before = runRow(state, parts.run);
+  const finish = reclassifyFinish(state, before, reported);
+  state.put(key, {
+    ...row,
+    state: finish.outcome,
+    reason: finish.reason,
+    startedMs: finish.startedAtMs,
+    finishedMs: finish.finishedAtMs,
+    exitCode: finish.exitCode,
+    signal: finish.signal,
+    result: finish.result,
+    outputTail: finish.outputTail,
+    outputBytes: finish.outputBytes,
+    storedBytes: finish.storedBytes,
+  });
+  state.delete(keys.open(finish.execution));
+  // An execution that was cancelled before it started reports no start time.
+  const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
+  const run = { ...before, hasStarted: before.hasStarted || hasStarted };
+  const latenessMs =
+    run.scheduledAtMs === null || run.cause === CAUSE.backfill || finish.startedAtMs === null
+      ? null
+      : Math.max(0, finish.startedAtMs - run.scheduledAtMs);
+  events.push({
+    type: 'finished',
+    execution: finish.execution,
+    node: row.node,
+    outcome: finish.outcome,
+    latenessMs,
+    reason: finish.reason,
+  });
+  if (hasStarted && job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, run, key);
+  if (hasStarted) {
+    if (!wasCancelled(state, run, finish)) countOutcome(state, uid, finish);
+    const ledgerMs = fireTimeOf(run);
+    if (ledgerMs !== null) resolveFire(applying, uid, ledgerMs, { outcome: 'ran', reason: '', latenessMs });
+  }
+
+  const target = [parts.ordinal, parts.attempt] as const;
+  if (run.isStopped === true) return settleTarget(applying, run, hasStarted ? finish.outcome : 'cancelled', target);
+  if (finish.reason === RESTORED) return settleTarget(applying, run, finish.outcome, target);
+  const tries = row.tries + (hasStarted ? 1 : 0);
+  const retry = retryAfter(state, job, finish, reported, Math.max(1, tries));
+  if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target);
+  const isRetry = retry.type === 'retry';
+  const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
+  // A retry gets a new start deadline; a refused attempt keeps its existing one.
+  const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : reassignDeadlineMs(applying, run, row);
+  if (untilMs === null) return settleTarget(applying, run, 'refused', target);
+  state.put(keys.run(uid, runKey), run);
+  // In an all-nodes run, each target is pinned to its node.
+  const runsOnEveryNode =
+    finish.outcome !== 'lost' && runsOnAllNodes({ ...job.job, ...run.change }, state.meta.settings.defaultTargets);
+  const isPinned = runsOnEveryNode || (isRetry && retry.node === 'same');
+  const isDeparting = isPinned && tries === 0 && DEPARTURE_REASONS.has(finish.reason) && !isAtLevel(state, 9);
+  addWait(applying, {
+    run: parts.run,
+    ordinal: parts.ordinal,
+    fromMs,
+    ...(isDeparting ? { untilMs: Math.min(untilMs, loggedMs + RESTART_MS) } : waitDeadlines(applying, parts, untilMs)),
+    node: isPinned ? row.node : null,
+    ...(isRetry && retry.node === 'other' && !isPinned ? { avoid: row.node } : {}),
+    attempt: parts.attempt + 1,
+    tries,
+  });
+  if (isRetry) watchWait(applying, job, fromMs, untilMs);
+}
+
+/**
+ * A stopping node kills its executions and reports them as lost, for leaders below feature level 9. They are known to
+ * be dead, so they count as failed, or as cancelled if the run was being cancelled.
+ */
+function reclassifyFinish(state: State, { isStopped }: RunRow, reported: Finish): Finish {
+  if (reported.outcome !== 'lost' || reported.reason !== NODE_STOPPED || !isAtLevel(state, 9)) return reported;
+  return { ...reported, outcome: isStopped === true ? 'cancelled' : 'failed' };
+}
+
+function retryAfter(state: State, { job }: JobRow, finish: Finish, reported: Finish, attempt: number) {
+  if (finish.outcome === 'succeeded') return { type: 'none' } as const;
+  const { onLost, retry } = job;
+  const retries = isAtLevel(state, 2) ? Math.min(job.retries, RETRIES_MADE_MAX) : job.retries;
+  const { retryInMs } = isAtLevel(state, 9) ? finish : {};
+  const fields = { attempt, retries, onLost, retry, ...(retryInMs === undefined ? {} : { retryInMs }) };
+  const decided = decideRetry({ ...fields, outcome: finish.outcome });
+  // A job that retries only lost attempts also retries an attempt that its node killed on shutdown.
+  if (decided.type !== 'none' || finish.outcome !== 'failed') return decided;
+  return decideRetry({ ...fields, outcome: reported.outcome });
+}
+
+/** Returns the start deadline for reassigning a refused attempt, or null if it has passed. */
+function reassignDeadlineMs(applying: ApplyContext, run: RunRow, { tries, startByMs }: ExecutionRow): number | null {
+  const { loggedMs } = applying;
+  // A target that waited for its node to return gets the run's full deadline back.
+  const untilMs = tries > 0 ? startByMs : Math.max(startByMs, run.startByMs);
+  if (untilMs > loggedMs) return untilMs;
+  return tries === 0 && wouldCatchUp(applying, run) ? loggedMs + run.startByMs - run.createdMs : null;
+}
+
+/**
+ * Whether catch-up would start this run if it had not been assigned yet. If so, an order that arrived too late (no
+ * leader, or a partitioned node) gets a new deadline. See docs/internals/decisions/0020.
+ */
+function wouldCatchUp({ state, loggedMs }: ApplyContext, { id, cause, scheduledAtMs, createdMs }: RunRow): boolean {
+  const dueMs = cause === CAUSE.backfill ? createdMs : (scheduledAtMs ?? createdMs);
+  if (loggedMs - dueMs <= CATCH_UP_WINDOW_MS) return true;
+  const { cursorMs, nextMs } = statusRow(state, partsOfRun(id)[0]);
+  return scheduledAtMs === cursorMs && (nextMs === null || nextMs > loggedMs);
+}
+
+function wasCancelled(state: State, run: RunRow, { outcome }: Finish): boolean {
+  return outcome === 'cancelled' && run.isStopped === true && isAtLevel(state, 4);
+}
+
+/** As in Dkron, the counters count executions. Attempts that never started are not counted. */
+function countOutcome(state: State, uid: string, finish: Finish): void {
+  const status = statusRow(state, uid);
+  if (finish.outcome === 'succeeded') {
+    patchStatus(state, uid, { successCount: status.successCount + 1, lastSuccessMs: finish.finishedAtMs });
+  } else {
+    patchStatus(state, uid, { errorCount: status.errorCount + 1, lastErrorMs: finish.finishedAtMs });
+  }
+}
+
+function lateFinish(applying: ApplyContext, execution: string): void {
+  const { state, events } = applying;
+  state.meta = { ...state.meta, lateFinishes: state.meta.lateFinishes + 1 };
+  events.push({ type: 'late-finish', execution });
+}
+
+/** Exponential backoff, so that a node that refuses everything does not flood the log. */
+function reassignBackoffMs(refusals: number): number {
+  return Math.min(10_000, 50 * 2 ** Math.min(8, Math.max(0, refusals - 1)));
+}

@@ -1,0 +1,351 @@
+/** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
+import { executionIdOf, partsOfRun, runIdOf } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { hasUnits, ratesAllow } from '../../../jobs/placement/concurrency-limit.ts';
+import { CAUSE, type Cause, isRequestedCause, type NodeShortage } from '../../../jobs/run.ts';
+import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
+import {
+  type ApplyContext,
+  jobRow,
+  linkedRun,
+  patchRun,
+  patchStatus,
+  runRow,
+  statusRow,
+} from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { addTimer } from '../core/timers.ts';
+import { awaitsParents, parentRunsSince } from '../dependencies/parent-runs.ts';
+import { fireTimeOf } from '../history/triggers.ts';
+import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
+import type { AssignItem, Target } from '../model/command.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
+import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow, type RunRow, type WaitRow } from '../model/rows.ts';
+import { notifyStart } from '../notifications/run-notifications.ts';
+import { watchWait } from '../notifications/sla-deadlines.ts';
+import { placeAfterWait } from '../queue/busy-nodes.ts';
+import { wouldOverlap } from '../queue/overlaps.ts';
+import { activePauses, deferringPause } from '../queue/paused-runs.ts';
+import { isQueueBusy, joinQueue, queueKeyOfJob } from '../queue/serial-queues.ts';
+import { startByOf, waitDeadlines } from '../queue/start-deadlines.ts';
+
+/** What caused a run. `key` is the scheduled time, the request id or the parent's run id. */
+export type Origin =
+  | {
+      readonly cause: typeof CAUSE.schedule;
+      readonly key: number;
+      readonly scheduledAtMs: number;
+      readonly beginsMs?: number;
+    }
+  | UnscheduledOrigin;
+
+interface UnscheduledOrigin {
+  readonly cause: Exclude<Cause, typeof CAUSE.schedule>;
+  readonly key: string;
+  readonly scheduledAtMs: null;
+  readonly triggeredMs?: number;
+  /** The run is delayed until this time. Absent: no delay. */
+  readonly beginsMs?: number;
+  /** Concurrency key of its serial queue. Absent: the job's queue, if any. */
+  readonly line?: string;
+  /** A higher priority goes first among the job's waiting runs. */
+  readonly priority?: number;
+}
+
+/** Creates a run and returns its id. With `isQueued`, the run first waits for the job's other runs to end. */
+export function createRun(
+  applying: ApplyContext,
+  row: JobRow,
+  origin: Origin,
+  targets: readonly Target[],
+  isQueued = false,
+): string {
+  const { state, loggedMs, signature } = applying;
+  const { uid } = row;
+  const status = statusRow(state, uid);
+  const { ms: groupMs, ordinal: groupOrdinal } = nextGroup(status.groupMs, status.groupOrdinal, loggedMs);
+  const group = `${groupMs}${String(groupOrdinal).padStart(6, '0')}`;
+  const id = newRunId(applying, uid, origin, group);
+  const [, key] = partsOfRun(id);
+  const wanted: Pick<UnscheduledOrigin, 'line' | 'beginsMs' | 'priority'> = origin;
+  const { line = queueKeyOfJob(row.job) } = wanted;
+  const isBehind = line !== undefined && isQueueBusy(state, uid, line) && (wanted.beginsMs ?? 0) <= loggedMs;
+  const beginsMs = isBehind ? NEVER_MS : (wanted.beginsMs ?? 0);
+  const isDelayed = beginsMs > loggedMs;
+  const lacksUnits = !isDelayed && !hasUnits(state.limits, row.job.limits, loggedMs, targets.length);
+  const nodes = isDelayed || isQueued || lacksUnits ? null : openNodes(state, targets);
+  const count = nodes?.length ?? 0;
+  const startByMs = startByOf(applying, row, origin.scheduledAtMs, status.nextMs);
+  const head = linkedRun(state, uid, isDelayed ? status.delayedHead : status.openHead);
+  if (head !== null) patchRun(state, uid, head, { newer: key });
+  state.create(keys.run(uid, key), {
+    type: 'run',
+    id,
+    job: row.job.name,
+    cause: origin.cause,
+    state: isDelayed ? 'delayed' : nodes === null ? 'pending' : 'running',
+    reason: isQueued || isBehind ? 'overlap' : lacksUnits ? 'limit' : '',
+    scheduledAtMs: origin.scheduledAtMs,
+    createdMs: loggedMs,
+    finishedMs: null,
+    startByMs,
+    group,
+    targets: count,
+    openTargets: count,
+    succeeded: 0,
+    failed: 0,
+    cancelled: 0,
+    attempts: nodes === null ? 0 : 1,
+    hasStarted: false,
+    ...(origin.cause === CAUSE.schedule || origin.triggeredMs === undefined ? {} : { triggeredMs: origin.triggeredMs }),
+    ...(nodes === null ? {} : acquireUnits(applying, row.job, count)),
+    ...(isRequestedCause(origin.cause) ? signature : {}),
+    ...(isDelayed ? { beginsMs } : {}),
+    ...(line === undefined ? {} : { line }),
+    ...(wanted.priority === undefined ? {} : { priority: wanted.priority }),
+    newer: null,
+    older: head,
+  });
+  if (line !== undefined && (isBehind || !isDelayed)) joinQueue(state, runRow(state, id));
+  if (isDelayed) {
+    const delayed = { delayedRuns: status.delayedRuns + 1, delayedHead: key };
+    patchStatus(state, uid, { ...delayed, groupMs, groupOrdinal });
+    addTimer(applying, id, beginsMs);
+    return id;
+  }
+  patchStatus(state, uid, {
+    openRuns: status.openRuns + 1,
+    openHead: key,
+    backfills: status.backfills + (origin.cause === CAUSE.backfill ? 1 : 0),
+    queued: isQueued ? key : status.queued,
+    groupMs,
+    groupOrdinal,
+  });
+  if (nodes !== null) {
+    assignTargets(applying, id, nodes, { job: row.job, startByMs });
+    notifyStart(applying, row, id);
+  } else if (!isQueued) {
+    waitForSlot(applying, row, id, startByMs);
+  }
+  return id;
+}
+
+/** Lets the queued run wait for a slot, now that the job's other runs have ended. */
+export function releaseQueued(applying: ApplyContext, row: JobRow, key: string): void {
+  const { state } = applying;
+  patchStatus(state, row.uid, { queued: null });
+  startWaiting(applying, row, state.get<RunRow>(keys.run(row.uid, key)) as RunRow);
+}
+
+/** Starts the wait for a slot, with a fresh start deadline, for a run that was delayed or queued. */
+export function startWaiting(applying: ApplyContext, row: JobRow, { id, cause, scheduledAtMs }: RunRow): void {
+  const { state } = applying;
+  // The next scheduled run does not supersede a backfill.
+  const dueMs = cause === CAUSE.backfill && isAtLevel(state, 9) ? null : scheduledAtMs;
+  const startByMs = startByOf(applying, row, dueMs, statusRow(state, row.uid).nextMs);
+  const reason = hasUnits(state.limits, row.job.limits, applying.loggedMs) ? '' : 'limit';
+  patchRun(state, ...partsOfRun(id), { reason, startByMs });
+  waitForSlot(applying, row, id, startByMs);
+}
+
+function waitForSlot(applying: ApplyContext, job: JobRow, run: string, untilMs: number): void {
+  // `fromMs` lets a new leader restore the arrival order.
+  const fromMs = isAtLevel(applying.state, 3) ? applying.loggedMs : 0;
+  const row = runRow(applying.state, run);
+  const first = row.priority === undefined ? {} : { priority: row.priority };
+  const until = waitDeadlines(applying, { run, ordinal: null }, untilMs);
+  addWait(applying, { run, ordinal: null, fromMs, ...until, node: null, attempt: 1, tries: 0, ...first });
+  if (fireTimeOf(row) !== null) watchWait(applying, job, fromMs, untilMs);
+}
+
+/** Resumes the wait of a run that gave up its turn in a serial queue. `untilMs` is the time of the next check. */
+export function resumeWait(applying: ApplyContext, run: string, untilMs?: number): void {
+  const { state, events } = applying;
+  const { isBehind: _behind, ...before } = state.get<WaitRow>(keys.wait(run, null)) as WaitRow;
+  const { endMs = before.untilMs } = before;
+  const until = untilMs === undefined ? waitDeadlines(applying, before, endMs) : { untilMs, endMs };
+  const waiting = { ...before, ...until };
+  state.put(keys.wait(run, null), waiting);
+  patchRun(state, ...partsOfRun(run), { reason: '' });
+  events.push({ type: 'waiting', wait: waiting });
+}
+
+/**
+ * A scheduled time fires once, so it identifies its run. Other ids are derived from the entry's index and the run's group, which is
+ * unique within the job, and never from text that a caller supplies.
+ */
+function newRunId(applying: ApplyContext, uid: string, origin: Origin, group: string): string {
+  if (origin.cause === CAUSE.schedule) return runIdOf(uid, origin.cause, origin.key);
+  if (!isAtLevel(applying.state, 10)) return runIdBelowLevel10(applying, uid, origin);
+  return runIdOf(uid, origin.cause, `\0${applying.index} ${group}`);
+}
+
+/** Derived from the request id or the parent run. Two request ids can yield the same run id. */
+function runIdBelowLevel10({ state, index }: ApplyContext, uid: string, { cause, key }: UnscheduledOrigin): string {
+  const { openRuns, delayedRuns, finishedFirst, finishedNext } = statusRow(state, uid);
+  if (cause === CAUSE.parent || openRuns + delayedRuns + finishedNext === 0) return runIdOf(uid, cause, key);
+  const again = () => runIdOf(uid, cause, `${key} ${index}`);
+  if (finishedFirst > 0) return again();
+  const first = runIdOf(uid, cause, key);
+  return state.has(keys.run(...partsOfRun(first))) ? again() : first;
+}
+
+/** Applies one `assign` item: a whole waiting run, or the retry of one target. */
+export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
+  const { state, events } = applying;
+  const waiting = findWait(applying, item.run, item.ordinal);
+  if (waiting === undefined) return;
+  const { run, ordinal } = item;
+  const isWhole = ordinal === null;
+  const { targets, ...leftOut } = isWhole
+    ? placeAfterWait(state, run, item.targets)
+    : { targets: item.targets.slice(0, 1) };
+  const nodes = openNodes(state, targets);
+  const owner = jobRow(state, partsOfRun(run)[0]) as JobRow;
+  const { job } = owner;
+  const row = runRow(state, run);
+  const fitsLimits = isWhole ? hasUnits : ratesAllow;
+  const isBlocked =
+    !fitsLimits(state.limits, job.limits, applying.loggedMs, targets.length) ||
+    (isWhole && awaitsParents(state, owner, row));
+  if (
+    nodes === null ||
+    isBlocked ||
+    waiting.isBehind === true ||
+    isDeferredByPause(applying, run) ||
+    wouldOverlap(state, run)
+  ) {
+    events.push({ type: 'waiting', wait: waiting });
+    return;
+  }
+  endWait(applying, run, ordinal);
+  const { attempt, tries, untilMs, endMs = 0 } = waiting;
+  const [uid, key] = partsOfRun(run);
+  if (ordinal === null) {
+    const count = nodes.length;
+    const units = acquireUnits(applying, job, count);
+    const begun = { state: 'running', reason: '', targets: count, openTargets: count, attempts: attempt } as const;
+    const parents = row.needsSinceMs === undefined ? null : parentRunsSince(state, owner, row.needsSinceMs);
+    patchRun(state, uid, key, { ...begun, ...units, ...leftOut, ...(parents === null ? {} : { parents }) });
+    assignTargets(applying, run, nodes, { job, startByMs: row.startByMs });
+    return notifyStart(applying, owner, run);
+  }
+  chargeRateLimits(applying, job);
+  if (attempt > row.attempts) patchRun(state, uid, key, { attempts: attempt });
+  const startByMs = Math.max(untilMs, endMs);
+  assignTargets(applying, run, nodes, { job, startByMs, ordinal, attempt, tries });
+}
+
+/** A pause may have been committed since the leader chose the nodes. */
+function isDeferredByPause({ state, loggedMs }: ApplyContext, run: string): boolean {
+  return isAtLevel(state, 9) && deferringPause(state, run, activePauses(state, partsOfRun(run)[0], loggedMs)) !== null;
+}
+
+/** Returns the wait row. If it or its job is gone, emits `wait-ended` so that the leader drops the wait. */
+export function findWait(applying: ApplyContext, run: string, ordinal: number | null): WaitRow | undefined {
+  const { state, events } = applying;
+  const isJobKnown = jobRow(state, partsOfRun(run)[0]) !== undefined;
+  const waiting = isJobKnown ? state.get<WaitRow>(keys.wait(run, ordinal)) : undefined;
+  if (waiting === undefined) events.push({ type: 'wait-ended', run, ordinal });
+  return waiting;
+}
+
+interface Attempt {
+  readonly job: Job;
+  readonly startByMs: number;
+  /** These three are absent for a run's first assignment. */
+  readonly ordinal?: number;
+  readonly attempt?: number;
+  readonly tries?: number;
+}
+
+/** Assigns one target to each node, numbered from `ordinal`. */
+function assignTargets(applying: ApplyContext, run: string, nodes: readonly NodeRow[], wanted: Attempt): void {
+  const { state, loggedMs, events } = applying;
+  const { ordinal: first = 0, attempt = 1 } = wanted;
+  const [uid, key] = partsOfRun(run);
+  const blank = blankExecution(applying, wanted);
+  nodes.forEach(({ node, name, session }, position) => {
+    const ordinal = first + position;
+    const id = executionIdOf(run, ordinal, attempt);
+    if (attempt > 1 && isAtLevel(state, 9)) countAttempt(state, run, ordinal, attempt);
+    state.create(keys.execution(uid, key, ordinal, attempt), { ...blank, id, node, nodeName: name, session });
+    state.create(keys.open(id), { type: 'open', node, session, assignedMs: loggedMs });
+    events.push({ type: 'assigned', execution: id, node, session, term: state.meta.appliedTerm });
+  });
+}
+
+/** Template for all targets. It includes placeholder fields, because property order is part of a row's stored bytes. */
+function blankExecution(
+  { state, index, loggedMs }: ApplyContext,
+  { job, tries = 0, startByMs }: Attempt,
+): ExecutionRow {
+  return {
+    type: 'execution',
+    id: '',
+    node: '',
+    nodeName: '',
+    session: 0,
+    fence: index,
+    tries,
+    startByMs,
+    assignedMs: loggedMs,
+    ...(isAtLevel(state, 4) && tries < job.retries && isRetriedWhenLost(job, tries + 1) ? { isTriedAgain: true } : {}),
+    state: 'assigned',
+    reason: '',
+    startedMs: null,
+    finishedMs: null,
+    exitCode: null,
+    signal: null,
+    result: null,
+    outputTail: '',
+    outputBytes: 0,
+    storedBytes: 0,
+  };
+}
+
+/** Stores a target's attempt count on its first attempt. Single-target runs keep the count in the run row. */
+function countAttempt(state: State, run: string, ordinal: number, attempt: number): void {
+  if (runRow(state, run).targets === 1) return;
+  const key = keys.execution(...partsOfRun(run), ordinal, 1);
+  state.put(key, { ...(state.get<ExecutionRow>(key) as ExecutionRow), attempts: attempt });
+}
+
+export function addWait(applying: ApplyContext, row: Omit<WaitRow, 'type'>): void {
+  const { state, events } = applying;
+  const waiting: WaitRow = { type: 'wait', ...row };
+  state.create(keys.wait(row.run, row.ordinal), waiting);
+  state.meta = { ...state.meta, waits: state.meta.waits + 1 };
+  events.push({ type: 'waiting', wait: waiting });
+}
+
+export function endWait(applying: ApplyContext, run: string, ordinal: number | null): void {
+  const { state, events } = applying;
+  state.delete(keys.wait(run, ordinal));
+  state.meta = { ...state.meta, waits: state.meta.waits - 1 };
+  events.push({ type: 'wait-ended', run, ordinal });
+}
+
+/** Returns the targets' nodes, or null if there are none or any has since changed session or been drained. */
+function openNodes(state: State, targets: readonly Target[]): readonly NodeRow[] | null {
+  const nodes: NodeRow[] = [];
+  for (const { node, session } of targets) {
+    const row = state.get<NodeRow>(keys.node(node));
+    if (row?.isOpen !== true || row.session !== session || row.isDrained === true) return null;
+    nodes.push(row);
+  }
+  return nodes.length === 0 ? null : nodes;
+}
+
+function nextGroup(groupMs: number, ordinal: number, loggedMs: number): { ms: number; ordinal: number } {
+  if (loggedMs > groupMs) return { ms: loggedMs, ordinal: 0 };
+  return ordinal + 1 < 1_000_000 ? { ms: groupMs, ordinal: ordinal + 1 } : { ms: groupMs + 1, ordinal: 0 };
+}
+
+/** Stores the latest node shortage on a pending run, to explain a later miss. */
+export function recordNodeShortage(state: State, run: string, lack: NodeShortage | undefined): void {
+  const key = keys.run(...partsOfRun(run));
+  const row = lack === undefined ? undefined : state.get<RunRow>(key);
+  if (lack !== undefined && row?.state === 'pending') state.put(key, { ...row, lack });
+}

@@ -1,0 +1,65 @@
+/** Handles due timers: delayed runs start waiting for a slot, run keys are released and batches expire. */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { forbidsOverlap } from '../../../jobs/job.ts';
+import { CAUSE } from '../../../jobs/run.ts';
+import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
+import { contain, containUnlessSuspended } from '../core/quarantine.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { RESTORED } from '../model/restore-types.ts';
+import { keys } from '../model/row-keys.ts';
+import { NEVER_MS, type RunRow } from '../model/rows.ts';
+import { isBatch, onBatchTimer } from '../queue/batches.ts';
+import { endDelay, postponeRun } from '../queue/delayed-runs.ts';
+import { isKey, onKeyTimer } from '../queue/run-keys.ts';
+import { joinQueue } from '../queue/serial-queues.ts';
+import { endRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
+import { startWaiting } from './apply-runs.ts';
+
+/** A blocked run is rechecked after the longer of this and a tenth of its age, since each check costs an entry. */
+const RECHECK_MS = 1_000;
+const RECHECK_SHARE = 0.1;
+
+export function endDelays(applying: ApplyContext, ids: readonly string[]): void {
+  for (const id of ids) {
+    if (isBatch(id)) contain(applying, undefined, () => onBatchTimer(applying, id));
+    else
+      containUnlessSuspended(applying, partsOfRun(id)[0], () =>
+        (isKey(id) ? onKeyTimer : releaseDelayed)(applying, id),
+      );
+  }
+  applying.events.push({ type: 'delays-ended' });
+}
+
+/** Ends a run's delay. Two leaders may both propose this; the first wins. */
+function releaseDelayed(applying: ApplyContext, id: string): void {
+  const { state, loggedMs, events } = applying;
+  const [uid, key] = partsOfRun(id);
+  const job = jobRow(state, uid);
+  const run = state.get<RunRow>(keys.run(uid, key));
+  const atMs = run?.state === 'delayed' && job !== undefined ? (run.beginsMs ?? 0) : null;
+  if (job === undefined || run === undefined || atMs === null || atMs > loggedMs)
+    return void events.push({ type: 'later', id, atMs });
+  // The cluster that made the backup may have run it.
+  if (atMs <= (state.meta.restored?.untilMs ?? 0)) return endRun(applying, endDelay(applying, run), 'missed', RESTORED);
+  const recheckMs = loggedMs + Math.max(RECHECK_MS, Math.floor(RECHECK_SHARE * (loggedMs - run.createdMs)));
+  const isGathered = run.cause === CAUSE.event && run.change?.node === undefined;
+  // The run keeps gathering events meanwhile.
+  if (isGathered && isForbidden(state, job))
+    return postponeRun(applying, run, Math.max(loggedMs + (job.job.gatherMs ?? 0), recheckMs));
+  // A scheduled run is delayed if its job was edited during the jitter.
+  const isScheduled = run.cause === CAUSE.schedule && run.line === undefined;
+  if (isScheduled && forbidsOverlap(job.job) && statusRow(state, uid).queued !== null)
+    return postponeRun(applying, run, recheckMs);
+  // A run that was accepted into a queue waits for its turn there, even if its job has changed to `replace` since.
+  const isInQueue = run.line !== undefined && isAtLevel(state, 10);
+  const isReplacing = isGathered && !isInQueue && job.job.concurrency === 'replace';
+  if ((isScheduled || isReplacing) && prepareExclusiveRun(applying, job)) {
+    // Reread the row: cancelling a run may have changed this run's list neighbours.
+    endDelay(applying, runRow(state, id));
+    patchStatus(state, uid, { queued: key });
+    return void patchRun(state, uid, key, { reason: 'overlap' });
+  }
+  if (joinQueue(state, run)) return startWaiting(applying, job, endDelay(applying, run));
+  patchRun(state, uid, key, { reason: 'overlap', linedUpMs: loggedMs });
+  postponeRun(applying, run, NEVER_MS);
+}

@@ -1,0 +1,219 @@
+/**
+ * Deletes jobs. The name and schedule go immediately; runs and fires go in the same entry if they are few, and
+ * otherwise through later `purge` commands. Running attempts continue: their results are discarded, and only their
+ * units are tracked (`orphaned-units.ts`).
+ */
+import { executionIdOf } from '../../../jobs/ids.ts';
+import { isFinished } from '../../../jobs/run.ts';
+import { countCalendars } from '../cluster/calendars.ts';
+import { type ApplyContext, linkedRun, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
+import { contain, endQuarantine } from '../core/quarantine.ts';
+import { detachFromParent, orphanChildren } from '../dependencies/children.ts';
+import { ATTEMPTS_PER_ENTRY_MAX, attemptsOfTarget, isLarge } from '../history/large-run.ts';
+import { orphanUnits } from '../limits/orphaned-units.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
+import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow, RunRow } from '../model/rows.ts';
+import { takeChecks } from '../notifications/checks.ts';
+import { countInBatch } from '../queue/batches.ts';
+import { dropDelayed } from '../queue/delayed-runs.ts';
+import { releaseKey } from '../queue/run-keys.ts';
+import { dropQueue } from '../queue/serial-queues.ts';
+
+/** Approximate number of rows that one entry removes. */
+const REMOVED_PER_ENTRY = 200;
+
+export function removeJob(applying: ApplyContext, row: JobRow): void {
+  const { state, events } = applying;
+  const { uid } = row;
+  const status = statusRow(state, uid);
+  endQuarantine(applying, uid);
+  takeChecks(state, uid, () => true);
+  moveDue(applying, uid, status.nextMs, null);
+  detachFromParent(applying, row);
+  markSubjectsChanged(applying, row.job);
+  countCalendars(state, row.job, -1);
+  orphanChildren(applying, row.job.name, status.children);
+  state.delete(keys.name(row.job.name));
+  state.delete(keys.job(uid));
+  state.delete(keys.status(uid));
+  state.meta = { ...state.meta, jobs: state.meta.jobs - 1, namesIndex: applying.index };
+  // An earlier purge of ended runs may still be in progress.
+  const { finishedFirst, failedFirst = status.failedFirst } = state.get<PurgeRow>(keys.purge(uid)) ?? status;
+  state.put(keys.purge(uid), {
+    type: 'purge',
+    openHead: status.openHead,
+    ...(status.delayedHead === null ? {} : { delayedHead: status.delayedHead }),
+    finishedFirst,
+    finishedNext: status.finishedNext,
+    ...(status.failedNext === 0 ? {} : { failedFirst, failedNext: status.failedNext }),
+    fireHead: status.fireHead,
+    generation: status.generation,
+  });
+  // A job with inconsistent rows can still be deleted.
+  contain(applying, undefined, () => purge(applying, uid));
+  events.push({ type: 'job-deleted', uid, name: row.job.name, hasOpenRuns: status.openRuns > 0 });
+}
+
+/** Removes a bounded number of rows of a deleted job. */
+export function purge(applying: ApplyContext, uid: string): void {
+  const { state, events } = applying;
+  let row = state.get<PurgeRow>(keys.purge(uid));
+  if (row === undefined) return;
+  for (let removed = 0; removed < REMOVED_PER_ENTRY; ) {
+    const purged = purgeOne(applying, uid, row);
+    if (purged === null) return state.delete(keys.purge(uid));
+    row = purged.rest;
+    removed += purged.removed;
+  }
+  state.put(keys.purge(uid), row);
+  events.push({ type: 'purge-left', uid });
+}
+
+const ROWS_OF_DELAYED = 4;
+
+/** Performs one purge step, or returns null when done. `removed` estimates the number of rows. */
+function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: PurgeRow; removed: number } | null {
+  const { state } = applying;
+  if (row.openHead !== null) {
+    const part = shrinkLargeRun(applying, uid, row.openHead);
+    if (part > 0) return { rest: row, removed: part };
+    const run = dropRun(applying, uid, row.openHead);
+    if (run !== undefined) dropWaits(applying, run.id, run.targets);
+    return { rest: { ...row, openHead: run?.older ?? null }, removed: 1 + (run?.targets ?? 0) };
+  }
+  const { delayedHead, ...others } = row;
+  if (delayedHead !== undefined) {
+    if (linkedRun(state, uid, delayedHead) === null) return { rest: others, removed: 1 };
+    const run = state.get<RunRow>(keys.run(uid, delayedHead)) as RunRow;
+    releaseKey(applying, run);
+    dropQueue(state, run);
+    countInBatch(applying, run);
+    dropDelayed(applying, run);
+    return { rest: run.older === null ? others : { ...others, delayedHead: run.older }, removed: ROWS_OF_DELAYED };
+  }
+  if (row.finishedFirst < row.finishedNext) {
+    const listed = keys.finished(uid, row.finishedFirst);
+    const part = shrinkLargeRun(applying, uid, state.get<FinishedRow>(listed)?.run);
+    if (part > 0) return { rest: row, removed: part };
+    const run = dropListedRun(applying, uid, listed);
+    return { rest: { ...row, finishedFirst: row.finishedFirst + 1 }, removed: 1 + (run?.targets ?? 0) };
+  }
+  const { failedFirst = 0, failedNext = 0 } = row;
+  if (failedFirst < failedNext) {
+    const listed = keys.failed(uid, failedFirst);
+    const part = shrinkLargeRun(applying, uid, state.get<FinishedRow>(listed)?.run);
+    if (part > 0) return { rest: row, removed: part };
+    const run = dropListedRun(applying, uid, listed);
+    return { rest: { ...row, failedFirst: failedFirst + 1 }, removed: 1 + (run?.targets ?? 0) };
+  }
+  if (row.fireHead !== null) {
+    const fire = state.get<FireRow>(keys.fire(uid, row.fireHead));
+    state.delete(keys.fire(uid, row.fireHead));
+    return { rest: { ...row, fireHead: fire?.older ?? null }, removed: 1 };
+  }
+  if (row.generation > 0) {
+    state.delete(keys.generation(uid, row.generation));
+    return { rest: { ...row, generation: row.generation - 1 }, removed: 1 };
+  }
+  return null;
+}
+
+function dropWaits(applying: ApplyContext, run: string, targets: number): void {
+  for (const ordinal of [null, ...Array(targets).keys()]) dropWait(applying, run, ordinal);
+}
+
+function dropWait({ state, events }: ApplyContext, run: string, ordinal: number | null): void {
+  if (!state.has(keys.wait(run, ordinal))) return;
+  state.delete(keys.wait(run, ordinal));
+  state.meta = { ...state.meta, waits: state.meta.waits - 1 };
+  events.push({ type: 'wait-ended', run, ordinal });
+}
+
+/**
+ * Shrinks a run that is too large for one entry by removing attempts of its last target. Returns the rows removed, or 0
+ * if the rest fits. An active run that holds shared-limit units is removed whole, because its attempts must be counted
+ * together.
+ */
+function shrinkLargeRun(applying: ApplyContext, uid: string, key: string | undefined): number {
+  const { state } = applying;
+  const run = key === undefined ? undefined : state.get<RunRow>(keys.run(uid, key));
+  if (key === undefined || run === undefined || !isAtLevel(state, 9) || !isLarge(run)) return 0;
+  const isOpen = !isFinished(run.state);
+  if (isOpen && run.holds !== undefined) return 0;
+  const ordinal = run.targets - 1;
+  const attempts = attemptsOfTarget(state, run, ordinal);
+  const left = Math.max(0, attempts - ATTEMPTS_PER_ENTRY_MAX);
+  if (isOpen) {
+    dropWait(applying, run.id, ordinal);
+    state.delete(keys.open(executionIdOf(run.id, ordinal, attempts)));
+  }
+  for (let attempt = attempts; attempt > left; attempt -= 1) state.delete(keys.execution(uid, key, ordinal, attempt));
+  if (left === 0) state.put(keys.run(uid, key), { ...run, targets: ordinal });
+  else
+    state.put(keys.execution(uid, key, ordinal, 1), {
+      ...(state.get<ExecutionRow>(keys.execution(uid, key, ordinal, 1)) as ExecutionRow),
+      attempts: left,
+    });
+  return attempts - left + 1;
+}
+
+/** Defers the removal of a run to later `purge` entries. `number` is its position in the list. */
+export function deferToPurge(
+  { state, events }: ApplyContext,
+  uid: string,
+  list: 'finished' | 'failed',
+  number: number,
+): void {
+  const { finishedFirst, failedFirst } = statusRow(state, uid);
+  const known = state.get<PurgeRow>(keys.purge(uid));
+  const left = known ?? {
+    type: 'purge',
+    openHead: null,
+    finishedFirst,
+    finishedNext: finishedFirst,
+    failedFirst,
+    failedNext: failedFirst,
+    fireHead: null,
+    generation: 0,
+  };
+  state.put(keys.purge(uid), { ...left, [`${list}Next`]: number + 1 });
+  if (known === undefined) events.push({ type: 'purge-left', uid });
+}
+
+/** Removes an ended run and its executions, given its key in the finished or failed list. */
+export function dropListedRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
+  const { state } = applying;
+  const listed = state.get<FinishedRow>(key);
+  if (listed === undefined) return undefined;
+  state.delete(key);
+  return dropRun(applying, uid, listed.run);
+}
+
+/** Removes a run and all its executions, and returns the removed row. */
+function dropRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
+  const { state } = applying;
+  const run = state.get<RunRow>(keys.run(uid, key));
+  if (run === undefined) return undefined;
+  const isOpen = !isFinished(run.state);
+  const mayHold = isOpen && run.holds !== undefined && isAtLevel(state, 7);
+  let attempts = 0;
+  for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
+    // A target's attempts are numbered without gaps, and the targets of a run differ widely in how many they have.
+    for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
+      const execution = keys.execution(uid, key, ordinal, attempt);
+      if (!state.has(execution)) break;
+      state.delete(execution);
+      const open = keys.open(executionIdOf(run.id, ordinal, attempt));
+      if (mayHold && state.has(open)) attempts += 1;
+      else if (isOpen) state.delete(open);
+    }
+  }
+  if (isOpen) orphanUnits(state, run, attempts);
+  if (isOpen) releaseKey(applying, run);
+  if (isOpen) dropQueue(state, run);
+  if (isOpen) countInBatch(applying, run);
+  if (run.finishedMs !== null) state.delete(keys.ended(run.finishedMs, run.id));
+  state.delete(keys.run(uid, key));
+  return run;
+}

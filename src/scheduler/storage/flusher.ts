@@ -1,0 +1,143 @@
+/** Write-behind flushing: writes one synced batch at a time, and makes disk readers wait for their index. */
+import type { Reply } from '../../actors/actor.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { State } from '../state/core/state.ts';
+import type { JobRow, MetaRow } from '../state/model/rows.ts';
+import { type Changes, unflushedChanges } from './changes.ts';
+
+export type StoredAnswer =
+  | { readonly type: 'stored'; readonly index: number }
+  /** The reply to `read-job`; null if the job does not exist. */
+  | { readonly type: 'job'; readonly job: JobRow | null }
+  /** `no-leader` occurs only for linearizable reads. */
+  | { readonly type: 'unreadable'; readonly code: 'no-leader' | 'overloaded' };
+
+export interface FlusherOptions {
+  readonly state: State;
+  readonly clock: Clock;
+  /** Schedules a call of `flushDue`. */
+  readonly flushAfter: (delayMs: number) => void;
+  /** Schedules a call of `encode` in a separate turn. */
+  readonly encodeNext: () => void;
+  /** Must lead to a call of `flushed` unless there was an error. `changes` is null unless changes are followed. */
+  readonly onFlushed: (index: number, error: Error | null, changes: Changes | null) => void;
+}
+
+/**
+ * Minimum interval between flushes, unless a read is waiting. Frequently changed rows are then written once and
+ * short-lived rows never. After a crash, the log replays what was not flushed.
+ */
+const FLUSH_EVERY_MS = 1_000;
+/** This many dirty rows indicate a burst. Its rows will change again soon, so the flush waits longer. */
+const BURST_ROWS = 8_000;
+const BURST_FLUSH_MS = 3_000;
+/** This many dirty rows are flushed immediately. */
+const FLUSH_ROWS = 60_000;
+/** Rows encoded per turn: about 5 ms, during which heartbeats wait. */
+const ENCODED_PER_TURN = 1_000;
+/** Maximum unflushed rows, about 60 MB. */
+const UNFLUSHED_ROWS_MAX = 80_000;
+/** Maximum reads waiting for the disk. If it hangs, abandoned reads also stay until it responds. */
+const WAITING_MAX = 20_000;
+
+export class Flusher {
+  readonly #options: FlusherOptions;
+  #storedIndex: number;
+  #isFlushing = false;
+  #isFlushAsked = false;
+  #isHurried = false;
+  /** Whether to summarise each flush's changes. */
+  isFollowed = false;
+  /** The meta row of the last or current flush. */
+  #flushedMeta: MetaRow;
+  /** Monotonic start time of the last flush. */
+  #flushedMs = Number.NEGATIVE_INFINITY;
+  /** Waiting reads, sorted by index. */
+  readonly #waiting: { readonly index: number; readonly reply: Reply<StoredAnswer> }[] = [];
+
+  constructor(options: FlusherOptions) {
+    this.#options = options;
+    this.#storedIndex = options.state.meta.appliedIndex;
+    this.#flushedMeta = options.state.meta;
+  }
+
+  /** The last index on disk. */
+  get storedIndex(): number {
+    return this.#storedIndex;
+  }
+
+  get isFlushing(): boolean {
+    return this.#isFlushing;
+  }
+
+  /** Backpressure: applying pauses while too many rows are unflushed, which makes Raft slow down proposals. */
+  get isBehind(): boolean {
+    return this.#options.state.unflushed >= UNFLUSHED_ROWS_MAX;
+  }
+
+  /** Replies once this index is on disk. */
+  whenStored(index: number, reply: Reply<StoredAnswer>): void {
+    if (index <= this.#storedIndex) return reply({ type: 'stored', index: this.#storedIndex });
+    if (this.#waiting.length >= WAITING_MAX) return reply({ type: 'unreadable', code: 'overloaded' });
+    let position = this.#waiting.length;
+    while (position > 0 && (this.#waiting[position - 1]?.index ?? 0) > index) position -= 1;
+    this.#waiting.splice(position, 0, { index, reply });
+    this.flush();
+  }
+
+  /** Makes the next flush start as soon as the current one ends. */
+  hurry(): void {
+    this.#isHurried = true;
+  }
+
+  /** Writes the applied changes now, or schedules that. */
+  flush(): void {
+    const { state, clock, flushAfter, onFlushed } = this.#options;
+    const index = state.meta.appliedIndex;
+    if (this.#isFlushing || index === this.#storedIndex) return;
+    const nowMs = clock.monotonic();
+    const isHurried = this.#isHurried || this.#waiting.length > 0 || state.unflushed >= FLUSH_ROWS;
+    const fromMs = this.#flushedMs + (state.unflushed >= BURST_ROWS ? BURST_FLUSH_MS : FLUSH_EVERY_MS);
+    if (!isHurried && nowMs < fromMs) {
+      if (!this.#isFlushAsked) flushAfter(fromMs - nowMs);
+      this.#isFlushAsked = true;
+      return;
+    }
+    this.#flushedMs = nowMs;
+    this.#isFlushing = true;
+    this.#isHurried = false;
+    const changes = this.isFollowed ? unflushedChanges(state, this.#flushedMeta) : null;
+    this.#flushedMeta = state.meta;
+    state.beginFlush((error) => onFlushed(index, error, changes));
+    this.encode();
+  }
+
+  /** Continues encoding the current flush. */
+  encode(): void {
+    const { state, encodeNext } = this.#options;
+    if (state.encode(ENCODED_PER_TURN)) encodeNext();
+  }
+
+  /** Called when the `flushAfter` delay has passed. */
+  flushDue(): void {
+    this.#isFlushAsked = false;
+    this.flush();
+  }
+
+  flushed(index: number): void {
+    this.#isFlushing = false;
+    this.#follow(Math.max(this.#storedIndex, index));
+  }
+
+  /** Called after a snapshot has replaced the state. */
+  installed(index: number): void {
+    this.#follow(index);
+  }
+
+  #follow(storedIndex: number): void {
+    this.#storedIndex = storedIndex;
+    while (this.#waiting[0] !== undefined && this.#waiting[0].index <= storedIndex) {
+      this.#waiting.shift()?.reply({ type: 'stored', index: storedIndex });
+    }
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Opens the state at startup. A state that is corrupt or has diverged from the majority is replaced by an empty one,
+ * which is rebuilt from this server's log or from the leader (decision 0024).
+ *
+ *   corrupt or distrusted state ──► pointer file switches to an empty one ──► snapshot installed ──► old state removed
+ *
+ * The old state is kept until then because it may be the last copy. After a crash before the switch, the next start
+ * finds the same corrupt state; after it, an empty state like a new server's.
+ */
+import { CodedError, messageOf } from '../../base/errors.ts';
+import type { Log } from '../../base/telemetry.ts';
+import type { StateSource } from '../../raft/log/log-open.ts';
+import type { Disk } from '../../store/disk.ts';
+import { isCorruptionError } from '../../store/open-error.ts';
+import type { Storage } from '../../store/storage.ts';
+import { stateMeta } from './snapshot.ts';
+import {
+  type OpenedStorage,
+  openStateStorage,
+  pointToState,
+  readStateNames,
+  replaceWithEmptyState,
+} from './state-names.ts';
+import { findCorruption } from './verify.ts';
+
+export interface OpenedState extends OpenedStorage {
+  /** The state is empty and replaces an unusable one. */
+  readonly isAnew: boolean;
+}
+
+export interface OpeningOptions {
+  readonly disk: Disk;
+  readonly log: Log;
+  /** Called only if the state is unusable. */
+  readonly findSource: () => Promise<StateSource>;
+}
+
+/** Throws `directory-unusable` if the state is unusable and cannot be rebuilt. */
+export async function openVerifiedState({ disk, log, findSource }: OpeningOptions): Promise<OpenedState> {
+  const names = await readStateNames(disk);
+  const { storage, fault } = await openAndVerify(disk, names.name);
+  if (fault === null) {
+    // The state was rebuilt from the log without a snapshot, so the old one can go.
+    if (names.kept !== null && stateMeta(storage).index > 0) await pointToState(disk, names.name);
+    return { ...names, storage, isAnew: false };
+  }
+  await storage?.close();
+  const found = `the state in ${disk.label}/${names.name} cannot be used: ${fault}`;
+  const source = await findSource();
+  if (source === 'nobody') throw unrecoverableError(found);
+  const fresh = await replaceWithEmptyState(disk, names, source === 'log');
+  const from =
+    fresh.kept === null
+      ? 'Rebuilding it from the local log'
+      : `Rebuilding it from the leader, and ${disk.label}/${fresh.kept} is kept until then`;
+  log.warn(`${found}. ${from}. Check the disk`);
+  await clearDistrust(disk);
+  return { ...fresh, isAnew: true };
+}
+
+type Verified =
+  | { readonly storage: Storage; readonly fault: null }
+  | { readonly storage: Storage | null; readonly fault: string };
+
+async function openAndVerify(disk: Disk, name: string): Promise<Verified> {
+  const distrust = await whyDistrusted(disk, name);
+  if (distrust !== null) return { storage: null, fault: distrust };
+  try {
+    const { storage } = await openStateStorage(disk);
+    return { storage, fault: await findCorruption(disk, name, storage) };
+  } catch (error) {
+    if (!isCorruptionError(error)) throw error;
+    return { storage: null, fault: messageOf(error) };
+  }
+}
+
+function unrecoverableError(found: string): CodedError {
+  return new CodedError(
+    'directory-unusable',
+    `${found}. The log cannot make it anew, since it lacks entries, and no other servers can give it. Look at the disk, and ` +
+      'restore the whole directory from a backup',
+  );
+}
+
+/** Marker file with the name of a state that must not be used again, and the reason. */
+const DISTRUST_FILE = 'distrusted-state';
+
+export function distrustState(disk: Disk, name: string, why: string): Promise<void> {
+  return disk.replaceFile(DISTRUST_FILE, Buffer.from(`${name}\n${why}`));
+}
+
+/** Returns why this state must not be used, or null if it may. */
+export async function whyDistrusted(disk: Disk, name: string): Promise<string | null> {
+  const noted = await disk.readFile(DISTRUST_FILE);
+  if (noted === undefined || noted.length === 0) return null;
+  const [distrusted, why = ''] = Buffer.from(noted).toString('utf8').split('\n');
+  if (distrusted === name) return why;
+  // A stale marker: the process crashed after replacing that state and before clearing the file.
+  await clearDistrust(disk);
+  return null;
+}
+
+/** Clears the marker. This must happen before a snapshot is installed, which may reuse the name. */
+function clearDistrust(disk: Disk): Promise<void> {
+  return disk.replaceFile(DISTRUST_FILE, new Uint8Array());
+}

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
+import { jobView, NOW_MS } from './fake-backend.ts';
+import { at, setup } from './http-transport.ts';
+
+function withCalendar() {
+  const world = setup();
+  const { backend } = world;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const row: RecordRow<'calendar'> = {
+    ...{ type: 'record', name: 'feasts', value: { closed: ['12-25'] } },
+    ...{ createdMs: NOW_MS, modifiedMs: NOW_MS },
+  };
+  backend.calendars = async () => [row];
+  return world;
+}
+
+test('two versions of a calendar are two requests, though they come under one request id', async () => {
+  const { call, backend } = withCalendar();
+  const headers = { 'idempotency-key': 'one' };
+
+  for (const closed of [['12-24'], ['12-25'], ['12-25']])
+    assert.equal((await call('PUT', '/v1/calendars/feasts', { closed }, headers)).status, 200);
+
+  const [first, second, repeat] = backend.submissions.map(({ bodyHash }) => bodyHash);
+  assert.notEqual(first, second);
+  assert.equal(second, repeat);
+});
+
+test('a calendar stays that a job names which another server has just put', async () => {
+  const { call, backend } = withCalendar();
+  backend.catchUp = async () => void backend.stored.set('a', jobView('a'));
+
+  const { status, json } = await call('DELETE', '/v1/calendars/feasts');
+
+  assert.deepEqual([status, backend.submissions], [409, []]);
+  assert.match(String(at(json, 'detail')), /such as a: change these first/);
+});

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { missedKinds, past, runStates } from '../../src/api/query-parsers.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { UTC } from '../../src/jobs/schedule/time/zone.ts';
+
+const ZONES = createIntlZones();
+
+for (const [text, zone, now, expected] of [
+  ['today', 'UTC', '2026-12-22T03:00Z', '2026-12-22T00:00Z'],
+  ['yesterday', 'UTC', '2026-12-22T03:00Z', '2026-12-21T00:00Z'],
+  ['Yesterday 22:00', 'Europe/Berlin', '2026-12-21T23:30Z', '2026-12-21T21:00Z'],
+  ['yesterday 9:30', 'UTC', '2026-03-01T00:00Z', '2026-02-28T09:30Z'],
+  // These clocks went from 23:59 to 01:00.
+  ['today', 'America/Havana', '2026-03-08T18:00Z', '2026-03-08T05:00Z'],
+  ['yesterday', 'America/Havana', '2026-03-09T18:00Z', '2026-03-08T05:00Z'],
+] as const) {
+  test(`${text} begins at ${expected} if it is ${now} and the clock is that of ${zone}`, () => {
+    const clock = { nowMs: Date.parse(now), zone: ZONES.table(zone) ?? UTC };
+
+    const atMs = past.read(text)?.(clock);
+
+    assert.equal(atMs, Date.parse(expected));
+  });
+}
+
+test('a day with a time that no clock shows is refused', () => {
+  assert.deepEqual([past.read('yesterday 25:00'), past.read('yesterdays')], [undefined, undefined]);
+});
+
+test('each word of a list is read, in any letter case, and no other', () => {
+  for (const [kind, words] of [
+    [missedKinds, 'paused,skipped,restored'],
+    [runStates, 'delayed,pending,running,succeeded,partially-failed,failed,cancelled,missed'],
+  ] as const) {
+    assert.deepEqual(kind.read(words), words.split(','));
+    assert.deepEqual(kind.read(words.toUpperCase()), words.split(','));
+    assert.equal(kind.read(`${words},lost`), undefined);
+  }
+});

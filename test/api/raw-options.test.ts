@@ -1,0 +1,89 @@
+/** What is passed on to an executor stays as it was written. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readFunctionOptions } from '../../src/jobs/options/function-options.ts';
+import { WRITTEN_INPUT } from '../../src/jobs/values/raw-input.ts';
+import { setup } from './http-transport.ts';
+
+const INPUT = '{"id":12345678901234567890,"10":1.0,"2":1e400,"list":[0.10,"1.0"]}';
+
+function jobText(input: string, field = 'executor_config'): string {
+  return `{"name": "rows", "schedule": "@daily", "targets": 1, "executor": "function",
+    "${field}": {"module": "rows.mjs", "input": ${input}}}`;
+}
+
+test("a function's input comes back, and to its executor, as it was written", async () => {
+  const { call, backend } = setup();
+
+  for (const text of [jobText(INPUT), jobText(INPUT.replaceAll(',', ' ,\n  ')), jobText(INPUT, 'Executor_Config')]) {
+    const put = await call('POST', '/v1/jobs', text);
+    const read = await call('GET', '/v1/jobs/rows');
+
+    for (const { text: answer } of [put, read]) assert.ok(answer.includes(`"input":${INPUT}}`), answer);
+    assert.equal(put.headers['carillon-warning'], undefined);
+    const options = readFunctionOptions(backend.stored.get('rows')?.job.executorConfig ?? {});
+    assert.equal(options.type === 'options' && options.options.input, INPUT);
+  }
+});
+
+test('each job of a list keeps its own input', async () => {
+  const { call } = setup();
+
+  await call('PUT', '/v1/jobs', `[${jobText('1.0').replace('rows', 'a')}, ${jobText(INPUT).replace('rows', 'b')}]`);
+
+  assert.match((await call('GET', '/v1/jobs/a')).text, /"input":1\.0\}/);
+  assert.ok((await call('GET', '/v1/jobs/b')).text.includes(INPUT));
+});
+
+test('an input that JavaScript writes as it was is stored alone', async () => {
+  const { call, backend } = setup();
+
+  await call('POST', '/v1/jobs', jobText('{ "rows": 4, "name": "\\u00e9" }'));
+
+  assert.deepEqual(backend.stored.get('rows')?.job.executorConfig, {
+    module: 'rows.mjs',
+    input: { rows: 4, name: 'é' },
+  });
+});
+
+test('an input that a client of an earlier build has changed counts, and not the text beside it', () => {
+  const config = { module: 'rows.mjs', input: { id: 7 }, [WRITTEN_INPUT]: '{"id":12345678901234567890}' };
+
+  const read = readFunctionOptions(config);
+
+  assert.equal(read.type === 'options' && read.options.input, '{"id":7}');
+});
+
+test('numbers among variables have the digits that were written', async () => {
+  const { call, backend } = setup();
+  const config = '{"command": "date", "env": {"VERSION": 1.10, "GUILD": 123456789012345678, "PORT": 80}}';
+
+  await call('POST', '/v1/jobs', `{"name":"a","schedule":"@daily","executor":"shell","executor_config":${config}}`);
+
+  const { env } = backend.stored.get('a')?.job.executorConfig ?? {};
+  assert.equal(env, 'VERSION=1.10,GUILD=123456789012345678,PORT=80');
+});
+
+test('a number in the place of a text has the digits that were written', async () => {
+  const { call, backend } = setup();
+  const config = '{"method": "POST", "url": "http://127.0.0.1/", "expectCode": 200, "body": 12345678901234567890}';
+
+  await call('POST', '/v1/jobs', `{"name":"a","schedule":"@daily","executor":"http","executor_config":${config}}`);
+
+  const { body, expectCode } = backend.stored.get('a')?.job.executorConfig ?? {};
+  assert.deepEqual([body, expectCode], ['12345678901234567890', '200']);
+});
+
+test('a whole number that a program has written with a point or an exponent is read as one', async () => {
+  const { call, backend } = setup();
+  const config = '{"method": "GET", "url": "http://127.0.0.1/", "expectCode": 200.0, "timeout": 3e1}';
+
+  const put = await call(
+    'POST',
+    '/v1/jobs',
+    `{"name":"a","schedule":"@daily","executor":"http","executor_config":${config}}`,
+  );
+
+  const { expectCode, timeout } = backend.stored.get('a')?.job.executorConfig ?? {};
+  assert.deepEqual([put.status, expectCode, timeout], [201, '200', '30']);
+});

@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { SILENCE_MS } from '../../src/api/transports/http-streams.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { until } from '../helpers/dev-node.ts';
+import { jobView, NOW_MS, runView } from './fake-backend.ts';
+import { at, setup } from './http-transport.ts';
+
+/** A door on a real port, whose runs of the job `a` last until `end`. */
+async function waitForRun(query = '', path = '/v1/jobs/a/run', body = '') {
+  const clock = new VirtualClock(NOW_MS);
+  const { backend, door } = setup({ clock });
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
+  for (const name of ['a', '_exec']) backend.stored.set(name, jobView(name));
+  let end = (): void => {};
+  backend.gate = new Promise((resolve) => {
+    end = resolve;
+  });
+  const url = await door.listen({ host: '127.0.0.1', port: 0 });
+  after(() => {
+    door.instance.server.closeAllConnections();
+    return door.instance.close();
+  });
+  const client = new AbortController();
+  const answer = fetch(`${url}${path}${query}`, { method: 'POST', body, signal: client.signal });
+  answer.catch(() => {});
+  await until('the run has begun', async () => backend.submissions[0]);
+  return { clock, backend, answer, client, end: () => end() };
+}
+
+test('who waits long for a run gets the head of the answer soon, then blanks, then the run', async () => {
+  const { clock, answer, end } = await waitForRun('?pretty&color=red');
+
+  clock.advance(SILENCE_MS);
+  const response = await answer;
+  clock.advance(3 * SILENCE_MS);
+  end();
+  const text = await response.text();
+
+  assert.deepEqual([response.status, response.headers.get('location')], [200, '/v1/jobs/a']);
+  assert.match(response.headers.get('content-type') ?? '', /^application\/json/);
+  assert.match(response.headers.get('carillon-warning') ?? '', /color/);
+  assert.match(text, /^ {4}\{\n {4}"/);
+  assert.equal(at(JSON.parse(text), 'run.state'), 'succeeded');
+  assert.equal(clock.pending, 0);
+});
+
+test('who waits long for a line gets signs of life too', async () => {
+  const { clock, answer, end } = await waitForRun('', '/v1/exec', '{"command": "uptime"}');
+
+  clock.advance(SILENCE_MS);
+  const response = await answer;
+  end();
+
+  assert.deepEqual([response.status, response.headers.get('location')], [200, '/v1/jobs/_exec']);
+  assert.equal(at(await response.json(), 'run.state'), 'succeeded');
+});
+
+test('who waits long for a run to stop gets signs of life too', async () => {
+  const { clock, backend, answer, end } = await waitForRun('', '/v1/runs/0-2a-hrun0/stop');
+
+  clock.advance(SILENCE_MS);
+  const response = await answer;
+  backend.finished.set('0-2a-hrun0', { run: runView('0-2a-hrun0', { state: 'cancelled' }), executions: [], job: null });
+  end();
+
+  assert.deepEqual([response.status, response.headers.get('location')], [200, null]);
+  assert.equal(at(await response.json(), 'run.state'), 'cancelled');
+});
+
+test('where a long wait runs out the answer says how the run stands then', async () => {
+  const { clock, backend, answer, end } = await waitForRun();
+  backend.waitAnswer = { type: 'failed', code: 'deadline', message: 'it has not ended' };
+  backend.run = async (id) => ({ run: runView(id, { state: 'running' }), executions: [], job: null, index: 1 });
+
+  clock.advance(SILENCE_MS);
+  const response = await answer;
+  clock.advance(60 * 60_000);
+  end();
+
+  assert.equal(response.status, 200);
+  assert.equal(at(await response.json(), 'run.state'), 'running');
+});
+
+test('a client that says how long it waits gets nothing before the answer, whose status tells whether that was enough', async () => {
+  const { clock, backend, answer, end } = await waitForRun('?timeout=10m');
+  backend.waitAnswer = { type: 'failed', code: 'deadline', message: 'it has not ended' };
+
+  clock.advance(10 * SILENCE_MS);
+  end();
+  const response = await answer;
+
+  assert.equal(response.status, 202);
+  assert.match(await response.text(), /^\{/);
+});
+
+test('nothing is sent to a client that has gone', async () => {
+  const { clock, answer, client } = await waitForRun();
+  clock.advance(SILENCE_MS);
+  await answer;
+
+  client.abort();
+
+  await until('no timer is left', async () => (clock.pending === 0 ? true : undefined));
+});

@@ -1,0 +1,100 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  diskSpaceCheck,
+  leaderCheck,
+  type Reachability,
+  serversCheck,
+  stateCheck,
+} from '../../src/api/backend/state-checks.ts';
+import { warningsOf } from '../../src/api/health-checks.ts';
+import { DiskReader } from '../../src/api/reads/disk-reader.ts';
+import { EMPTY_META } from '../../src/scheduler/state/core/state.ts';
+import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { MetaRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import type { Storage } from '../../src/store/storage.ts';
+
+const VOTERS = ['n1', 'n2', 'n3'];
+
+test('without a leader the check says what an operator can do about it', () => {
+  const heard = (...nodes: readonly string[]) => textOf(new Set(nodes));
+
+  assert.equal(heard('n1', 'n2'), 'no leader is known: an election takes about a second');
+  assert.equal(
+    heard('n1'),
+    'no leader is known: it takes 2 of 3 servers to elect a leader, and nothing is heard of name-of-n2, name-of-n3',
+  );
+  assert.match(
+    textOf(new Set(VOTERS), { isWounded: true }),
+    /: the log of this server has lost entries, so it gives no vote until/,
+  );
+  assert.equal(
+    textOf(new Set(VOTERS), { silentVoters: ['n2', 'n3'] }),
+    'no leader is known: it takes 2 of 3 servers to elect a leader, and name-of-n2, name-of-n3 did not answer the last election: look at the log and the disk there',
+  );
+  assert.equal(
+    textOf(new Set(VOTERS), { silentVoters: ['n3'] }),
+    'no leader is known: an election takes about a second',
+  );
+  assert.equal(textOf('nats:4222'), 'no leader is known: NATS at nats:4222 does not answer');
+});
+
+test('a server that has a leader warns of those that it does not hear, and says when none may follow them', () => {
+  const reader = new DiskReader(() => ({ get: () => undefined }) as unknown as Storage);
+  const voters = ['a', 'b', 'c', 'd', 'e'];
+  const warnings = (heard: Reachability['heard']) => {
+    const hearing = { voters, heard, standing: null };
+    return warningsOf([leaderCheck(reader, 'a', hearing), serversCheck(reader, hearing)]);
+  };
+
+  assert.deepEqual(warnings(new Set('abcde')), []);
+  assert.deepEqual(warnings(new Set('abce')), ['servers: nothing is heard of d']);
+  assert.deepEqual(warnings(new Set('ace')), [
+    'servers: nothing is heard of b, d; if one more server fails, no job fires',
+  ]);
+  assert.deepEqual(warnings('nats:4222'), []);
+});
+
+test('a server without a state is not ready, and one that takes a backup is, and says that nothing runs', () => {
+  const withMeta = (meta: MetaRow | undefined) => {
+    const get = () => (meta === undefined ? undefined : encodeRow(meta));
+    return stateCheck(new DiskReader(() => ({ get }) as unknown as Storage), Date.UTC(2026, 0, 1));
+  };
+  const begun = { ...EMPTY_META, appliedIndex: 1 };
+  const restoring = withMeta({ ...begun, restoring: { backup: 'b1', after: '', rows: 0 } });
+
+  assert.deepEqual(
+    [undefined, EMPTY_META, begun].map((meta) => withMeta(meta).isOk),
+    [false, false, true],
+  );
+  assert.equal(restoring.isOk, true);
+  assert.match(restoring.detail, /a backup is being restored, and the cluster changes and runs nothing/);
+});
+
+test('with too little room a server stays ready and says it, and an agent that takes no work is not ready', () => {
+  const servers = [{ name: 's1', freeBytes: 40 * 2 ** 20 }];
+  const meta = encodeRow({ type: 'meta', shortage: { isScarce: true, servers } } as unknown as MetaRow);
+  const reader = new DiskReader(() => ({ get: () => meta }) as unknown as Storage);
+  const own = { freeBytes: 40 * 2 ** 20, isScarce: true };
+
+  assert.deepEqual(diskSpaceCheck(reader, own), {
+    name: 'disk',
+    isOk: true,
+    detail: '40 MiB free, no work starts here; the cluster takes no new jobs and runs (free: s1: 40 MiB)',
+  });
+  assert.deepEqual(diskSpaceCheck(null, own), {
+    name: 'disk',
+    isOk: false,
+    detail: '40 MiB free, no work starts here',
+  });
+  assert.equal(diskSpaceCheck(null, { ...own, isScarce: false }).isOk, true);
+  assert.deepEqual(diskSpaceCheck(null, null), { name: 'disk', isOk: true, detail: '' });
+});
+
+function textOf(heard: ReadonlySet<string> | string, standing: Reachability['standing'] = null): string {
+  const rows = new Map(VOTERS.map((node) => [keys.node(node), { type: 'node', node, name: `name-of-${node}` }]));
+  const get = (key: string) => encodeRow(rows.get(key) as NodeRow);
+  const reader = new DiskReader(() => ({ get }) as unknown as Storage);
+  return leaderCheck(reader, null, { voters: VOTERS, heard, standing }).detail;
+}

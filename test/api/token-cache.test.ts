@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TokenCache } from '../../src/api/access/token-cache.ts';
+import type { ChangeListener } from '../../src/api/reads/change-feed.ts';
+import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
+
+test('tokens are read again after a change of tokens or of the whole state, and not while many jobs run', async () => {
+  let [reads, recordsIndex] = [0, 7];
+  let tell: ChangeListener = () => {};
+  const tokens = new TokenCache({
+    tokens: async () => {
+      reads += 1;
+      return [];
+    },
+    recordsIndex: () => recordsIndex,
+    listen: (listener) => {
+      tell = listener;
+      return () => {};
+    },
+    catchUp: async () => {},
+  });
+  const readsAfter = async (changes: Partial<typeof ALL_CHANGED>) => {
+    tell({ jobs: [], nodes: false, cluster: false, ...changes }, 8);
+    await tokens.look('hash');
+    return reads;
+  };
+  await tokens.look('hash');
+
+  assert.equal(await readsAfter({ jobs: 'all' }), 1);
+  assert.equal(await readsAfter({ jobs: 'all', cluster: true }), 1);
+  recordsIndex = 8;
+  assert.equal(await readsAfter({ cluster: true }), 2);
+  assert.equal(await readsAfter(ALL_CHANGED), 3);
+});

@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dispatchRequest } from '../../src/api/dispatch.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { NOW_MS, operationOf } from './fake-backend.ts';
+import { at, type Setup, setup } from './http-transport.ts';
+
+const LEVEL_8 = { known: [], waiting: [], level: { featureLevel: 8 } };
+
+function door(): Setup & { readonly clock: VirtualClock } {
+  const clock = new VirtualClock(NOW_MS);
+  const made = setup({ clock });
+  made.backend.knownServers = LEVEL_8;
+  return { ...made, clock };
+}
+
+async function make({ call }: Setup, name: string, fields: object): Promise<{ readonly authorization: string }> {
+  const made = await call('POST', `/v1/tokens/${name}`, fields);
+  assert.equal(made.status, 201, made.text);
+  return { authorization: `Bearer ${String(at(made.json, 'token'))}` };
+}
+
+for (const [field, fields] of [
+  ['role', {}],
+  ['role', { role: 'vewer' }],
+  ['role', { role: 'admin', jobs: ['a'] }],
+  ['job', { role: 'viewer', job: ['a'] }],
+  ['jobs', { role: 'viewer', jobs: [] }],
+  ['jobs', { role: 'viewer', jobs: ['a', 'Backup'] }],
+  ['jobs', { role: 'viewer', jobs: { a: 'b' } }],
+  ['labels', { role: 'viewer', labels: {} }],
+  ['labels', { role: 'viewer', labels: 'team=db' }],
+  ['labels', { role: 'viewer', labels: { team: 7 } }],
+  ['nodes', { role: 'viewer', nodes: { role: 'db:2' } }],
+  ['nodes.role', { role: 'viewer', nodes: { role: '!db' } }],
+  ['su', { role: 'viewer', su: ['a b'] }],
+  ['expires', { role: 'viewer', expires: '2001-01-01T00:00:00Z' }],
+  ['expires', { role: 'viewer', expires: 90 }],
+] as const) {
+  test(`a token with ${JSON.stringify(fields)} is not made, rather than one that may do more`, async () => {
+    const { call, backend } = door();
+
+    const reply = await call('POST', '/v1/tokens/x', fields);
+
+    assert.equal(reply.status, 400);
+    assert.equal(at(reply.json, 'errors.0.field'), field, reply.text);
+    assert.deepEqual(backend.submissions, []);
+  });
+}
+
+test('a token says what it may do, and only its hash is kept', async () => {
+  const setup = door();
+  const { call, backend } = setup;
+  const limits = { jobs: ['backup-*'], labels: { team: 'db' }, nodes: { role: 'db' }, su: ['postgres'] };
+
+  const headers = await make(setup, 'deploy', { role: 'Runner', ...limits, jobs: 'backup-*', expires: '1d' });
+  const me = await call('GET', '/v1/whoami', undefined, headers);
+
+  const expires_at = '2026-11-26T12:00:00Z';
+  assert.deepEqual(me.json, { name: 'deploy', token: 'deploy', role: 'runner', ...limits, expires_at });
+  const secret = headers.authorization.slice('Bearer '.length);
+  assert.ok(!JSON.stringify([backend.submissions, [...backend.records]]).includes(secret));
+  assert.ok(!(await call('GET', '/v1/tokens')).text.includes(secret));
+});
+
+test('a token stops when it expires', async () => {
+  const setup = door();
+  const headers = await make(setup, 'short', { role: 'viewer', expires: '1h' });
+
+  setup.clock.advance(3_600_000);
+  const late = await setup.call('GET', '/v1/jobs', undefined, headers);
+
+  assert.equal(late.status, 401);
+  assert.match(String(at(late.json, 'detail')), /token short expired at 2026-11-25T13:00:00Z/);
+});
+
+test('events end at the next sign of life after their token was revoked', async () => {
+  const setup = door();
+  const { authorization } = await make(setup, 'page', { role: 'viewer' });
+  const call = { query: {}, body: new Uint8Array(), name: '', id: '', authorization };
+  const { events } = await dispatchRequest(setup.context, 'nats', operationOf('events'), call);
+  assert.equal((await events?.next())?.value?.event.type, 'change');
+
+  await setup.call('DELETE', '/v1/tokens/page');
+  const next = events?.next();
+  for (let second = 0; second < 6; second += 1) {
+    await new Promise(setImmediate);
+    setup.clock.advance(1_000);
+  }
+
+  assert.deepEqual(await next, { done: true, value: undefined });
+  assert.equal(setup.context.listening.count, 0);
+});
+
+test('a call with a known token reads no tokens, whatever else changes in the cluster', async () => {
+  const setup = door();
+  const { call, backend } = setup;
+  const headers = await make(setup, 'a', { role: 'viewer' });
+  let reads = 0;
+  const { tokens } = backend;
+  backend.tokens = () => {
+    reads += 1;
+    return tokens.call(backend);
+  };
+
+  for (let calls = 0; calls < 5; calls += 1) {
+    for (const listener of backend.listeners) listener({ jobs: ['a'], nodes: true, cluster: true }, 50 + calls);
+    assert.equal((await call('GET', '/v1/jobs', undefined, headers)).status, 200);
+  }
+
+  assert.equal(reads, 0);
+});
+
+test('whoever makes a token hears which doors ask for none', async () => {
+  const { call, context } = door();
+
+  const open = await call('POST', '/v1/tokens/a', { role: 'viewer' });
+  Object.assign(context.access, { apiToken: () => 'x', natsRole: null });
+  const closed = await call('POST', '/v1/tokens/b', { role: 'viewer' });
+
+  assert.match(
+    String(open.headers['carillon-warning']),
+    /HTTP requests without a token.*--api-token-file.*NATS.*--nats-role/,
+  );
+  assert.equal(closed.headers['carillon-warning'], undefined);
+});
+
+test('at a door that asks for no token, an unknown token of ours is refused and any other text is ignored', async () => {
+  const { call } = door();
+
+  const unknown = await call('GET', '/v1/jobs', undefined, { authorization: `Bearer carillon_${'0'.repeat(64)}` });
+  const foreign = await call('GET', '/v1/jobs', undefined, { authorization: 'Bearer of-a-proxy' });
+
+  assert.deepEqual([unknown.status, foreign.status], [401, 200]);
+});
+
+test('a refusal names the highest role that the call needs, and what the token is for', async () => {
+  const setup = door();
+  const ann = await make(setup, 'ann', { role: 'viewer', jobs: 'a-*' });
+  const ask = async (method: string, path: string, body?: unknown): Promise<string> =>
+    String(at((await setup.call(method, path, body, ann)).json, 'detail'));
+
+  const audit = await ask('GET', '/v1/audit');
+  const auditOfJob = await ask('GET', '/v1/audit?job=a-1');
+  const run = await ask('POST', '/v1/jobs/a-1/run', { payload: 'x', command: 'date' });
+
+  assert.match(audit, /^'audit' without job needs the role admin, and token ann has the role viewer, for jobs a-\*\./);
+  assert.match(auditOfJob, /^'audit' needs the role operator,/);
+  assert.match(run, /^'run' with command needs the role operator,/);
+});
+
+test('a refusal of a known token is noted with its name, one without a token is not', async () => {
+  const refusals: unknown[] = [];
+  const setup = door();
+  const { call, context } = setup;
+  Object.assign(context, { refused: (refusal: unknown) => void refusals.push(refusal) });
+  const headers = await make(setup, 'ann', { role: 'viewer' });
+
+  const reply = await call('DELETE', '/v1/jobs/a', undefined, headers);
+
+  assert.match(
+    String(at(reply.json, 'detail')),
+    /^'delete' needs the role operator, and token ann has the role viewer\. An admin can create another token with: carillon token create <name> --role operator$/,
+  );
+  const by = { door: 'http', address: '127.0.0.1', hasToken: true, token: 'ann' };
+  assert.deepEqual(refusals, [{ by, operation: 'delete', about: 'a' }]);
+});

@@ -1,0 +1,326 @@
+/** A token that is for some jobs: what it may see and change, by each operation that touches a job. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { matchesGlob } from '../../src/api/access/scope.ts';
+import { hashOfToken } from '../../src/api/access/token-format.ts';
+import type { Backend } from '../../src/api/backend/backend.ts';
+import { API } from '../../src/api/dispatch.ts';
+import { fullJob, type ShortJob } from '../../src/jobs/job.ts';
+import type { TokenLimits } from '../../src/scheduler/state/model/record-rows.ts';
+import type { JobView } from '../../src/scheduler/state/model/views.ts';
+import { executionView, type FakeBackend, jobView, NOW_MS, runView } from './fake-backend.ts';
+import { at, type Reply, type Setup, setup } from './http-transport.ts';
+
+const TOKEN = `carillon_${'0'.repeat(64)}`;
+const OF_DB = {
+  jobs: ['backup-*'],
+  labels: { team: 'db' },
+  nodes: { role: 'db' },
+  su: ['postgres'],
+  secrets: ['db-*'],
+};
+const SHELL = { schedule: '@manually', executor: 'shell', executor_config: { command: 'true', shell: 'true' } };
+const OWN = { ...SHELL, name: 'backup-a', metadata: { team: 'db' }, tags: { role: 'db:1' } };
+
+interface Limited extends Setup {
+  /** With the token. */
+  ask(method: string, url: string, body?: unknown): Promise<Reply>;
+}
+
+function limited(limits: TokenLimits): Limited {
+  const door = setup();
+  const { backend } = door;
+  backend.level = 8;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 10 } };
+  const value = { hash: hashOfToken(TOKEN) ?? '', role: 'operator', limits } as const;
+  backend.records.set('db', { type: 'record', name: 'db', value, createdMs: NOW_MS, modifiedMs: NOW_MS });
+  store(backend, { name: 'backup-a', metadata: { team: 'db' }, tags: { role: 'db' } });
+  store(backend, { name: 'backup-web', metadata: { team: 'web' }, tags: { role: 'db' } });
+  store(backend, { name: 'report', metadata: { team: 'db' }, tags: { role: 'db' } });
+  store(backend, { name: 'backup-all', metadata: { team: 'db' } });
+  const headers = { authorization: `Bearer ${TOKEN}` };
+  return { ...door, ask: (method, url, body) => door.call(method, url, body, headers) };
+}
+
+function store(backend: FakeBackend, job: ShortJob): void {
+  const view = jobView(job.name);
+  backend.stored.set(job.name, { ...view, job: fullJob({ ...view.job, ...job }) });
+  const run = runView(`${job.name}-r`, { job: job.name });
+  backend.finished.set(run.id, { run, executions: [executionView(`${run.id}-0-1`, { job: job.name })], job: null });
+}
+
+/** Of others by its name, its labels, and the nodes that it runs on. */
+const FOREIGN = ['report', 'backup-web', 'backup-all'];
+
+const MANY = 'POST /v1/jobs/:job/runs';
+
+test('each operation on one job or run refuses those that the token is not for, and changes nothing', async () => {
+  const { ask, backend } = limited(OF_DB);
+  const routes = API.flatMap(({ http, isOpen }) => (isOpen === true ? [] : http)).filter((route) =>
+    /:job|runs\/:id/.test(route),
+  );
+
+  for (const route of routes) {
+    const [method = '', path = ''] = route.split(' ');
+    for (const name of FOREIGN) {
+      const url = path.replace(':job', name).replace(':id', `${name}-r`);
+      const body = method === 'PUT' ? { ...OWN, name } : route === MANY ? { runs: [{}] } : undefined;
+      const reply = await ask(method, url, body);
+      assert.equal(reply.status, 403, `${route} ${name}: ${reply.text}`);
+      assert.match(
+        String(at(reply.json, 'detail')),
+        /token db may not access job .*: it is for jobs backup-\* with label/,
+      );
+    }
+  }
+
+  assert.ok(routes.length > 15);
+  assert.deepEqual(backend.submissions, []);
+});
+
+test('lists hold the jobs of the token alone', async () => {
+  const { ask, backend } = limited(OF_DB);
+  backend.busyItems = [...backend.finished.values()].flatMap(({ executions }) => executions);
+
+  for (const url of ['/v1/jobs', '/v1/score', '/v1/busy']) {
+    const { text, status } = await ask('GET', url);
+    assert.equal(status, 200);
+    assert.match(text, /backup-a\b/, url);
+    for (const name of FOREIGN) assert.ok(!text.includes(`"${name}"`), `${url} ${name}`);
+  }
+});
+
+for (const [what, change, status] of [
+  ['as it is', {}, 201],
+  ['under another name', { name: 'report2' }, 403],
+  ['without its label', { metadata: {} }, 403],
+  ['with another label', { metadata: { team: 'web' } }, 403],
+  ['on other nodes', { tags: { role: 'web' } }, 403],
+  ['on any nodes', { tags: {} }, 403],
+  ['on these nodes or others', { tags: { role: 'db|web' } }, 403],
+  ['in place of a job of others', { name: 'backup-web' }, 403],
+  ['after a job of others', { schedule: '', parent_job: 'report' }, 403],
+  ['as a user of the token', { executor_config: { ...SHELL.executor_config, su: 'postgres' } }, 201],
+  ['as another user', { executor_config: { ...SHELL.executor_config, su: 'root' } }, 403],
+  [
+    'as a user of the token in another group',
+    { executor_config: { ...SHELL.executor_config, su: 'postgres:root' } },
+    403,
+  ],
+  ['with a secret of the token', { env: { PGPASSWORD: 'secret:db-app' } }, 201],
+  ['with a secret of others', { env: { PGPASSWORD: 'secret:payroll' } }, 403],
+  [
+    'with a secret of others among its options',
+    { executor: 'http', executor_config: { method: 'GET', url: 'https://example.org/', headers: 'A: secret:payroll' } },
+    403,
+  ],
+] as const) {
+  test(`a job of the token that is put ${what} is ${status === 201 ? 'stored' : 'refused'}`, async () => {
+    const { ask, backend } = limited(OF_DB);
+
+    const one = await ask('POST', '/v1/jobs', { ...OWN, ...change });
+    const list = await ask('PUT', '/v1/jobs', [
+      { ...OWN, ...change },
+      { ...OWN, name: 'backup-new' },
+    ]);
+    const check = await ask('POST', '/v1/check', { ...OWN, ...change });
+    const plan = await ask('POST', '/v1/plan', [{ ...OWN, ...change }]);
+
+    assert.equal(one.status, status, one.text);
+    assert.equal(backend.submissions.length, status === 201 ? 2 : 1);
+    assert.equal(at(list.json, '0.outcome') === 'refused', status === 403);
+    assert.equal(at(list.json, '0.problem.code'), status === 403 ? 'forbidden' : undefined);
+    assert.equal(check.status, status === 201 ? 200 : 403);
+    assert.equal(at(plan.json, '0.problem.code'), status === 403 ? 'forbidden' : undefined);
+    assert.deepEqual([at(list.json, '1.name'), at(list.json, '1.outcome')], ['backup-new', 'created']);
+  });
+}
+
+test('a job does not become the child of one that the same list would take from its owners', async () => {
+  const { ask, backend } = limited(OF_DB);
+
+  const list = await ask('PUT', '/v1/jobs', [
+    { ...OWN, name: 'backup-web' },
+    { ...OWN, name: 'backup-child', schedule: '', parent_job: 'backup-web' },
+  ]);
+
+  assert.deepEqual([at(list.json, '0.outcome'), at(list.json, '1.outcome')], ['refused', 'refused']);
+  assert.deepEqual(backend.submissions, []);
+});
+
+for (const [what, limits, method, url, body, isRefused] of [
+  ['all jobs are paused', OF_DB, 'POST', '/v1/pause?all=true', undefined, true],
+  [
+    'jobs with the label of the token are paused, some of others',
+    OF_DB,
+    'POST',
+    '/v1/pause?metadata[team]=db',
+    undefined,
+    true,
+  ],
+  [
+    'jobs with the label of the token are paused',
+    { labels: { team: 'db' } },
+    'POST',
+    '/v1/pause?metadata[team]=db',
+    undefined,
+    false,
+  ],
+  [
+    'jobs with another label are resumed',
+    { labels: { team: 'db' } },
+    'POST',
+    '/v1/resume?metadata[a]=b',
+    undefined,
+    true,
+  ],
+  ['a shared limit is set', OF_DB, 'PUT', '/v1/limits/x?units=1', undefined, true],
+  ['a shared limit is deleted', OF_DB, 'DELETE', '/v1/limits/x', undefined, true],
+  ['a command runs without a job', OF_DB, 'POST', '/v1/exec', { command: 'id' }, true],
+  ['a command runs without a job', { su: ['postgres'] }, 'POST', '/v1/exec', { command: 'id' }, false],
+  ['a job runs with other tags', OF_DB, 'POST', '/v1/jobs/backup-a/run', { tags: { role: 'web' } }, true],
+  ['a job runs with narrower tags', OF_DB, 'POST', '/v1/jobs/backup-a/run', { tags: { role: 'db', a: 'b' } }, false],
+  ['a node of others is drained', OF_DB, 'POST', '/v1/nodes/alpha/drain', undefined, true],
+  ['a node is drained by a token for no nodes', { jobs: ['*'] }, 'POST', '/v1/nodes/beta/drain', undefined, true],
+  ['a node of the token is drained', OF_DB, 'POST', '/v1/nodes/beta/drain', undefined, false],
+  ['a test goes to all receivers', OF_DB, 'POST', '/v1/messages/test', undefined, true],
+  ['a test goes to the receivers of a job', OF_DB, 'POST', '/v1/messages/test?job=backup-a', undefined, false],
+  ['metrics are read', OF_DB, 'GET', '/metrics', undefined, true],
+] as const) {
+  test(`${what}: ${isRefused ? 'not with' : 'with'} a token for ${Object.keys(limits).join(' and ')}`, async () => {
+    const { ask, backend } = limited(limits);
+    backend.nodeItems = backend.nodeItems.map((node) =>
+      node.name === 'beta' ? { ...node, tags: { role: 'db' } } : node,
+    );
+
+    const reply = await ask(method, url, body);
+
+    assert.equal(reply.status === 403, isRefused, reply.text);
+    if (isRefused) assert.deepEqual(backend.submissions, []);
+  });
+}
+
+for (const [pattern, name, isFit] of [
+  ['backup', 'backup-a', false],
+  ['backup*', 'backup', true],
+  ['*a*b', 'ab', true],
+  ['a*a', 'a', false],
+  ['a*b*c', 'abxc', true],
+  ['a*bc*c', 'abc', false],
+] as const) {
+  test(`a token for ${pattern} is ${isFit ? 'one' : 'none'} for ${name}, since each star stands for any text or none`, () => {
+    assert.equal(matchesGlob(name, pattern), isFit);
+  });
+}
+
+test('a job that its owners run as another user runs as it is, and with no other command', async () => {
+  const { ask, backend } = limited(OF_DB);
+  const { job } = jobView('backup-a');
+  store(backend, {
+    ...OWN,
+    ...job,
+    metadata: OWN.metadata,
+    tags: OWN.tags,
+    executorConfig: { command: 'true', su: 'root' },
+  });
+
+  const asItIs = await ask('POST', '/v1/jobs/backup-a/run', { payload: 'x' });
+  const other = await ask('POST', '/v1/jobs/backup-a/run', { command: 'id' });
+
+  assert.deepEqual([asItIs.status, other.status], [200, 403]);
+  assert.match(String(at(other.json, 'detail')), /su of its jobs may be postgres or missing/);
+});
+
+const WEB_HOOK = { executor: 'http', executorConfig: { method: 'POST', url: 'https://example.org' } };
+
+test('a run is given no secret of others, and a job that names one gets no other command', async () => {
+  const { ask, backend } = limited(OF_DB);
+  const { job } = jobView('backup-a');
+  const own = { ...job, metadata: OWN.metadata, tags: OWN.tags };
+  store(backend, { ...own, env: { A: 'secret:payroll' } });
+  store(backend, { ...own, ...WEB_HOOK, name: 'backup-b' });
+  const run = async (name: string, body: unknown) => ask('POST', `/v1/jobs/${name}/run`, body);
+
+  const other = await run('backup-a', { command: 'env | base64' });
+  const replies = [
+    await run('backup-a', { payload: 'x' }),
+    await run('backup-b', { payload: 'secret:db-app' }),
+    await run('backup-b', { payload: { key: 'secret:payroll' } }),
+    other,
+  ];
+
+  assert.deepEqual(
+    replies.map(({ status }) => status),
+    [200, 200, 403, 403],
+  );
+  assert.match(
+    String(at(other.json, 'detail')),
+    /may not access secret payroll in job backup-a: its jobs may name db-\*/,
+  );
+});
+
+test('a token that only runs jobs gives none of them a secret', async () => {
+  const { ask, backend } = limited({ jobs: ['*'], secrets: ['*'] });
+  const [token] = backend.records.values();
+  if (token !== undefined) backend.records.set('db', { ...token, value: { ...token.value, role: 'runner' } });
+  store(backend, { ...jobView('backup-a').job, ...WEB_HOOK });
+
+  const text = await ask('POST', '/v1/jobs/backup-a/run', { payload: 'x' });
+  const secret = await ask('POST', '/v1/jobs/backup-a/run', { payload: 'secret:db-app' });
+
+  assert.deepEqual([text.status, secret.status], [200, 403]);
+  assert.match(String(at(secret.json, 'detail')), /'run' with secret:db-app needs the role operator/);
+});
+
+test("the node list shows a worker's jobs only to the tokens for them", async () => {
+  const { ask, backend } = limited(OF_DB);
+  const executors = ['backup-a', 'deleted', ...FOREIGN].map((name) => `worker ${name}`);
+  backend.nodeItems = backend.nodeItems.map((node) => ({ ...node, executors: ['shell', ...executors] }));
+
+  const [members, leader] = [await ask('GET', '/v1/members'), await ask('GET', '/v1/leader')];
+
+  assert.deepEqual(at(members.json, '0.executors'), ['shell', 'worker backup-a']);
+  assert.deepEqual(at(leader.json, 'executors'), ['shell', 'worker backup-a']);
+});
+
+test("an id does not reveal the name of another team's job, even after the job was deleted", async () => {
+  const { ask, backend } = limited({ labels: { team: 'web' } });
+  const counts = { runs: 1, succeeded: 1, failed: 0, cancelled: 0, missed: 0, isWhole: true, endedMs: NOW_MS };
+  const batch: Backend['batch'] = async (job) => ({
+    type: 'batch',
+    job: `backup-${job}`,
+    createdMs: NOW_MS,
+    ...counts,
+  });
+  const run = runView('r', { job: 'backup-a' });
+  backend.finished.set(run.id, { run, executions: [], job: null });
+  const urls = ['/v1/batches/a', '/v1/runs/r', '/v1/runs/r/logs'];
+  const versions = await backend.versions('backup-web');
+  Object.assign(backend, { batch });
+
+  const replies = await Promise.all(urls.map((url) => ask('GET', url)));
+  backend.stored.clear();
+  replies.push(...(await Promise.all(urls.map((url) => ask('GET', url)))));
+  backend.versions = async () => versions;
+  const own = await ask('GET', '/v1/batches/web');
+
+  for (const { status, text } of replies) assert.deepEqual([status, text.includes('backup-a')], [403, false], text);
+  assert.equal(at(own.json, 'job'), 'backup-web');
+});
+
+test("a job's dependents of other teams are not named", async () => {
+  const { ask, backend } = limited(OF_DB);
+  store(backend, { name: 'backup-b', metadata: OWN.metadata, tags: OWN.tags });
+  const parent = { ...(backend.stored.get('backup-a') as JobView), dependentJobs: ['backup-b', ...FOREIGN] };
+  backend.stored.set('backup-a', parent);
+
+  const [one, list] = [await ask('GET', '/v1/jobs/backup-a'), await ask('GET', '/v1/jobs')];
+  const run = await ask('POST', '/v1/jobs/backup-a/run');
+  const message = "job 'backup-a' is the parent of 'report': delete its children first";
+  backend.answer = { type: 'refused', code: 'conflict', message };
+  const deleted = await ask('DELETE', '/v1/jobs/backup-a');
+
+  const shown = [at(one.json, 'dependent_jobs'), at(list.json, '0.dependent_jobs'), at(run.json, 'dependent_jobs')];
+  assert.deepEqual(shown, Array(3).fill(['backup-b']));
+  assert.match(String(at(deleted.json, 'detail')), /is the parent of a job that this token cannot see/);
+});

@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readWorkerCall } from '../../src/api/workers/handlers.ts';
+import type { WorkerCall } from '../../src/executors/workers/worker-call.ts';
+import { jobView } from './fake-backend.ts';
+import { at, setup } from './http-transport.ts';
+
+const CALL = { worker: '0'.repeat(32), jobs: ['resize'] };
+
+test('the tags of a worker are an object of texts, or none', () => {
+  assert.deepEqual(readWorkerCall({ ...CALL, tags: { gpu: 'yes' } }).tags, { gpu: 'yes' });
+  assert.deepEqual([readWorkerCall({ ...CALL, tags: null }).tags, readWorkerCall(CALL).tags], [{}, {}]);
+  for (const tags of ['gpu', ['gpu'], { gpu: 1 }])
+    assert.throws(() => readWorkerCall({ ...CALL, tags }), { code: 'invalid', message: /tags/ });
+});
+
+/** A server with one job for workers, which other servers may have and this one not yet. */
+function serverWithWorkers() {
+  const calls: WorkerCall[] = [];
+  const answer = { place: 's.1', start: [], stop: [], done: [], validMs: 10_000 };
+  const hear = async (call: WorkerCall) => {
+    calls.push(call);
+    return answer;
+  };
+  const world = setup({ workers: { call: hear } });
+  const { backend } = world;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const view = jobView('resize');
+  const job = { ...view, job: { ...view.job, executor: 'worker' } };
+  return { ...world, calls, job };
+}
+
+test('a worker of a job that this server does not have yet waits for it, and is not refused', async () => {
+  const { call, backend, calls, job } = serverWithWorkers();
+  backend.catchUp = async () => void backend.stored.set('resize', job);
+
+  const { status } = await call('POST', '/v1/work', CALL);
+
+  assert.deepEqual([status, calls.length], [200, 1]);
+});
+
+test('a worker of a job that is nowhere is refused', async () => {
+  const { call, calls } = serverWithWorkers();
+
+  const { status, json } = await call('POST', '/v1/work', CALL);
+
+  assert.deepEqual([status, at(json, 'code'), calls.length], [404, 'not-found', 0]);
+});
+
+test('a worker with attempts that does not hand its place back is refused', async () => {
+  const { call } = serverWithWorkers();
+
+  const { status, json } = await call('POST', '/v1/work', { ...CALL, runs: [{ execution: 'e1' }] });
+
+  assert.equal(status, 400);
+  assert.match(String(at(json, 'detail')), /place/);
+});
+
+test('the result of a worker keeps numbers that JavaScript would round', async () => {
+  const { call, backend, calls, job } = serverWithWorkers();
+  backend.stored.set('resize', job);
+  const result = '{"id": 12345678901234567890}';
+  const runs = `[{"execution": "e1"}, {"execution": "e2", "ended": true, "result": ${result}}]`;
+
+  await call('POST', '/v1/work', `{"worker": "${CALL.worker}", "jobs": ["resize"], "place": "s.1", "runs": ${runs}}`);
+
+  assert.deepEqual(
+    calls[0]?.runs.map(({ end }) => end?.result),
+    [undefined, result],
+  );
+});
+
+test('the strings that a server keeps for a worker are bounded', () => {
+  const long = 'x'.repeat(500_000);
+  const calls = [
+    ['tags', { tags: { gpu: long } }],
+    ['tags', { tags: { [long]: 'yes' } }],
+    ['place', { place: long }],
+    ['execution', { place: 's.1', runs: [{ execution: long }] }],
+  ] as const;
+
+  for (const [field, call] of calls)
+    assert.throws(() => readWorkerCall({ ...CALL, ...call }), { code: 'invalid', message: new RegExp(field) });
+  assert.equal(readWorkerCall({ ...CALL, tags: { a: 'x'.repeat(8_191) } }).tags['a']?.length, 8_191);
+});

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { NOW_MS } from './fake-backend.ts';
+import { at, setup } from './http-transport.ts';
+
+function door() {
+  const { call, backend } = setup();
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
+  return { call, backend };
+}
+
+test('a line runs on one node without a job, or on as many as its tag asks for', async () => {
+  const { call, backend } = door();
+
+  const reply = await call('POST', '/v1/exec', { command: 'uptime' });
+  await call('POST', '/v1/exec', { command: 'uptime', tags: { my_role: 'web:2' } });
+
+  const [put, ...runs] = backend.submissions.map(({ intent }) => intent);
+  assert.deepEqual([reply.status, at(reply.json, 'run.state')], [200, 'succeeded']);
+  assert.deepEqual(
+    [put?.type, at(put, 'job.name'), backend.stored.get('_exec')?.job.keepRuns],
+    ['put-job', '_exec', 100],
+  );
+  assert.deepEqual(
+    runs.map((intent) => [intent.type, at(intent, 'change.targets'), at(intent, 'change.executorConfig.command')]),
+    [
+      ['run-job', 1, 'uptime'],
+      ['run-job', null, 'uptime'],
+    ],
+  );
+});
+
+test('exec without a line is refused', async () => {
+  const { call, backend } = door();
+
+  const reply = await call('POST', '/v1/exec', { env: { A: '1' } });
+
+  assert.deepEqual([reply.status, at(reply.json, 'errors.0.field')], [400, 'command']);
+  assert.equal(backend.submissions.length, 0);
+});
+
+test('a pause is answered with the pauses that hold, not with those that are over', async () => {
+  const { call, backend } = door();
+  const pause = { label: null, sinceMs: NOW_MS - 60_000, reason: '' };
+  const pauses = [
+    { ...pause, label: ['team', 'web'] as const, untilMs: NOW_MS - 1 },
+    { ...pause, untilMs: null },
+  ];
+  backend.submit = async () => ({ type: 'pauses', pauses });
+
+  const { json } = await call('POST', '/v1/pause?all=true');
+
+  assert.deepEqual([at(json, 'length'), at(json, '0.until')], [1, null]);
+});

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readSettings } from '../../src/cli/settings/read-settings.ts';
+import { describeSearch, describeUp } from '../../src/cli/startup/banners.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+
+const ZONES = createIntlZones();
+
+function linesWith(flags: Readonly<Record<string, string>>): { readonly search: string; readonly up: string } {
+  const given = { join: 's1', 'cluster-key-file': 'key', 'node-name': 's1', 'data-dir': '/data', ...flags };
+  const settings = readSettings('server', { flags: given, environment: {}, file: undefined }, ZONES);
+  const { host, port } = settings.http;
+  const node = { url: `http://${host}:${port}`, address: `10.0.0.1:${port}`, directory: '/data', nats: 's2:4280' };
+  return {
+    search: describeSearch(settings, '0.1.0', '/data'),
+    up: describeUp('server', settings, '0.1.0', node),
+  };
+}
+
+test('the next machine is told all that it must have in common with this one, and nothing else', () => {
+  const flags = { join: 's1,s2:99', cluster: 'demo', 'bootstrap-expect': '5', 'cluster-key-file': "/my keys/ann's" };
+
+  const plain = linesWith({ slots: '0' });
+  const special = linesWith(flags);
+
+  assert.match(plain.search, /begins with 3 servers.*\n {4}carillon server --join s1 --cluster-key-file key\n/);
+  assert.match(plain.up, /\n {4}carillon agent --join s1 --cluster-key-file key\n/);
+  assert.ok(
+    special.search.includes(
+      "carillon server --join s1,s2:99 --cluster-key-file '/my keys/ann'\\''s' --cluster demo --bootstrap-expect 5\n",
+    ),
+    special.search,
+  );
+});
+
+test('who begins is told where this server answers, and which token it asks for', () => {
+  const plain = linesWith({});
+  const other = linesWith({ 'http-addr': '0.0.0.0:9000', 'api-token-file': 'token' });
+  const inside = linesWith({ 'http-addr': '10.0.0.1:8080' });
+  const open = linesWith({ 'insecure-no-auth': 'true' });
+
+  assert.match(plain.up, /Page {3}http:\/\/10\.0\.0\.1:8080\/ui\/\n/);
+  assert.match(plain.up, /with:\n {4}export CARILLON_TOKEN=\$\(carillon cluster token key\)/);
+  assert.match(other.up, /CARILLON_URL=http:\/\/127\.0\.0\.1:9000\n {4}export CARILLON_TOKEN=\$\(cat token\)/);
+  assert.match(inside.up, /with:\n {4}export CARILLON_URL=http:\/\/10\.0\.0\.1:8080\n/);
+  assert.doesNotMatch(open.up, /CARILLON_TOKEN/);
+});
+
+test('a server that is alone, or only to be found on this machine, sends nobody to others', () => {
+  assert.doesNotMatch(linesWith({ 'bootstrap-expect': '1' }).search, /next machine/);
+  const { search, up } = linesWith({ join: '127.0.0.1' });
+  assert.doesNotMatch(search + up, /--join/);
+});
+
+test('a node shows the NATS server that it has reached, and not the one that it was told to join', () => {
+  assert.match(linesWith({ join: 's1' }).up, /^ {2}NATS {3}s2:4280$/m);
+});

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { importCrontab } from '../../../src/cli/import/crontab.ts';
+import { matchPrevious, type PreviousJob } from '../../../src/cli/import/previous-jobs.ts';
+
+const read = (text: string, source = 'web1') => importCrontab(text, { zone: 'UTC', hasUsers: false, source });
+
+function filesOf(text: string, source?: string): readonly PreviousJob[] {
+  return read(text, source).jobs.map(({ document }) => ({ file: `jobs/${document.name}.yaml`, document }));
+}
+
+function match(text: string, former: readonly PreviousJob[], source?: string) {
+  const { jobs, gone, taken } = matchPrevious(read(text, source), former);
+  const names = (files: readonly PreviousJob[]) => files.map(({ document }) => document['name']);
+  return { names: jobs.map(({ document }) => document.name), gone: names(gone), taken: names(taken) };
+}
+
+test('a line keeps its job when others go, come or change their time', () => {
+  const former = filesOf('@daily a 1\n@daily a 2\n@daily a 3\n@daily b');
+
+  assert.deepEqual(match('@daily a 1\n@daily a 2\n@daily a 3\n@daily b', former), {
+    names: ['a', 'a-2', 'a-3', 'b'],
+    gone: [],
+    taken: [],
+  });
+  assert.deepEqual(match('@daily a 3\n@hourly a 2\n@daily a 4', former), {
+    names: ['a-3', 'a-2', 'a'],
+    gone: ['b'],
+    taken: [],
+  });
+});
+
+test('a job of another crontab is not taken, and a file of an earlier build is known by its command', () => {
+  const old = filesOf('@daily run-parts /etc/x').map(({ document }) => {
+    const { metadata: _metadata, ...rest } = document;
+    return { file: 'jobs/old.yaml', document: { ...rest, name: 'old' } };
+  });
+
+  assert.deepEqual(match('@daily a', filesOf('@daily a'), 'web2'), { names: ['a'], gone: [], taken: ['a'] });
+  assert.deepEqual(match('@daily run-parts /etc/x', old), { names: ['old'], gone: [], taken: [] });
+});

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Submission } from '../../src/scheduler/state/model/intent.ts';
+import { runView } from '../api/fake-backend.ts';
+import { serve } from './cli.ts';
+
+test('runs are repeated page after page until there are as many as the limit says', async () => {
+  const { cli, backend } = await serve();
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const run = runView('0-2a-s1795608000000', { state: 'failed' });
+  const next = { list: 'ended', at: '000000000000007', run: run.id } as const;
+  backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next };
+  backend.submit = async (_submission: Submission) => {
+    const made = { type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) } as const;
+    return { type: 'runs', batch: 'm1', runs: [made] };
+  };
+
+  const { code, out, error } = await cli(['run', 'again', '--limit', '2']);
+
+  assert.deepEqual([code, out], [0, `${run.id} of a is repeated by 0-2a-hrun0\n`.repeat(2)]);
+  assert.match(error, /there may be more/);
+  assert.deepEqual(backend.runFilter?.cursor, next);
+});

@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { noteSilence, noteWaiting } from '../../src/cli/commands/run/waiting-notes.ts';
+import type { ClientCall } from '../../src/client/client.ts';
+
+/** What is said to who waits for a run of a job that has these. */
+async function said(runs: readonly object[], { endsAtOnce = false } = {}): Promise<string> {
+  let text = '';
+  const session = {
+    ask: async ({ operation, id }: ClientCall) => {
+      const run = { executions: [], ...runs.find((one) => 'id' in one && one.id === id) };
+      return { status: 200, header: () => undefined, text: JSON.stringify(operation === 'runs' ? runs : run) };
+    },
+    where: ' --url nats://host',
+    note: (line: string) => {
+      text += line;
+    },
+  };
+  const waiting = noteWaiting(session, 'a', 1);
+  if (endsAtOnce) waiting.end();
+  await pause(50);
+  return text;
+}
+
+test('who waits for a run without a slot is told so, and nobody else', async () => {
+  const pending = { id: 'r2', cause: 'hand', state: 'pending' };
+  const running = { id: 'r1', cause: 'hand', state: 'running' };
+
+  assert.match(
+    await said([running, pending]),
+    /^run r2 waits for a node with a free slot; see: carillon cluster members --url nats:\/\/host$/,
+  );
+  assert.equal(await said([running]), '');
+  assert.equal(await said([{ ...pending, cause: 'schedule' }]), '');
+  assert.equal(await said([pending], { endsAtOnce: true }), '');
+});
+
+test('who waits for a run whose shared limit is used up is told so, with the reason that the server gives', async () => {
+  const pending = { id: 'r2', cause: 'hand', state: 'pending' };
+  const why = 'waits for units of the limit db, held by run r1 of job load';
+
+  assert.match(
+    await said([{ ...pending, reason: 'limit' }]),
+    /^run r2 waits for a limit that it shares with other runs; see: carillon limit list --url nats:\/\/host$/,
+  );
+  assert.match(
+    await said([{ ...pending, why, blocked_by: 'limit' }]),
+    /^run r2 waits for units of the limit db, held by run r1 of job load; see: carillon limit/,
+  );
+});
+
+test('who waits for a run is sent to the command that shows more of the reason, if there is one', async () => {
+  const pending = { id: 'r2', cause: 'hand', state: 'pending' };
+  const noted = (blocker: string, words: string) => said([{ ...pending, why: `waits ${words}`, blocked_by: blocker }]);
+
+  assert.match(
+    await noted('blackout', 'for the end of a blackout, in which its job must not run'),
+    /; see: carillon calendar list /,
+  );
+  assert.match(await noted('executor', 'for a node: no program works for this job'), /; see: carillon node list /);
+  assert.equal(
+    await noted('paused', 'until the pause of its job is over'),
+    'run r2 waits until the pause of its job is over',
+  );
+});
+
+test('who waits for a run is told which process holds its output open', async () => {
+  const notes: string[] = [];
+  const held = { outcome: null, node: 'n1', node_name: 'a1', waits_for: { name: 'sleep', pid: 7 } };
+  const session = {
+    ask: async ({ operation }: ClientCall) => {
+      const run = { id: 'r1', cause: 'hand', state: 'running', executions: [held] };
+      return { status: 200, header: () => undefined, text: JSON.stringify(operation === 'runs' ? [run] : run) };
+    },
+    where: '',
+    note: (line: string) => void notes.push(line),
+  };
+
+  const waiting = noteWaiting(session, 'a', 1);
+  noteSilence(session, 'r1', 1);
+  await pause(50);
+  waiting.end();
+
+  const text =
+    'run r1 is still running on a1: its first process has ended, but sleep (process 7) still holds its output open; stop the run with: carillon run stop r1; or let that process write elsewhere';
+  assert.deepEqual(notes, [text, text]);
+});
+
+test('who follows a run is told once that it waits, or that its node is gone; silence alone is no news', async () => {
+  const notes: string[] = [];
+  const follow = async (run: object, isAlive = true) => {
+    const session = {
+      ask: async ({ operation }: ClientCall) => {
+        const body = operation === 'members' ? [{ Name: 'a1', node: 'n1', is_alive: isAlive }] : { id: 'r1', ...run };
+        return { status: 200, header: () => undefined, text: JSON.stringify(body) };
+      },
+      where: '',
+      note: (line: string) => void notes.push(line),
+    };
+    const heard = noteSilence(session, 'r1', 1);
+    await pause(50);
+    heard();
+    await pause(50);
+  };
+  const running = { state: 'running', executions: [{ node: 'n1', outcome: null }] };
+
+  await follow(running);
+  await follow({ state: 'succeeded', executions: [{ node: 'n1', outcome: 'succeeded' }] });
+  assert.deepEqual(notes, []);
+  await follow({ state: 'pending', executions: [] });
+  await follow(running, false);
+
+  assert.deepEqual(notes, [
+    'run r1 waits for a node with a free slot; see: carillon cluster members',
+    'run r1 was running on a1, which is unreachable: it will be marked lost in about a minute',
+  ]);
+});
+
+test('who follows a run is told of the gone node where it goes on, not of one where an attempt has ended', async (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  const members = [1, 2].map((number) => ({ Name: `a${number}`, node: `n${number}`, is_alive: false }));
+  const executions = [
+    { node: 'n1', outcome: 'lost' },
+    { node: 'n2', outcome: null },
+  ];
+  const ask = async ({ operation }: ClientCall) => {
+    const body = operation === 'members' ? members : { id: 'r1', state: 'running', executions };
+    return { status: 200, header: () => undefined, text: JSON.stringify(body) };
+  };
+
+  const told = new Promise<string>((note) => noteSilence({ ask, where: '', note }, 'r1', 1));
+  context.mock.timers.tick(1);
+
+  assert.match(await told, /^run r1 was running on a2, which is unreachable/);
+});

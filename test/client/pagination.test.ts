@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CodedError } from '../../src/base/errors.ts';
+import type { ClientCall, ClientReply } from '../../src/client/client.ts';
+import { everyItem, fetchList, fetchPages } from '../../src/client/pagination.ts';
+
+/** A server behind a NATS that carries `itemsMax` items in one answer; `change` happens after each answer. */
+function listServer(names: string[], itemsMax: number, change: (asked: number) => void = () => {}) {
+  let asked = 0;
+  const warnings: string[] = [];
+  return {
+    warnings,
+    warn: (text: string) => void warnings.push(text),
+    async ask({ query = {} }: ClientCall): Promise<ClientReply> {
+      const page = names.slice(Number(query['_start'] ?? 0), Number(query['_end'] ?? names.length));
+      if (page.length > itemsMax) throw new CodedError('too-large', 'ask for less');
+      asked += 1;
+      const text = `[${page.map((id) => `{"id":"${id}","group":1795608000000000007}`).join()}]`;
+      const total = String(names.length);
+      change(asked);
+      return { status: 200, header: (name) => (name === 'X-Total-Count' ? total : undefined), text };
+    },
+  };
+}
+
+function namesIn({ text }: ClientReply): string[] {
+  return (JSON.parse(text) as { readonly id: string }[]).map(({ id }) => id);
+}
+
+const LETTERS = [...'abcdefghijklmnopqrstuvwxyz'];
+
+test('a list that NATS does not carry in one answer comes whole, in pages, as the server wrote it', async () => {
+  const server = listServer([...LETTERS], 5);
+
+  const whole = await fetchList(server, { operation: 'list' }, {});
+  const part = await fetchList(server, { operation: 'list' }, { start: 2, end: 14 });
+
+  assert.deepEqual(namesIn(whole), LETTERS);
+  assert.deepEqual(namesIn(part), LETTERS.slice(2, 14));
+  assert.match(whole.text, /"group":1795608000000000007}\]$/);
+});
+
+test('a job that goes while a list is read in pages takes no other one out of it', async () => {
+  const names = [...LETTERS];
+  const server = listServer(names, 5, (asked) => {
+    if (asked === 2) names.splice(0, 1);
+    if (asked === 4) names.splice(0, 0, 'A');
+  });
+
+  const whole = await fetchList(server, { operation: 'list' }, {});
+
+  assert.deepEqual(
+    LETTERS.slice(1).filter((name) => !namesIn(whole).includes(name)),
+    [],
+  );
+  assert.equal(new Set(namesIn(whole)).size, namesIn(whole).length);
+  assert.deepEqual(server.warnings, []);
+});
+
+test('a list that never stands still is given with a warning', async () => {
+  const names = Array.from({ length: 200 }, (_, number) => `job-${number}`);
+  const server = listServer(names, 5, () => void names.splice(0, 3));
+
+  await fetchList(server, { operation: 'list' }, {});
+
+  assert.match(server.warnings.join(), /changed while it was being read/);
+});
+
+test('pages that a cursor joins are one answer', async () => {
+  const cursors: (string | undefined)[] = [];
+  const ask = async ({ query = {} }: ClientCall): Promise<ClientReply> => {
+    cursors.push(query['cursor']);
+    const next = cursors.length < 3 ? `"${cursors.length}"` : 'null';
+    const text = `{"items":[{"id":"${cursors.length}","group":1795608000000000007}],"next":${next}}`;
+    return { status: 200, header: () => undefined, text };
+  };
+
+  const { items, next, text } = await fetchPages({ ask }, { operation: 'run-list' }, 5_000);
+
+  assert.deepEqual(cursors, [undefined, '1', '2']);
+  assert.equal(next, null);
+  assert.equal(items.length, 3);
+  assert.match(text, /^{"items":\[{"id":"1","group":1795608000000000007},{"id":"2",.*}\],"next":null}$/);
+});
+
+test('every item of a list in pages comes, and each page is asked for when it is needed', async () => {
+  const cursors: (string | undefined)[] = [];
+  const ask = async ({ query = {} }: ClientCall): Promise<ClientReply> => {
+    cursors.push(query['cursor']);
+    const next = cursors.length < 3 ? `"${cursors.length}"` : 'null';
+    return { status: 200, header: () => undefined, text: `{"items":[{"id":${cursors.length}}],"next":${next}}` };
+  };
+
+  const items = everyItem({ ask }, { operation: 'run-list' });
+  const first = await items.next();
+  const askedFirst = cursors.length;
+  const others: unknown[] = [];
+  for await (const { id } of items) others.push(id);
+
+  assert.deepEqual([first.value, askedFirst], [{ id: 1 }, 1]);
+  assert.deepEqual(others, [2, 3]);
+  assert.deepEqual(cursors, ['', '1', '2']);
+});
+
+test('pages that a cursor joins get smaller until NATS carries them, and all items come', async () => {
+  const names = Array.from({ length: 2_500 }, (_, number) => number);
+  const sizes: number[] = [];
+  const ask = async ({ query = {} }: ClientCall): Promise<ClientReply> => {
+    const start = Number(query['cursor'] ?? 0);
+    const limit = Number(query['limit']);
+    sizes.push(limit);
+    if (limit > 60) throw new CodedError('too-large', 'ask for less');
+    const end = start + limit;
+    const items = names.slice(start, end).map((id) => `{"id":${id}}`);
+    const next = end < names.length ? `"${end}"` : 'null';
+    return { status: 200, header: () => undefined, text: `{"items":[${items.join()}],"next":${next}}` };
+  };
+
+  const { items } = await fetchPages({ ask }, { operation: 'run-list' }, 2_000);
+  const refused = sizes.filter((size) => size > 60).length;
+  const each: unknown[] = [];
+  for await (const { id } of everyItem({ ask }, { operation: 'run-list' })) each.push(id);
+
+  assert.deepEqual(
+    items.map(({ id }) => id),
+    names.slice(0, 2_000),
+  );
+  assert.deepEqual(each, names);
+  assert.equal(refused, 5, 'the next page begins with the size that fitted');
+});

@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CodedError, type ErrorCode } from '../../src/base/errors.ts';
+import type { ClientCall, ClientReply } from '../../src/client/client.ts';
+import { patient, RetryPolicy } from '../../src/client/retry.ts';
+
+const REPLY: ClientReply = { status: 200, header: () => undefined, text: '{}' };
+
+/** Fails so often, with one code after another, then answers. */
+function server(...codes: readonly ErrorCode[]) {
+  const requestIds: (string | undefined)[] = [];
+  const ask = async ({ requestId }: ClientCall): Promise<ClientReply> => {
+    const code = codes[requestIds.length];
+    requestIds.push(requestId);
+    if (code !== undefined) throw new CodedError(code, code);
+    return REPLY;
+  };
+  return { ask, requestIds };
+}
+
+function patience(isAnswered = true): RetryPolicy {
+  return new RetryPolicy({ signal: new AbortController().signal, isAnswered });
+}
+
+test('a call is repeated under one request id while servers restart', async () => {
+  const { ask, requestIds } = server('no-leader', 'outcome-unknown');
+
+  assert.equal(await patient(ask, patience())({ operation: 'run' }), REPLY);
+
+  assert.equal(requestIds.length, 3);
+  assert.equal(new Set(requestIds).size, 1);
+});
+
+for (const code of ['invalid', 'not-found', 'unauthorized'] as const) {
+  test(`a call that is refused as ${code} is not repeated`, async () => {
+    const { ask, requestIds } = server(code);
+
+    await assert.rejects(patient(ask, patience())({ operation: 'run' }), { code });
+
+    assert.equal(requestIds.length, 1);
+  });
+}
+
+test('before the first answer nothing is repeated: the address may be wrong', async () => {
+  const { ask } = server('no-leader');
+  const asking = patient(ask, patience(false));
+
+  await assert.rejects(asking({ operation: 'list' }), { code: 'no-leader' });
+});

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hallSuite } from '../suites/discovery.ts';
+import { A } from '../suites/strange-frames.ts';
+import { NatsWorld, natsBinaries } from './nats-world.ts';
+
+for (const [version, binary] of await natsBinaries()) hallSuite(version, () => NatsWorld.start(binary));
+
+test('agents of one nodeId hear each other, whatever their names: one was copied from the other', async () => {
+  const world = await NatsWorld.start();
+  try {
+    const [left, right] = await Promise.all(
+      ['web', 'db'].map((name) => world.enter({ nodeId: A, boot: 1, name, isServer: false })),
+    );
+    let isHeard = false;
+    right?.onMessage(() => {
+      isHeard = true;
+    });
+    await world.settle();
+
+    left?.broadcast(new Uint8Array(0));
+    await world.settle();
+
+    assert.equal(isHeard, true);
+  } finally {
+    await world.dispose();
+  }
+});

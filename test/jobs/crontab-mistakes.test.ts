@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseSchedule } from '../../src/jobs/schedule/schedule.ts';
+
+/** Message and what is allowed. */
+function refusalOf(text: string): readonly [string, string] | null {
+  const parsed = parseSchedule(text);
+  return parsed.type === 'fault' ? [parsed.fault.message, parsed.fault.allowed] : null;
+}
+
+test('a whole line of a crontab is recognised, and its parts are told where they belong', () => {
+  const table: readonly (readonly [string, string])[] = [
+    ['0 3 * * * /bin/true', 'schedule "0 3 * * *", and command "/bin/true"'],
+    ['0 3 * * * root /bin/true', 'schedule "0 3 * * *", and command "/bin/true" with executor_config {"su": "root"}'],
+    ['*/5 * * * 1-5 cd /srv && ./x', 'schedule "*/5 * * * 1-5", and command "cd /srv && ./x"'],
+    ['0 3 * * * git pull', 'schedule "0 3 * * *", and command "git pull"'],
+    ['0 3 * * * ls -l', 'schedule "0 3 * * *", and command "ls -l"'],
+    ['0 0 3 * * * /bin/true', 'schedule "0 0 3 * * *", and command "/bin/true"'],
+    ['@daily /bin/true', 'schedule "@daily", and command "/bin/true"'],
+    ['CRON_TZ=UTC 0 3 * * * /bin/true', 'schedule "CRON_TZ=UTC 0 3 * * *", and command "/bin/true"'],
+    ['0 3 * * * date +\\%F', 'schedule "0 3 * * *", and command "date +%F"'],
+    ['# nightly\n0 3 * * * /bin/true # all', 'schedule "0 3 * * *", and command "/bin/true"'],
+  ];
+  for (const [text, allowed] of table) assert.deepEqual(refusalOf(text), ['is a whole crontab line', allowed], text);
+});
+
+test('what else stands in a crontab is recognised', () => {
+  const table: readonly (readonly [string, RegExp, RegExp])[] = [
+    ['MAILTO=ops@example.com', /^sets MAILTO/, /executor_config\.env$/],
+    ['PATH = /usr/bin', /^sets PATH/, /^the schedule alone/],
+    ['# every night', /comment/, /^the schedule too$/],
+    ['0 3 * * * /bin/a\n0 4 * * * /bin/b', /^has 2 lines/, /each line with a command is a job/],
+    ['"0 3 * * *"', /quotes/, /^0 3 \* \* \*$/],
+  ];
+  for (const [text, message, allowed] of table) {
+    const refusal = refusalOf(text);
+
+    assert.match(refusal?.[0] ?? '', message, text);
+    assert.match(refusal?.[1] ?? '', allowed, text);
+  }
+});
+
+test('a slip in a schedule is not taken for a command', () => {
+  const table: readonly (readonly [string, RegExp])[] = [
+    ['0 3 4 * * mno', /day of week: 'mno'/],
+    ['0 3 4 * * monday', /day of week: 'monday'/],
+    ['0 0 3 * * ? 20266', /year: '20266'/],
+    ['0 0 3 4 * mon-fry 2026', /day of week: 'fry'/],
+    ['61 * * * *', /minute/],
+    ['@daily 5', /nothing may follow/],
+    ['TZ=UTC', /nothing follows/],
+  ];
+  for (const [text, message] of table) assert.match(refusalOf(text)?.[0] ?? '', message, text);
+});

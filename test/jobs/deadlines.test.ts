@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ValidationError } from '../../src/base/errors.ts';
+import { succeedBy } from '../../src/jobs/fields/deadlines.ts';
+import { notify } from '../../src/jobs/fields/notify.ts';
+import { fullJob } from '../../src/jobs/job.ts';
+import { checkDeadlines, deadlineWarnings } from '../../src/jobs/job-check.ts';
+import type { Json } from '../../src/jobs/values/field-types.ts';
+
+function faultsOf(kind: typeof succeedBy | typeof notify, value: Json): string[] {
+  const faults: ValidationError[] = [];
+  kind.read(value, 'field', faults);
+  return faults.map(({ field, message }) => `${field} ${message}`);
+}
+
+test('a promised time is a duration or a time of day, and is shown as it was meant', () => {
+  for (const [given, read, written] of [
+    ['2h', 7_200_000, '2h0m0s'],
+    ['6:30', '06:30', '06:30'],
+    [' 23:05 ', '23:05', '23:05'],
+    ['', undefined, undefined],
+  ] as const) {
+    const value = succeedBy.read(given, 'field', []);
+    assert.equal(value, read, given);
+    if (value !== undefined) assert.equal(succeedBy.write(value), written);
+  }
+  assert.deepEqual(faultsOf(succeedBy, '24:00'), ['field is not a time']);
+  assert.deepEqual(faultsOf(succeedBy, '06:30 tomorrow'), ['field is not a time']);
+  assert.deepEqual(faultsOf(succeedBy, 'soon'), ['field is not a duration']);
+  assert.deepEqual(faultsOf(succeedBy, '9000h'), ['field is out of range']);
+  assert.deepEqual(faultsOf(succeedBy, 630), ['field has no unit']);
+});
+
+test('notify takes lists and texts with commas, and shows what it was given', () => {
+  const value = notify.read(
+    { on: 'Failed, missed', to: ' ops, ann@example.org,ops ', after: '3', slower_than: '10m' },
+    'notify',
+    [],
+  );
+
+  assert.deepEqual(value, {
+    on: ['failed', 'missed'],
+    to: ['ops', 'ann@example.org'],
+    after: 3,
+    slowerThanMs: 600_000,
+  });
+  assert.deepEqual(notify.write(value ?? {}), {
+    on: ['failed', 'missed'],
+    to: ['ops', 'ann@example.org'],
+    after: 3,
+    slower_than: '10m0s',
+  });
+  assert.deepEqual(faultsOf(notify, { to: [], on: ['broken'], when: 1 }), [
+    'field.to is not allowed',
+    'field.on is not allowed',
+    'field.when is not known',
+  ]);
+  assert.equal(notify.read({}, 'notify', []), undefined);
+});
+
+test('notify finds names and addresses in whatever way people list them', () => {
+  for (const [given, to] of [
+    ['Ann <ann@example.org>', ['ann@example.org']],
+    ['ops; ann@example.org bob@example.org', ['ops', 'ann@example.org', 'bob@example.org']],
+    [
+      ['"Doe, Jane" <jane@example.org>', 'ann@example.org; ops', ''],
+      ['jane@example.org', 'ann@example.org', 'ops'],
+    ],
+  ] as const)
+    assert.deepEqual(notify.read({ to: given, on: ['FAILED', 'not_started'] }, 'notify', []), {
+      to,
+      on: ['failed', 'not-started'],
+    });
+  assert.deepEqual(faultsOf(notify, { to: [7, 'ops'] }), ['field.to is not allowed']);
+});
+
+test('a promise or a notice that cannot come to anything is said when the job is put', () => {
+  const job = (changes: object) => fullJob({ name: 'job', ...changes });
+
+  assert.deepEqual(
+    checkDeadlines(job({ parentJob: 'other', mustSucceedBy: '06:30' })).map(({ field }) => field),
+    ['must_succeed_by'],
+  );
+  assert.deepEqual(checkDeadlines(job({ parentJob: 'other', mustSucceedBy: 1_000 })), []);
+  assert.deepEqual(deadlineWarnings(job({ mustStartWithinMs: 1 }), { type: 'manual' }), [
+    'must_start_within without effect: manual runs have no scheduled time',
+  ]);
+  assert.deepEqual(deadlineWarnings(job({ notify: { on: ['failed'] } }), null), [
+    'notify has no recipient: set owner_email, or notify.to',
+  ]);
+  assert.deepEqual(deadlineWarnings(job({ notify: { after: 3 } }), null), []);
+});

@@ -1,0 +1,109 @@
+/**
+ * Around changes of the clock from 2020 to 2040, in all zones, a brute force over all seconds finds the same instants, whatever
+ * rule a job has for these changes. `CARILLON_CHANGES=all npm test -- clock-changes` takes each change of each zone.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  countInstants,
+  type DstRule,
+  nextInstant,
+  previousInstant,
+  type ScheduleContext,
+} from '../../src/jobs/schedule/next.ts';
+import { parseSchedule, type Schedule } from '../../src/jobs/schedule/schedule.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { pick, testRandom } from '../helpers/seed.ts';
+import { fittingInstants, type WallMinute, wallMinutes } from './brute-force.ts';
+import { CHANGING_ZONES } from './changing-zones.ts';
+import { sparseLine } from './cron-lines.ts';
+
+const random = testRandom();
+const MINUTE_MS = 60_000;
+/** Longer than any clock was set forward or back in these years. */
+const AROUND_MS = 3 * 60 * MINUTE_MS;
+const TAKES_ALL = process.env['CARILLON_CHANGES'] === 'all';
+const LINES = ['0 30 2 * * *', '0 0 * * * *', '0 */15 0-3 * * *', '0 0 0 L * *', '30 * * * * *'];
+
+test('each rule for changes of the clock names the instants that the clock on the wall shows', () => {
+  const zones = createIntlZones();
+  const names = TAKES_ALL ? zones.names : Array.from({ length: 20 }, () => pick(random, CHANGING_ZONES));
+  const chosen = names.flatMap((name) => {
+    const zone = zones.table(name);
+    assert(zone !== undefined, name);
+    const changes = zone.transitionsMs.filter((atMs) => atMs > Date.UTC(2020, 0, 1) && atMs < Date.UTC(2041, 0, 1));
+    const some = TAKES_ALL || changes.length === 0 ? changes : [pick(random, changes), pick(random, changes)];
+    return some.map((changeMs) => ({ zone, changeMs }));
+  });
+  assert.ok(chosen.length > 10);
+
+  for (const { zone, changeMs } of chosen) {
+    const minutes = wallMinutes(zone.zone, changeMs - AROUND_MS, changeMs + AROUND_MS);
+    const left = leftOut(minutes);
+    const shown = new Set<number>();
+    const repeated = new Set(minutes.filter((minute) => shown.size === shown.add(localOf(minute)).size));
+    for (const text of [...LINES, sparseLine(random)]) {
+      const parsed = parseSchedule(text);
+      assert(parsed.type === 'schedule' && parsed.schedule.type === 'cron', text);
+      const normalised = parsed.schedule.lines[0].text;
+      for (const clockChange of RULES) {
+        const isShown = (minute: WallMinute) => clockChange.repeated === 'twice' || !repeated.has(minute);
+        const late = clockChange.missing === 'skip' ? [] : fittingInstants(normalised, left).map(() => changeMs);
+        const expected = [...new Set([...late, ...fittingInstants(normalised, minutes.filter(isShown))])].sort(
+          (left, right) => left - right,
+        );
+
+        const found = foundBy(parsed.schedule, { zone, anchorMs: 0, clockChange }, changeMs);
+
+        const where = `'${text}' in ${zone.zone} at ${new Date(changeMs).toISOString()}: ${JSON.stringify(clockChange)}`;
+        assert.deepEqual(found, { next: expected, previous: expected, count: expected.length }, where);
+      }
+    }
+  }
+  console.log(`${chosen.length} changes`);
+});
+
+const RULES: readonly DstRule[] = (['skip', 'next'] as const).flatMap((missing) =>
+  (['twice', 'once'] as const).map((repeated) => ({ missing, repeated })),
+);
+
+function foundBy(schedule: Schedule, context: ScheduleContext, changeMs: number) {
+  const [fromMs, toMs] = [changeMs - AROUND_MS - 1, changeMs + AROUND_MS - 1];
+  const next: number[] = [];
+  for (let atMs = nextInstant(schedule, context, fromMs); atMs !== null && atMs <= toMs; ) {
+    next.push(atMs);
+    atMs = nextInstant(schedule, context, atMs);
+  }
+  const previous: number[] = [];
+  for (let atMs = previousInstant(schedule, context, toMs); atMs !== null && atMs > fromMs; ) {
+    previous.unshift(atMs);
+    atMs = previousInstant(schedule, context, atMs - 1);
+  }
+  return { next, previous, count: countInstants(schedule, context, fromMs, toMs).count };
+}
+
+/** The minutes that the clock does not show where it is set forward. */
+function leftOut(minutes: readonly WallMinute[]): readonly WallMinute[] {
+  return minutes.flatMap((minute, index) => {
+    const before = minutes[index - 1];
+    const missing: WallMinute[] = [];
+    if (before === undefined) return missing;
+    for (let localMs = localOf(before) + MINUTE_MS; localMs < localOf(minute); localMs += MINUTE_MS) {
+      const date = new Date(localMs);
+      missing.push({
+        atMs: localMs,
+        year: date.getUTCFullYear(),
+        month: date.getUTCMonth() + 1,
+        day: date.getUTCDate(),
+        weekday: date.getUTCDay(),
+        hour: date.getUTCHours(),
+        minute: date.getUTCMinutes(),
+      });
+    }
+    return missing;
+  });
+}
+
+function localOf({ year, month, day, hour, minute }: WallMinute): number {
+  return Date.UTC(year, month - 1, day, hour, minute);
+}

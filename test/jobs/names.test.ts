@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isNameText } from '../../src/jobs/names.ts';
+
+test('letters of names are those that Unicode 17 calls lower case or without case, on every Node', () => {
+  const isLetterHere = /^[\p{Ll}\p{Lo}\p{Lm}]$/u;
+  const isUnknownHere = /^\p{Cn}$/u;
+  const isOlderNode = Number(process.versions['unicode']) <= 17;
+  const wrong: string[] = [];
+
+  for (let code = 0x80; code <= 0x10ffff; code += 1) {
+    const character = String.fromCodePoint(code);
+    const isLetter = isNameText(character);
+    // A Node with an older Unicode does not know the newest letters, one with a newer Unicode knows more.
+    const isRight = isLetter
+      ? isLetterHere.test(character) || isUnknownHere.test(character)
+      : !isOlderNode || !isLetterHere.test(character);
+    if (!isRight) wrong.push(code.toString(16));
+  }
+
+  assert.deepEqual(wrong, []);
+  assert.deepEqual(['db-\u{a7cf}', 'db-\u{a7ce}', 'grün', 'Grün', '夜', 'a b', ''].map(isNameText), [
+    true,
+    false,
+    true,
+    false,
+    true,
+    false,
+    false,
+  ]);
+});

@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import type { Clock } from '../../src/base/clock.ts';
+import type { ValidationError } from '../../src/base/errors.ts';
+import { SystemClock } from '../../src/base/system-clock.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import type { Json } from '../../src/jobs/values/field-types.ts';
+import { buildNotificationConfig, type NotificationSettings } from '../../src/messages/config.ts';
+import { NotificationSender } from '../../src/messages/sender.ts';
+import { sendMail } from '../../src/messages/system-smtp.ts';
+import { sendPost } from '../../src/messages/system-webhook.ts';
+import { NO_MESSAGES } from './sample-notification.ts';
+
+const SETTINGS: NotificationSettings = {
+  ...NO_MESSAGES,
+  publicUrl: 'https://jobs.example.org',
+  mailSubjectPrefix: '[Carillon] ',
+};
+
+/** A messenger as servers have it. `file`: the rules. */
+export function messengerOf(
+  settings: Partial<NotificationSettings>,
+  file: Json = null,
+  clock: Clock = new SystemClock({ unref: true }),
+) {
+  const faults: ValidationError[] = [];
+  const post = buildNotificationConfig({ ...SETTINGS, ...settings }, file, faults);
+  assert.deepEqual(faults, []);
+  const published: (readonly [string, string])[] = [];
+  const publish = async (subject: string, payload: string) => void published.push([subject, payload]);
+  const tools = { post: sendPost, publish, cluster: 'main' };
+  const sender = new NotificationSender(post, { nodeName: 's1', zones: createIntlZones(), clock, tools, sendMail });
+  return { sender, published };
+}

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DeliveryLanes } from '../../src/messages/delivery-lanes.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+
+/** Lets promises go on that are settled. */
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+const never = () => new Promise<void>(() => {});
+
+test('a receiver that hangs has 4 messages on their way, and keeps no other receiver waiting', async () => {
+  const clock = new VirtualClock(0);
+  const lanes = new DeliveryLanes(clock);
+  let [begun, aborted] = [0, 0];
+  const hang = (signal: AbortSignal) => {
+    begun += 1;
+    signal.addEventListener('abort', () => {
+      aborted += 1;
+    });
+    return never();
+  };
+
+  const hanging = Array.from({ length: 6 }, () => lanes.run('deaf', hang));
+  const other = await lanes.run('good', async () => {});
+  const begunFirst = begun;
+  for (let second = 0; second < 21; second += 1) {
+    clock.advance(1_000);
+    await turn();
+  }
+
+  assert.equal(other, null);
+  assert.equal(begunFirst, 4);
+  assert.equal(aborted, begun);
+  assert.deepEqual(await Promise.all(hanging), [
+    ...Array(4).fill({ error: 'no answer within 20 s', mayHaveIt: true }),
+    ...Array(2).fill({ error: 'other messages are still on their way to it' }),
+  ]);
+});
+
+test('a message gets the place of one that has arrived, in their order', async () => {
+  const lanes = new DeliveryLanes(new VirtualClock(0));
+  const order: number[] = [];
+  const finish: (() => void)[] = [];
+
+  const sent = Array.from({ length: 6 }, (_unused, number) =>
+    lanes.run('hook', () => {
+      order.push(number);
+      return new Promise<void>((resolve) => finish.push(resolve));
+    }),
+  );
+  await turn();
+  const first = [...order];
+  while (finish.length > 0) {
+    finish.shift()?.();
+    await turn();
+  }
+
+  assert.deepEqual(first, [0, 1, 2, 3]);
+  assert.deepEqual(order, [0, 1, 2, 3, 4, 5]);
+  assert.deepEqual(await Promise.all(sent), Array(6).fill(null));
+});
+
+test('a receiver that hangs keeps 50 messages waiting, and the others only for 5 s', async () => {
+  const clock = new VirtualClock(0);
+  const lanes = new DeliveryLanes(clock);
+  const sentAway: number[] = [];
+  const send = (number: number) =>
+    lanes.run('deaf', never).then((failure) => failure?.isUntried ?? sentAway.push(number));
+
+  for (let number = 0; number < 100; number += 1) void send(number);
+  await turn();
+  const sentAwayFirst = sentAway.length;
+  clock.advance(5_000);
+  await turn();
+  void send(100);
+  await turn();
+
+  assert.equal(sentAwayFirst, 0);
+  assert.deepEqual(
+    sentAway,
+    Array.from({ length: 47 }, (_unused, number) => 54 + number),
+  );
+});
+
+test('a message that finds no place at a busy receiver was not tried', async () => {
+  const clock = new VirtualClock(0);
+  const lanes = new DeliveryLanes(clock);
+  const slow = () => new Promise<void>((resolve) => void clock.after(2_000, resolve));
+
+  const sent = Promise.all(Array.from({ length: 100 }, () => lanes.run('slow', slow)));
+  for (let second = 0; second < 60; second += 1) {
+    clock.advance(1_000);
+    await turn();
+  }
+
+  const failures = (await sent).filter((failure) => failure !== null);
+  assert.ok(failures.length > 20 && failures.length < 50, `${failures.length}`);
+  for (const failure of failures)
+    assert.deepEqual(failure, { error: 'other messages are still on their way to it', isUntried: true });
+});
+
+test('what a receiver throws is the reason, and nothing else happens', async () => {
+  const lanes = new DeliveryLanes(new VirtualClock(0));
+
+  const error = await lanes.run('hook', () => {
+    throw new Error('refused');
+  });
+
+  assert.deepEqual(error, { error: 'refused' });
+});

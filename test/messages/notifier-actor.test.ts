@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Notifier } from '../../src/messages/notification.ts';
+import { createNotifierActor, NOOP_NOTIFIER, type NotifierAnswer } from '../../src/messages/notifier-actor.ts';
+import { sampleMessage } from './sample-notification.ts';
+
+test('a message that cannot be written is undelivered, and a repeat is for all who want it', async () => {
+  const given: (readonly string[] | null)[] = [];
+  const messenger: Notifier = {
+    ...NOOP_NOTIFIER,
+    send: async (_message, only) => {
+      given.push(only);
+      throw new RangeError('Invalid time value');
+    },
+  };
+  const actor = createNotifierActor(messenger)();
+  const send = (only: readonly string[] | null) =>
+    new Promise<NotifierAnswer>((reply) => actor.receive({ type: 'send', message: sampleMessage(), only }, reply));
+
+  const answer = await send(null);
+  await send(['']);
+
+  assert.deepEqual(answer, { type: 'sent', undelivered: [{ receiver: '', error: 'Invalid time value' }] });
+  assert.deepEqual(given, [null, null]);
+});

@@ -1,0 +1,268 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { createHmac } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
+import { closeSync, constants, openSync } from 'node:fs';
+import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import type { Clock } from '../../src/base/clock.ts';
+import { SystemClock } from '../../src/base/system-clock.ts';
+import { type Log, type LogFields, silentLog } from '../../src/base/telemetry.ts';
+import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { buildNotificationConfig } from '../../src/messages/config.ts';
+import type { OutputDue } from '../../src/messages/notification.ts';
+import { OutputProcessing } from '../../src/messages/output-processing.ts';
+import { sendPost } from '../../src/messages/system-webhook.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { startWebReceiver } from '../helpers/web-receiver.ts';
+import { NO_MESSAGES, sampleMessage } from './sample-notification.ts';
+
+const WHOLE = `first line\n${'x'.repeat(5_000)}\nlast "line" é\n`;
+
+function execution(processors: OutputDue['processors']): OutputDue {
+  return {
+    id: '0-1-s5-0-1',
+    mayBeRepeated: false,
+    job: sampleMessage().job,
+    run: '0-1-s5',
+    scheduledAtMs: null,
+    attempt: 1,
+    node: 'a1',
+    startedMs: 1_000,
+    finishedMs: 2_000,
+    outcome: 'failed',
+    exitCode: 3,
+    output: WHOLE.slice(-4_096),
+    outputBytes: Buffer.byteLength(WHOLE),
+    processors,
+  };
+}
+
+interface World {
+  readonly log?: Log;
+  readonly environment?: Record<string, string>;
+  readonly outputOf?: () => Promise<Uint8Array>;
+  readonly clock?: Clock;
+}
+
+function processingWith({
+  log = silentLog,
+  environment = {},
+  outputOf = async () => Buffer.from(WHOLE),
+  clock = new SystemClock({ unref: true }),
+}: World) {
+  const post = buildNotificationConfig({ ...NO_MESSAGES, webhookSecret: 'a key' }, null, []);
+  return new OutputProcessing({
+    sender: { post },
+    nodeName: 's1',
+    zones: createIntlZones(),
+    clock,
+    post: sendPost,
+    outputOf,
+    log,
+    environment,
+  });
+}
+
+async function folder(): Promise<string> {
+  const path = await mkdtemp(join(tmpdir(), 'carillon-processors-'));
+  after(() => rm(path, { recursive: true }));
+  return path;
+}
+
+test('files has the whole output in a file of its own', async () => {
+  const directory = await folder();
+
+  const undelivered = await processingWith({}).process(
+    execution({ files: { log_dir: join(directory, 'logs'), forward: 'false' } }),
+    null,
+  );
+
+  assert.deepEqual(undelivered, []);
+  assert.deepEqual(await readdir(join(directory, 'logs')), ['0-1-s5-0-1.log']);
+  assert.equal(await readFile(join(directory, 'logs/0-1-s5-0-1.log'), 'utf8'), WHOLE);
+});
+
+test('a folder that hangs does not hold up the other files of the process', { timeout: 60_000 }, async (context) => {
+  const directory = await folder();
+  const ids = ['one', 'two', 'three', 'four', 'five'];
+  // To open one for writing takes until somebody reads it.
+  const pipes = ids.map((id) => join(directory, `${id}.log.part`));
+  execFileSync('mkfifo', pipes);
+  const processing = processingWith({});
+  const readers: number[] = [];
+  const release = () => {
+    if (readers.length > 0) return;
+    for (const pipe of pipes) readers.push(openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK));
+  };
+  context.after(() => {
+    release();
+    readers.forEach(closeSync);
+  });
+
+  const done = ids.map((id) => processing.process({ ...execution({ files: { log_dir: directory } }), id }, null));
+  // Where all threads of the process wait for the folder, this is not answered in time.
+  for (let look = 0; look < 50; look += 1) await stat(directory);
+  release();
+
+  assert.deepEqual(await Promise.all(done), [[], [], [], [], []]);
+});
+
+test('log writes one line with the whole output', async () => {
+  const lines: (readonly [string, LogFields | undefined])[] = [];
+  const log: Log = { ...silentLog, info: (message, fields) => lines.push([message, fields]) };
+
+  await processingWith({ log }).process(execution({ log: {} }), null);
+
+  assert.deepEqual(
+    lines.map(([message, fields]) => [message, fields?.['output'], fields?.['node']]),
+    [['output of backup', WHOLE, 'a1']],
+  );
+});
+
+// https://www.rfc-editor.org/rfc/rfc3164#section-4.1: a message has at most 1024 bytes.
+test('syslog gets each line behind the name of its job, a long one in pieces', async () => {
+  const socket = join(await folder(), 'syslog');
+  const server = createServer();
+  server.listen(socket);
+  await once(server, 'listening');
+  const received = once(server, 'connection').then(([connection]) => text(connection as Socket));
+  after(() => server.close());
+
+  const undelivered = await processingWith({}).process(execution({ syslog: { socket } }), null);
+
+  assert.deepEqual(undelivered, []);
+  // 9 is the facility cron, 6 the level info.
+  const sent = (await received).split('<78>').slice(1);
+  const lines = sent.map((message) => /^.{15} .*carillon: backup: (.*)/.exec(message)?.[1]);
+  assert.deepEqual([lines[0], lines.at(-1)], ['first line', 'last "line" é']);
+  assert.equal(lines.slice(1, -1).join(''), 'x'.repeat(5_000));
+  assert.ok(sent.every((message) => Buffer.byteLength(`<78>${message}`) <= 1_024));
+});
+
+// https://man7.org/linux/man-pages/man1/logger.1.html: without --socket-errors it reports no missing socket, but under systemd.
+test('lines for a syslog that is not there are not lost in silence', async () => {
+  const socket = join(await folder(), 'nobody');
+
+  const [undelivered] = await processingWith({}).process(execution({ syslog: { socket } }), null);
+
+  assert.equal(undelivered?.error, `logger: socket ${socket}: No such file or directory`);
+});
+
+test("fluent sends Dkron's record to a server of Fluentd's protocol, and waits until it has that", async () => {
+  interface FluentServer {
+    onEntry(tag: string, time: number, record: object): void;
+    readonly port: number;
+    listen(): Promise<void>;
+    close(): Promise<void>;
+  }
+  const library: string = '@fluent-org/logger';
+  const { FluentServer } = (await import(library)) as {
+    readonly FluentServer: new (options: object) => FluentServer;
+  };
+  const server = new FluentServer({ listenOptions: { host: '127.0.0.1', port: 0 } });
+  const entries: (readonly [string, number, object])[] = [];
+  server.onEntry = (tag, time, record) => void entries.push([tag, Number(time), record]);
+  await server.listen();
+  after(() => server.close());
+  const environment = { FLUENTBIT_HOST: '127.0.0.1', FLUENTBIT_PORT: String(server.port), FLUENTBIT_TAG: 'jobs' };
+
+  const undelivered = await processingWith({ environment }).process(execution({ fluent: {} }), null);
+
+  assert.deepEqual(undelivered, []);
+  const record = { host: 'a1', job_name: 'backup', message: WHOLE, execution: '0-1-s5-0-1' };
+  assert.deepEqual(entries, [['jobs', 2, record]]);
+});
+
+test('http puts the output where its address says, signed', async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const url = `${receiver.url}/logs/{{.JobName}}/{{.Id}}?node={{.NodeName}}`;
+
+  await processingWith({}).process(execution({ http: { url } }), null);
+  await processingWith({}).process(execution({ http: { url, method: 'put', payload: '{{.Output}}' } }), null);
+
+  const [document = assert.fail(), object = assert.fail()] = receiver.requests;
+  assert.equal(document.path, '/logs/backup/0-1-s5-0-1?node=a1');
+  const { output, exit_code, success } = JSON.parse(document.body);
+  assert.deepEqual([output, exit_code, success], [WHOLE, 3, false]);
+  assert.deepEqual([object.method, object.body], ['PUT', WHOLE]);
+  const signed = `0-1-s5-0-1.${object.headers['webhook-timestamp']}.${WHOLE}`;
+  assert.equal(
+    object.headers['webhook-signature'],
+    `v1,${createHmac('sha256', 'a key').update(signed).digest('base64')}`,
+  );
+});
+
+test('a processor that fails is named with the reason, and the others have done their work', async () => {
+  const directory = await folder();
+  const processors = { fluent: {}, files: { log_dir: directory }, elasticsearch: {} };
+
+  const undelivered = await processingWith({}).process(execution(processors), null);
+
+  assert.deepEqual(undelivered, [
+    { receiver: 'fluent', error: 'FLUENTBIT_HOST is not set in the environment of the server' },
+  ]);
+  assert.equal((await readdir(directory)).length, 1);
+});
+
+test('outputs are read as their processor has room, and jobs that send to one host share its room', async () => {
+  const arrivals = new EventEmitter();
+  const receiver = await startWebReceiver(() => {
+    arrivals.emit(`${receiver.requests.length}`);
+    return null;
+  });
+  after(() => receiver.close());
+  const four = once(arrivals, '4');
+  let read = 0;
+  const outputOf = async () => {
+    read += 1;
+    return Buffer.from(WHOLE);
+  };
+  const processing = processingWith({ outputOf });
+  const processors = { http: { url: `${receiver.url}/{{.JobName}}` } };
+
+  for (let number = 0; number < 100; number += 1) {
+    const job = { ...sampleMessage().job, name: `backup-${number}` };
+    void processing.process({ ...execution(processors), job }, null);
+  }
+  await four;
+
+  assert.equal(read, 4);
+});
+
+test('an output that cannot be read is given to the processor later', async () => {
+  const outputOf = () => Promise.reject(new Error('the disk\nis gone'));
+
+  const undelivered = await processingWith({ outputOf }).process(execution({ log: {} }), null);
+
+  assert.deepEqual(undelivered, [{ receiver: 'log', error: 'the disk is gone' }]);
+});
+
+test('an output that was read too late waits for the next try', async () => {
+  const clock = new VirtualClock(0);
+  const lines: string[] = [];
+  const log: Log = { ...silentLog, info: (message) => lines.push(message) };
+  let read = (_output: Uint8Array): void => {};
+  const outputOf = () =>
+    new Promise<Uint8Array>((resolve) => {
+      read = resolve;
+    });
+  const undelivered = processingWith({ clock, log, outputOf }).process(execution({ log: {} }), null);
+  await new Promise((resolve) => setImmediate(resolve));
+
+  clock.advance(20_000);
+  read(Buffer.from(WHOLE));
+  await new Promise((resolve) => setImmediate(resolve));
+
+  assert.deepEqual(await undelivered, [{ receiver: 'log', error: 'no answer within 20 s', mayHaveIt: true }]);
+  assert.deepEqual(lines, []);
+});
+
+test('a processor with options that cannot work does nothing, as the warning of its job says', async () => {
+  assert.deepEqual(await processingWith({}).process(execution({ http: {} }), null), []);
+});

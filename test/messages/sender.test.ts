@@ -1,0 +1,276 @@
+import assert from 'node:assert/strict';
+import { createHmac } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import { after, test } from 'node:test';
+import { startWebReceiver } from '../helpers/web-receiver.ts';
+import { messengerOf } from './create-sender.ts';
+import { sampleMessage } from './sample-notification.ts';
+
+test("Dkron's webhook is told of each end of a run, with its template and whole header values", async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const { sender } = messengerOf({
+    webhookEndpoint: `${receiver.url}/hook`,
+    webhookPayload: '{"text": "{{.JobName}} on {{.NodeName}}: {{.Success}}\\n{{.Output}}"}',
+    webhookHeaders: 'X-Time: 03:00:12, Authorization: Bearer a:b',
+  });
+
+  await sender.send(sampleMessage(), null);
+  await sender.send(sampleMessage({ happening: 'missed' }), null);
+
+  assert.equal(receiver.requests.length, 1);
+  const [{ method, path, headers, body } = assert.fail()] = receiver.requests;
+  assert.deepEqual([method, path], ['POST', '/hook']);
+  assert.deepEqual([headers['x-time'], headers.authorization], ['03:00:12', 'Bearer a:b']);
+  assert.deepEqual(JSON.parse(body), { text: 'backup on a1: false\ncopying\ndisk full\n' });
+});
+
+test("the form of Dkron's manual arrives whole, whatever a job prints", async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const webhookPayload = 'payload={"text": "{{.Output}}", "channel": "#foo"}';
+  const { sender } = messengerOf({ webhookEndpoint: receiver.url, webhookPayload });
+  const { run } = sampleMessage();
+  const output = 'a "b" & c=100%\n+1';
+
+  await sender.send(sampleMessage({ run: run && { ...run, output } }), null);
+
+  const [{ headers, body } = assert.fail()] = receiver.requests;
+  assert.equal(headers['content-type'], 'application/x-www-form-urlencoded');
+  assert.equal(JSON.parse(new URLSearchParams(body).get('payload') ?? '').text, output);
+});
+
+test('a webhook can check by a few lines who has sent the event, and when', async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const secret = `whsec_${Buffer.from('a key of 24 random bytes').toString('base64')}`;
+  const { sender } = messengerOf(
+    {},
+    { receivers: { pager: { type: 'webhook', url: receiver.url, secret } }, rules: [{ to: 'pager' }] },
+  );
+
+  await sender.send(sampleMessage(), null);
+
+  const [{ headers, body } = assert.fail()] = receiver.requests;
+  const signed = `${headers['webhook-id']}.${headers['webhook-timestamp']}.${body}`;
+  const expected = createHmac('sha256', 'a key of 24 random bytes').update(signed).digest('base64');
+  assert.equal(headers['webhook-signature'], `v1,${expected}`);
+  assert.equal(headers['webhook-id'], 'm-17');
+  assert.ok(Math.abs(Number(headers['webhook-timestamp']) - Date.now() / 1_000) < 60);
+  const { happening, text, job, run } = JSON.parse(body);
+  assert.deepEqual([happening, text, job.name], ['failed', 'backup failed: exit code 3', 'backup']);
+  assert.deepEqual([run.exit_code, run.attempts], [3, 3]);
+});
+
+test('an address that has moved is named without its path, which may be a secret', async () => {
+  const receiver = await startWebReceiver(() => [301, '', { location: 'https://hooks.example.org/secret' }]);
+  after(() => receiver.close());
+  const { sender } = messengerOf({ webhookEndpoint: receiver.url });
+
+  const [{ error } = assert.fail()] = await sender.send(sampleMessage(), null);
+
+  assert.equal(error, 'status 301: it is at https://hooks.example.org now');
+});
+
+test('a refusal is repeated without the path of the address, which may be a secret', async () => {
+  const receiver = await startWebReceiver(({ path }) => [404, `<pre>Cannot POST ${path}</pre>`]);
+  after(() => receiver.close());
+  const { sender } = messengerOf({ webhookEndpoint: `${receiver.url}/services/secret?key=secret` });
+
+  const [{ error } = assert.fail()] = await sender.send(sampleMessage(), null);
+
+  assert.equal(error, 'status 404: <pre>Cannot POST …</pre>');
+});
+
+test('an answer that never ends counts, and is not read for ever', { timeout: 20_000 }, async () => {
+  const server = createServer((_request, response) => void response.writeHead(200).write('ok'));
+  after(() => server.close());
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const closed = once(server, 'connection').then(([socket]) => once(socket as Socket, 'close'));
+  const { sender } = messengerOf({ webhookEndpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
+
+  const undelivered = await sender.send(sampleMessage(), null);
+
+  assert.deepEqual(undelivered, []);
+  await closed;
+});
+
+test('Slack shows what users type as text', async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const { sender } = messengerOf(
+    {},
+    { receivers: { ops: { type: 'slack', url: receiver.url } }, rules: [{ to: 'ops' }] },
+  );
+  const { run } = sampleMessage();
+
+  await sender.send(
+    sampleMessage({ run: run && { ...run, output: '<!channel> & ```' } }, { displayName: '@all' }),
+    null,
+  );
+
+  const { text } = JSON.parse(receiver.requests[0]?.body ?? '');
+  assert.match(text, /^\*<https:\/\/jobs.example.org\/ui\/jobs\/backup\/runs\/r1\|backup failed: exit code 3>\*\n/);
+  assert.match(text, /^Job: @\u200ball$/m);
+  assert.match(text, /\n```\n&lt;!channel&gt; &amp; '''\n```$/);
+});
+
+test('a long output is cut at its beginning, to what Slack and Discord show in one piece', async () => {
+  // https://api.slack.com/changelog/2018-04-truncating-really-long-messages
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const { sender } = messengerOf(
+    {},
+    { receivers: { ops: { type: 'slack', url: receiver.url } }, rules: [{ to: 'ops' }] },
+  );
+  const { run } = sampleMessage();
+
+  await sender.send(sampleMessage({ run: run && { ...run, output: `${'<&>'.repeat(3_000)}end` } }), null);
+
+  const { text } = JSON.parse(receiver.requests[0]?.body ?? '');
+  assert.ok(text.length <= 4_000 && text.length > 3_990, String(text.length));
+  assert.match(text, /\n```\n(&(lt|amp|gt);)+end\n```$/);
+});
+
+test('a receiver that asks for a short pause gets the message after it', async () => {
+  // https://docs.slack.dev/apis/web-api/rate-limits
+  let asked = 0;
+  const receiver = await startWebReceiver(() => {
+    asked += 1;
+    return asked === 1 ? [429, 'slow down', { 'retry-after': '0' }] : [200, 'ok'];
+  });
+  after(() => receiver.close());
+  const { sender } = messengerOf(
+    {},
+    { receivers: { ops: { type: 'slack', url: receiver.url } }, rules: [{ to: 'ops' }] },
+  );
+
+  const undelivered = await sender.send(sampleMessage(), null);
+
+  assert.deepEqual([undelivered, asked], [[], 2]);
+});
+
+test('a watchdog hears of start, success and failure', async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const { sender } = messengerOf(
+    { cronitorEndpoint: `${receiver.url}/cronitor` },
+    { receivers: { dog: { type: 'healthchecks', url: `${receiver.url}/{{.JobName}}` } }, rules: [{ to: 'dog' }] },
+  );
+
+  for (const happening of ['started', 'succeeded', 'failed'] as const)
+    await sender.send(sampleMessage({ happening, atMs: Date.now() }), null);
+
+  const paths = receiver.requests.map(({ path }) => path.replace(/\?state=(\w+)&.*/, ' $1').replace(/\?.*/, '')).sort();
+  assert.deepEqual(paths, [
+    '/backup',
+    '/backup/fail',
+    '/backup/start',
+    '/cronitor/backup complete',
+    '/cronitor/backup fail',
+    '/cronitor/backup run',
+  ]);
+});
+
+// https://healthchecks.io/docs/http_api/: runs at the same time are told apart by `rid`, a UUID.
+test('each ping of a run names the run, so that one that hangs is noticed beside another that ends', async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const dog = { type: 'healthchecks', url: `${receiver.url}/key` };
+  const { sender } = messengerOf({}, { receivers: { dog }, rules: [{ to: 'dog' }] });
+  const { run } = sampleMessage();
+  assert.ok(run !== null);
+
+  for (const id of ['r1', 'r2'])
+    for (const happening of ['started', 'succeeded'] as const)
+      await sender.send(sampleMessage({ happening, atMs: Date.now(), run: { ...run, id, state: 'running' } }), null);
+  await sender.send(sampleMessage({ happening: 'missed', run: null }), null);
+
+  const ids = receiver.requests.map(({ path }) => new URL(path, receiver.url).searchParams.get('rid'));
+  assert.match(ids[0] ?? '', /^[\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
+  assert.deepEqual(ids, [ids[0], ids[0], ids[2], ids[2], null]);
+  assert.notEqual(ids[0], ids[2]);
+});
+
+test('an event goes to NATS under the name of what happened', async () => {
+  const { sender, published } = messengerOf({}, { receivers: { bus: { type: 'nats' } }, rules: [{ to: 'bus' }] });
+
+  await sender.send(sampleMessage({ happening: 'not-started', run: null }), null);
+
+  assert.deepEqual(
+    published.map(([subject]) => subject),
+    ['carillon.main.events.job.not-started'],
+  );
+});
+
+test('only those who were told that a run is slow are told that it ended well', async () => {
+  const { sender, published } = messengerOf(
+    {},
+    {
+      receivers: { bus: { type: 'nats' }, other: { type: 'nats' } },
+      rules: [
+        { to: 'other', on: ['recovered'] },
+        { to: 'bus', on: ['slow', 'recovered'] },
+      ],
+    },
+  );
+
+  await sender.send(
+    sampleMessage({ happening: 'recovered', endOf: 'slow', reason: 'it took long, and ended after 1h15m' }),
+    null,
+  );
+
+  assert.deepEqual(
+    published.map(([, event]) => JSON.parse(event).text),
+    ['backup succeeded: it took long, and ended after 1h15m'],
+  );
+});
+
+test('only receivers that were not reached are named, with what they said, and tried again', async () => {
+  const [good, bad] = [await startWebReceiver(), await startWebReceiver(() => [503, 'out\nof order'])];
+  after(() => Promise.all([good.close(), bad.close()]));
+  const receivers = { good: { type: 'webhook', url: good.url }, bad: { type: 'webhook', url: bad.url } };
+  const { sender } = messengerOf({}, { receivers, rules: [{ to: ['good', 'bad'] }, { to: ['good'] }] });
+
+  const first = await sender.send(sampleMessage(), null);
+  const second = await sender.send(sampleMessage(), ['bad']);
+
+  assert.deepEqual(first, [{ receiver: 'bad', error: 'status 503: out of order' }]);
+  assert.deepEqual(second, first);
+  assert.deepEqual([good.requests.length, bad.requests.length], [1, 2]);
+});
+
+test('a message whose receiver has another name now is not delivered', async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const receivers = { ops: { type: 'webhook', url: receiver.url } };
+  const { sender } = messengerOf({}, { receivers, rules: [{ to: 'ops' }] });
+
+  const undelivered = await sender.send(sampleMessage(), ['pager']);
+
+  const error = 'the servers know no receiver of this name: see --messages-file';
+  assert.deepEqual(undelivered, [{ receiver: 'pager', error }]);
+  assert.deepEqual(receiver.requests, []);
+});
+
+test('news of the cluster itself goes to those who read messages, and to no program', async () => {
+  const receiver = await startWebReceiver();
+  after(() => receiver.close());
+  const receivers = {
+    chat: { type: 'slack', url: `${receiver.url}/chat` },
+    programs: { type: 'webhook', url: `${receiver.url}/programs` },
+  };
+  const { sender } = messengerOf({}, { receivers });
+
+  const reached = await sender.notify('The backup of cluster main failed: no space left');
+
+  assert.equal(reached, 1);
+  assert.deepEqual(
+    receiver.requests.map(({ path }) => path),
+    ['/chat'],
+  );
+  assert.match(receiver.requests[0]?.body ?? '', /The backup of cluster main failed: no space left/);
+});

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { silentLog } from '../../src/base/telemetry.ts';
+import { encodeFrame } from '../../src/cluster/transport/json-frame.ts';
+import type { Arrival, Channel } from '../../src/cluster/transport/transport.ts';
+import { type NodeSides, routeFrames } from '../../src/node/frame-router.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+
+/** Gives what an actor received, and what the log says, of one message from node n1. */
+function arrive(channel: Channel, message: { readonly type: string }) {
+  const received: unknown[] = [];
+  const warnings: unknown[] = [];
+  const actor = { send: (sent: unknown) => void received.push(sent) };
+  const forwards = { receive: (_from: string, frame: unknown) => void received.push(frame) };
+  const doors = {
+    consensus: { raft: actor, scheduler: actor, comparison: actor, forwards },
+    work: { executor: actor, output: actor },
+  } as unknown as NodeSides;
+  let listener = (_arrival: Arrival) => {};
+  const transport = {
+    onArrival: (own: typeof listener) => {
+      listener = own;
+    },
+    onUnreachable: () => {},
+  };
+  const log = { ...silentLog, warn: (_text: string, fields: unknown) => void warnings.push(fields) };
+  routeFrames(transport, doors, { log, clock: new VirtualClock(0) });
+  listener({ channel, from: 'n1', fromBoot: 1, body: encodeFrame(message) });
+  return { received, warnings };
+}
+
+test('a message goes to the actor of its type', () => {
+  const cancel = { type: 'cancel', executions: [], graceMs: 0 };
+  assert.deepEqual(arrive('exec', cancel), { received: [cancel], warnings: [] });
+
+  const { received } = arrive('forward', { type: 'forwards' });
+  assert.deepEqual(received, [{ type: 'forwards' }]);
+});
+
+test('a message whose type this build does not know reaches no actor, and the log names it', () => {
+  for (const [channel, type] of [
+    ['exec', 'promote'],
+    ['report', 'cancel'],
+    ['forward', '__proto__'],
+    ['leader', 'constructor'],
+  ] as const) {
+    const { received, warnings } = arrive(channel, { type });
+
+    assert.deepEqual([received, warnings], [[], [{ type, from: 'n1', channel }]]);
+  }
+});

@@ -1,0 +1,95 @@
+/** A parent may have a thousand children, and its runs may succeed by the hundred: no entry starts all of them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { assertBounded } from './count-rows.ts';
+import { checkState } from './invariants.ts';
+import { Machine, MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
+import { leadingServer, put } from './server.ts';
+
+const CHILDREN = 300;
+
+function setup(runs: number) {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  machine.node('n1', { slots: runs });
+  machine.put({ name: 'parent' });
+  const children = Array.from({ length: CHILDREN }, (_, place) =>
+    machine.put({ name: `child-${place}`, schedule: '', parentJob: 'parent', concurrency: 'allow' }),
+  );
+  const finishes = Array.from({ length: runs }, () => {
+    const made = machine.submit({ type: 'run-job', name: 'parent' });
+    return makeFinish(`${made.type === 'run' && made.run.id}-0-1`, 'succeeded');
+  });
+  const finish = () => void machine.apply({ type: 'finish', nowMs: machine.nowMs, finishes });
+  const startSome = () => void machine.apply({ type: 'start-children', nowMs: machine.nowMs });
+  const startAll = () => {
+    while ([...machine.rows().values()].some(({ type }) => type === 'trigger')) startSome();
+  };
+  return { machine, children, finish, startSome, startAll };
+}
+
+test('each child starts once for each success, and no entry looks at many rows', () => {
+  const { machine, children, finish, startSome } = setup(2);
+
+  assertBounded(machine, 'the successes', finish);
+  for (let entries = 0; entries < 20; entries += 1) assertBounded(machine, 'some children', startSome);
+
+  const { first = 0, next = 0 } = machine.state.meta.triggers ?? {};
+  assert.ok(first === next && first > 0, 'nothing is left');
+  for (const uid of children) assert.equal(machine.openRuns(uid).length, 2, uid);
+  checkState(machine);
+});
+
+test('children that are disabled or deleted before their turn has come do not run', () => {
+  const { machine, children, finish, startAll } = setup(1);
+  finish();
+  machine.nowMs += SECOND_MS;
+  machine.submit({ type: 'toggle-job', name: `child-${CHILDREN - 2}`, disabled: true });
+  machine.submit({ type: 'delete-job', name: `child-${CHILDREN - 1}` });
+
+  startAll();
+
+  assert.deepEqual(machine.ledger(children[CHILDREN - 2] as string), ['skipped:disabled 1 12:00:01']);
+  assert.deepEqual(machine.ledger(children[CHILDREN - 3] as string), ['open 1 12:00:01']);
+  checkState(machine);
+});
+
+test('the next leader starts the children that are left', () => {
+  const server = leadingServer();
+  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level: KNOWN_LEVEL, version: '' });
+  put(server, { name: 'parent' });
+  const children = Array.from({ length: CHILDREN }, (_, place) =>
+    put(server, { name: `child-${place}`, schedule: '', parentJob: 'parent' }),
+  );
+  const [answer] = server.submit({ type: 'run-job', name: 'parent' });
+  const run = answer?.type === 'done' && answer.result.type === 'run' ? answer.result.run.id : '';
+  server.refuse = ({ type }) => (type === 'start-children' ? 'overloaded' : null);
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(`${run}-0-1`, 'succeeded')] });
+  server.advance(SECOND_MS, ['n1']);
+  const started = () => children.filter((uid) => server.machine.fires(uid).length === 1).length;
+  assert.ok(started() > 0 && started() < CHILDREN, `${started()}`);
+
+  server.refuse = () => null;
+  server.lead();
+  server.advance(MINUTE_MS, ['n1']);
+
+  assert.equal(started(), CHILDREN);
+});
+
+test('a run that was missed leaves no work for its children', () => {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  const parent = machine.put({ name: 'parent', schedule: '0 * * * * *', startWithinMs: SECOND_MS });
+  for (let place = 0; place < CHILDREN; place += 1)
+    machine.put({ name: `child-${place}`, schedule: '', parentJob: 'parent' });
+  machine.nowMs += MINUTE_MS;
+  machine.fire(parent);
+  const run = machine.openRuns(parent)[0]?.id as string;
+
+  machine.nowMs += MINUTE_MS;
+  machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run, ordinal: null }] });
+
+  assert.equal(machine.run(run)?.state, 'missed');
+  assert.equal(machine.state.meta.triggers, undefined);
+});

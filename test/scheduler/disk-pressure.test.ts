@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Shortage } from '../../src/store/disk-space.ts';
+import { makeJob, SECOND_MS } from './machine.ts';
+import { put, Server } from './server.ts';
+
+const MIB = 2 ** 20;
+const LOW: Shortage = { freeBytes: 90 * MIB, isScarce: false };
+const SCARCE: Shortage = { freeBytes: 40 * MIB, isScarce: true };
+
+/** One server that votes alone and executes nothing, and an agent. */
+function setup(): Server {
+  const server = new Server();
+  server.lead();
+  server.hello('s1', { isServer: true, slots: 0 });
+  server.hello('n1', { slots: 1 });
+  server.advance(2 * SECOND_MS, ['s1', 'n1']);
+  return server;
+}
+
+/** Time passes, in which the server has so much room. */
+function live(server: Server, shortage: Shortage | null, delayMs = SECOND_MS): void {
+  for (let passedMs = 0; passedMs < delayMs; passedMs += 500) {
+    server.beat('s1', shortage === null ? {} : { shortage });
+    server.advance(500, ['n1']);
+  }
+}
+
+function codeOf(server: Server, intent: Parameters<Server['submit']>[0], requestId?: string): string | undefined {
+  const answers = server.submit(intent, requestId);
+  server.advance(0);
+  const [answer] = answers;
+  return answer?.type === 'failed' ? answer.code : answer?.type;
+}
+
+test('with little room what adds rows is refused without an entry; what frees room goes on', () => {
+  const server = setup();
+  put(server, { name: 'old' });
+  put(server, { name: 'off', disabled: true });
+  live(server, LOW);
+  const before = server.proposed.length;
+
+  const add = { type: 'put-job', job: makeJob({ name: 'new' }), runOnCreate: false } as const;
+  assert.equal(codeOf(server, add), 'storage-low');
+  assert.equal(codeOf(server, { ...add, job: makeJob({ name: 'new', disabled: true }) }), 'storage-low');
+  assert.equal(codeOf(server, { type: 'run-job', name: 'old' }), 'storage-low');
+  assert.equal(codeOf(server, { type: 'toggle-job', name: 'off' }), 'storage-low');
+  assert.equal(codeOf(server, { ...add, job: makeJob({ name: 'off' }) }), 'storage-low');
+  assert.equal(codeOf(server, { ...add, job: makeJob({ name: 'old' }), runOnCreate: true }), 'storage-low');
+  assert.equal(server.proposed.length, before);
+  assert.equal(codeOf(server, { ...add, job: makeJob({ name: 'old', keepRuns: 1 }) }), 'done');
+  assert.equal(codeOf(server, { ...add, job: makeJob({ name: 'old', disabled: true }) }), 'done');
+  assert.equal(codeOf(server, { type: 'delete-job', name: 'old' }), 'done');
+  live(server, null);
+
+  assert.equal(codeOf(server, add), 'done');
+});
+
+test('a refusal names servers and room; a repeat of what was done before gets its answer', () => {
+  const server = setup();
+  const add = { type: 'put-job', job: makeJob(), runOnCreate: false } as const;
+  assert.equal(codeOf(server, add, 'once'), 'done');
+  live(server, LOW);
+
+  const [refused] = server.submit({ type: 'run-job', name: add.job.name }, 'again');
+
+  assert.match(refused?.type === 'failed' ? refused.message : '', /^nothing was done: .*s1: 90 MiB.* Make room there/);
+  assert.equal(codeOf(server, add, 'once'), 'done');
+});
+
+test('with hardly any room what falls due is shed, in one row, and nothing that waits begins', () => {
+  const server = setup();
+  const uid = put(server, { name: 'tick', schedule: '* * * * * *', startWithinMs: 60 * SECOND_MS });
+  live(server, null, 3 * SECOND_MS);
+  const [waiting] = server.machine.openRuns(uid).filter((run) => run.state === 'pending');
+  assert.ok(waiting !== undefined);
+  const assigned = server.commands('assign').length;
+  live(server, SCARCE);
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [] });
+  const open = server.machine.openRuns(uid).length;
+
+  live(server, SCARCE, 10 * SECOND_MS);
+
+  const newest = server.machine.fires(uid).at(-1);
+  assert.deepEqual([newest?.outcome, newest?.reason], ['missed', 'shed']);
+  assert.ok((newest?.count ?? 0) >= 10);
+  assert.equal(server.machine.openRuns(uid).length, open);
+  assert.equal(server.commands('assign').length, assigned);
+  live(server, null, 2 * SECOND_MS);
+  assert.ok(server.machine.openRuns(uid).length > open, 'runs are made again');
+});
+
+test('a node whose disk is nearly full gets no work, and keeps its session', () => {
+  const server = setup();
+  server.hello('n2', { slots: 1 });
+  put(server, { targets: 1 });
+  server.beat('n1', { shortage: SCARCE });
+  server.beat('n2', { shortage: LOW });
+  server.advance(100);
+
+  assert.equal(codeOf(server, { type: 'run-job', name: 'job' }), 'done');
+  server.advance(0);
+
+  assert.deepEqual([server.told('n1', 'execute').length, server.told('n2', 'execute').length], [0, 1]);
+  assert.equal(server.node('n1')?.isOpen, true);
+});
+
+test('a run for which only nodes with full disks match is refused with their names', () => {
+  const server = setup();
+  put(server, { name: 'job', tags: { my_role: 'web' } });
+  put(server, { name: 'other', tags: { my_role: 'nobody' } });
+  server.hello('a1', { tags: { my_role: 'web' } });
+  for (let beats = 0; beats < 20; beats += 1) {
+    server.beat('a1', { shortage: SCARCE });
+    server.advance(500, ['s1', 'n1']);
+  }
+
+  const messages = ['job', 'other'].map((name) => {
+    const [answer] = server.submit({ type: 'run-job', name });
+    server.advance(0);
+    return answer?.type === 'done' && answer.result.type === 'refused' ? answer.result.message : JSON.stringify(answer);
+  });
+
+  assert.match(messages[0] ?? '', /^job 'job': the live nodes that match take no work, .* full: make room on a1$/);
+  assert.match(messages[1] ?? '', /^job 'other': no live node matches its tags/);
+});

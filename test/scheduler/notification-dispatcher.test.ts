@@ -1,0 +1,444 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Job } from '../../src/jobs/job.ts';
+import { describeMiss } from '../../src/jobs/runs/describe-wait.ts';
+import type { JobNotification } from '../../src/messages/notification.ts';
+import type { NotificationSubscription } from '../../src/messages/subscriptions.ts';
+import { SlowRuns } from '../../src/scheduler/leader/slow-runs.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { OpenRow } from '../../src/scheduler/state/model/rows.ts';
+import { Machine, makeFinish, NEXT_LEVEL, SECOND_MS } from './machine.ts';
+import { put, Server } from './server.ts';
+
+const MINUTE_MS = 60 * SECOND_MS;
+
+/** A leader whose rules want to be told of failures, and a job that is run by hand. */
+function setup(changes: Partial<Job> = {}, whoReads: readonly NotificationSubscription['readers'][] = ['people']) {
+  const server = new Server();
+  server.wishes = whoReads.map((readers) => ({ happenings: ['failed', 'slow'], labels: {}, readers }));
+  server.lead();
+  const { state } = server.machine;
+  state.meta = { ...state.meta, featureLevel: NEXT_LEVEL, featureVersion: '0.0.0' };
+  server.hello('n1');
+  server.advance(6 * SECOND_MS, ['n1']);
+  put(server, { name: 'backup', ...changes });
+  const begin = () => {
+    server.submit({ type: 'run-job', name: 'backup' });
+    server.advance(SECOND_MS, ['n1']);
+    return server.told('n1', 'execute').at(-1)?.items[0]?.execution ?? '';
+  };
+  const fail = () => {
+    server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(begin(), 'failed', { exitCode: 3 })] });
+    server.advance(SECOND_MS, ['n1']);
+  };
+  return { server, begin, fail };
+}
+
+function sent({ given }: Server): JobNotification[] {
+  return given.flatMap((message) => (message.type === 'send' ? [message.message] : []));
+}
+
+test('the leader gives the message of a failed run to its messenger at once, and lets it go when it is delivered', () => {
+  const { server, fail } = setup();
+
+  fail();
+
+  const [message, ...others] = sent(server);
+  assert.equal(others.length, 0);
+  assert.equal(message?.happening, 'failed');
+  assert.equal(message.reason, 'exit code 3');
+  assert.equal(message.mayBeRepeated, false);
+  assert.equal(server.machine.state.meta.messages?.due, 0);
+});
+
+test('the message of the failure that pauses its job says so', () => {
+  const { server, fail } = setup({ pauseAfter: 1 });
+
+  fail();
+
+  assert.equal(sent(server)[0]?.reason, 'exit code 3. The job is paused: 1 failed runs in a row');
+});
+
+test('the message of a missed run names the tag that no node had, as `job why` does', () => {
+  const { server } = setup({
+    schedule: '@every 1h',
+    startWithinMs: MINUTE_MS,
+    tags: { role: 'db' },
+    notify: { to: ['ops@example.org'] },
+  });
+
+  server.advance(70 * MINUTE_MS, ['n1']);
+
+  assert.deepEqual(
+    sent(server).map(({ happening, reason }) => [happening, reason]),
+    [['missed', 'no node matched the tag role=db']],
+  );
+});
+
+test('the message of times that were missed while nobody led says how many, if they are several', () => {
+  const reason = describeMiss('window-passed', { lack: undefined, tags: null, nodes: null });
+  for (const [hours, expected] of [
+    [2, reason],
+    [3, `2 nominal times: ${reason}`],
+  ] as const) {
+    const { server } = setup({ schedule: '@every 1h', notify: { on: ['missed'], to: ['ops@example.org'] } });
+    server.role({ role: 'follower' });
+    server.machine.clock.advance((60 * hours + 30) * MINUTE_MS);
+
+    server.lead();
+    server.advance(10 * SECOND_MS, ['n1']);
+
+    assert.deepEqual(
+      sent(server).map(({ reason }) => reason),
+      [expected],
+    );
+  }
+});
+
+test('the message of a run whose node died says why its retries were not used', () => {
+  for (const [changes, reason] of [
+    [{ retries: 2 }, 'its node died; a lost attempt is tried again only with on_lost: retry'],
+    [{}, 'its node died'],
+  ] as const) {
+    const { server, begin } = setup(changes);
+    const finishes = [makeFinish(begin(), 'lost')];
+
+    server.from({ type: 'finish', node: 'n1', boot: 1, finishes });
+    server.advance(SECOND_MS, ['n1']);
+
+    assert.equal(sent(server)[0]?.reason, reason);
+  }
+});
+
+test('a promise that a run without a node breaks is told with the tag that was missing, and then its end', () => {
+  const { server } = setup({
+    schedule: '@every 1h',
+    mustStartWithinMs: MINUTE_MS,
+    startWithinMs: 10 * MINUTE_MS,
+    tags: { role: 'db' },
+    notify: { to: ['ops@example.org'] },
+  });
+  server.advance(62 * MINUTE_MS, ['n1']);
+
+  put(server, { name: 'backup', notify: { to: ['ops@example.org'] } });
+  server.submit({ type: 'run-job', name: 'backup' });
+  server.advance(SECOND_MS, ['n1']);
+  const execution = server.told('n1', 'execute').at(-1)?.items[0]?.execution ?? '';
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(execution, 'succeeded')] });
+  server.advance(SECOND_MS, ['n1']);
+
+  assert.deepEqual(
+    sent(server).map(({ happening, reason }) => [happening, reason]),
+    [
+      ['not-started', 'no run had begun 1m after its nominal time: no node matched the tag role=db'],
+      ['recovered', ''],
+    ],
+  );
+});
+
+test('a receiver that has not got a message gets it again alone, marked as a possible repeat if it may have it', () => {
+  for (const mayHaveIt of [true, undefined]) {
+    const { server, fail } = setup();
+    const failure = { receiver: 'webhook hooks.example.org', error: 'status 503' };
+    server.deliver = () => [mayHaveIt ? { ...failure, mayHaveIt } : failure];
+    fail();
+
+    server.deliver = () => [];
+    server.advance(MINUTE_MS + 6 * SECOND_MS, ['n1']);
+
+    const [first, second, ...others] = sent(server);
+    assert.deepEqual([first?.id === second?.id, others], [true, []]);
+    assert.deepEqual(
+      server.given.map(({ only }) => only),
+      [null, ['webhook hooks.example.org']],
+    );
+    assert.deepEqual([first?.mayBeRepeated, second?.mayBeRepeated], [false, mayHaveIt === true]);
+    assert.equal(server.machine.state.meta.messages?.due, 0);
+  }
+});
+
+test('a message is marked as a possible repeat if only one of the receivers that failed may have it', () => {
+  const { server, fail } = setup();
+  server.deliver = () => [
+    { receiver: 'ops@example.org', error: 'connection refused' },
+    { receiver: 'webhook hooks.example.org', error: 'no answer in time', mayHaveIt: true },
+  ];
+  fail();
+
+  server.deliver = () => [];
+  server.advance(MINUTE_MS + 6 * SECOND_MS, ['n1']);
+
+  assert.deepEqual(
+    sent(server).map(({ mayBeRepeated }) => mayBeRepeated),
+    [false, true],
+  );
+});
+
+test('the messenger learns which failures are for programs alone, since people want only the later ones', () => {
+  const { server, fail } = setup({ notify: { after: 2 } }, ['people', 'programs']);
+
+  fail();
+  fail();
+
+  assert.deepEqual(
+    sent(server).map(({ failures, isForPrograms }) => [failures, isForPrograms]),
+    [
+      [1, true],
+      [2, undefined],
+    ],
+  );
+});
+
+test('a message whose receiver was busy with others is sent soon after them', () => {
+  const { server, fail } = setup();
+  server.deliver = () => [{ receiver: 'ops', error: 'other messages are still on their way to it', isUntried: true }];
+  fail();
+  server.deliver = () => [];
+
+  server.advance(11 * SECOND_MS, ['n1']);
+
+  assert.equal(sent(server).length, 2);
+  assert.equal(server.machine.state.meta.messages?.due, 0);
+});
+
+test('a messenger that does not answer for one message holds up no other', () => {
+  const { server, fail } = setup();
+  server.deliver = () => null;
+  fail();
+  server.deliver = () => [];
+
+  fail();
+
+  assert.equal(sent(server).length, 2);
+  assert.equal(server.machine.state.meta.messages?.due, 1);
+  server.advance(4 * MINUTE_MS, ['n1']);
+  assert.equal(server.machine.state.meta.messages?.due, 0);
+});
+
+test('the end of a run is told after its start, however long that takes', () => {
+  const { server, fail } = setup({ notify: { on: ['started', 'failed'], to: ['ops'] } });
+  server.deliver = () => null;
+
+  fail();
+  assert.deepEqual(
+    sent(server).map(({ happening }) => happening),
+    ['started'],
+  );
+  server.deliver = () => [];
+  server.advance(2 * MINUTE_MS, ['n1']);
+
+  assert.equal(sent(server)[1]?.happening, 'failed');
+});
+
+test('the next leader sends what the last one has not settled, and says that it may be a repeat', () => {
+  const { server, fail } = setup();
+  server.deliver = () => null;
+  fail();
+  server.role({ role: 'follower' });
+  server.deliver = () => [];
+
+  server.lead();
+  server.advance(SECOND_MS, ['n1']);
+
+  assert.deepEqual(
+    sent(server).map(({ mayBeRepeated }) => mayBeRepeated),
+    [false, true],
+  );
+  assert.equal(server.machine.state.meta.messages?.due, 0);
+});
+
+test('a run that was lost with its cluster is told once, when the cluster goes on', () => {
+  const { server, begin } = setup();
+  const { state } = server.machine;
+  server.deliver = () => null;
+  begin();
+  state.meta = { ...state.meta, restoring: { backup: 'backup', after: '', rows: 0, isComplete: true } };
+
+  server.lead();
+  server.advance(10 * SECOND_MS, ['n1']);
+
+  assert.equal(state.meta.restoring, undefined);
+  assert.deepEqual(
+    sent(server).map(({ happening, mayBeRepeated }) => [happening, mayBeRepeated]),
+    [['failed', false]],
+  );
+});
+
+test('a run that takes much longer than usual, and long in itself, is told as slow, once, while it goes on', () => {
+  for (const [earlierMinutes, changes, slowAfterMinutes] of [
+    [[1, 1, 1], {}, 10],
+    [[4, 5, 1], {}, 15],
+    [[1, 1, 1], { timeoutMs: 60 * MINUTE_MS }, 30],
+    [[1, 1, 1], { notify: { slowerThanMs: 2 * MINUTE_MS, to: ['ops@example.org'] } }, 2],
+  ] as const) {
+    const { server, begin } = setup(changes);
+    for (const minutes of earlierMinutes) {
+      const execution = begin();
+      server.advance(minutes * MINUTE_MS - SECOND_MS, ['n1']);
+      server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(execution, 'succeeded')] });
+    }
+    begin();
+
+    server.advance(slowAfterMinutes * MINUTE_MS - 2 * SECOND_MS, ['n1']);
+    assert.equal(sent(server).length, 0, `after ${slowAfterMinutes} minutes`);
+    server.advance(5 * MINUTE_MS, ['n1']);
+
+    assert.deepEqual(
+      sent(server).map(({ happening, reason }) => `${happening}: ${reason}`),
+      [`slow: it has been running for more than ${slowAfterMinutes}m`],
+    );
+  }
+});
+
+test('a slow run that ends well is told as recovered, with the time that it took', () => {
+  const { server, begin } = setup({ notify: { slowerThanMs: 20 * SECOND_MS, to: ['ops@example.org'] } });
+  const execution = begin();
+
+  server.advance(75 * SECOND_MS, ['n1']);
+  const finishedAtMs = server.machine.clock.now();
+  const times = { startedAtMs: finishedAtMs - 75 * SECOND_MS, finishedAtMs };
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(execution, 'succeeded', times)] });
+  server.advance(SECOND_MS, ['n1']);
+
+  assert.deepEqual(
+    sent(server).map(({ happening, reason }) => `${happening}: ${reason}`),
+    ['slow: it has been running for more than 20s', 'recovered: it took long, and ended after 1m15s'],
+  );
+});
+
+test('a run whose node has just died is not slow', () => {
+  const { server, begin } = setup({ notify: { on: ['slow'], slowerThanMs: 20 * SECOND_MS, to: ['ops@example.org'] } });
+  begin();
+  server.advance(15 * SECOND_MS, ['n1']);
+
+  server.advance(MINUTE_MS);
+
+  assert.deepEqual(sent(server), []);
+});
+
+test('a failure to deliver that fills an entry holds up no other message', () => {
+  const { server, fail } = setup();
+  server.refuse = (_, bytes) => (bytes > 20_000 ? 'too-large' : null);
+  server.deliver = () => Array.from({ length: 100 }, (_, at) => ({ receiver: `r${at}`, error: 'x'.repeat(600_000) }));
+  fail();
+  server.deliver = () => [];
+
+  fail();
+
+  assert.equal(server.machine.state.meta.messages?.due, 1);
+  server.advance(MINUTE_MS + 6 * SECOND_MS, ['n1']);
+  assert.equal(server.machine.state.meta.messages?.due, 0);
+});
+
+test('messages that are too many for one entry are settled by several', () => {
+  const { server, begin } = setup();
+  server.refuse = (command) => (command.type === 'settle-messages' && command.settled.length > 2 ? 'too-large' : null);
+  const finishes = [begin(), begin(), begin()].map((execution) => makeFinish(execution, 'failed'));
+
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes });
+  server.advance(5 * SECOND_MS, ['n1']);
+
+  assert.equal(sent(server).length, 3);
+  assert.equal(server.machine.state.meta.messages?.due, 0);
+});
+
+test('with very many rules people and programs each get what some of them want', () => {
+  const server = new Server();
+  const rules = Array.from({ length: 101 }, (_, at): NotificationSubscription => {
+    return { happenings: ['failed'], labels: { team: `t${at}` }, readers: 'people' };
+  });
+  server.wishes = [...rules, { happenings: ['started', 'succeeded'], labels: {}, readers: 'programs' }];
+
+  server.lead();
+  server.machine.state.meta = { ...server.machine.state.meta, featureLevel: NEXT_LEVEL, featureVersion: '0.0.0' };
+  server.advance(6 * SECOND_MS);
+
+  assert.deepEqual(server.machine.state.meta.wishes, [
+    { happenings: ['failed'], labels: {}, readers: 'people' },
+    { happenings: ['started', 'succeeded'], labels: {}, readers: 'programs' },
+  ]);
+});
+
+test('a job that was resumed is not called paused', () => {
+  const { server, fail } = setup();
+  const pause = (change: { readonly untilMs: number | null; readonly reason: string } | null) => {
+    server.submit({ type: 'set-pause', of: { type: 'job', name: 'backup' }, pause: change });
+    server.advance(SECOND_MS, ['n1']);
+  };
+  pause({ untilMs: null, reason: 'maintenance' });
+  pause(null);
+
+  fail();
+
+  assert.equal(sent(server)[0]?.reason, 'exit code 3');
+});
+
+test('all promises whose time has come are looked at with one sweep', () => {
+  const { server } = setup();
+  const { state } = server.machine;
+  const atMs = server.machine.clock.now() + MINUTE_MS;
+  const keysOfAll = Array.from({ length: 1_200 }, (_, at) => keys.check(atMs, `0-${at + 1_000}`));
+  for (const key of keysOfAll) state.put(key, { type: 'check', checks: [] });
+  server.machine.flush();
+
+  server.advance(MINUTE_MS + 6 * SECOND_MS, ['n1']);
+
+  const looked = server.commands('check-times').flatMap(({ checks }) => checks);
+  assert.ok(keysOfAll.every((key) => looked.includes(key)));
+});
+
+test('many long runs are looked at in turn, a few at a time', () => {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  const target = machine.node('n1', { slots: 1_000 });
+  const notify = { to: ['ops@example.org'], slowerThanMs: 10 * SECOND_MS };
+  const open = new Map<string, OpenRow>();
+  for (let at = 0; at < 120; at += 1) {
+    const uid = machine.put({ name: `job-${at}`, schedule: '0 * * * * *', notify });
+    machine.nowMs += MINUTE_MS;
+    machine.fire(uid, [target]);
+    const execution = `${machine.openRuns(uid)[0]?.id}-0-1`;
+    open.set(execution, machine.state.get<OpenRow>(keys.open(execution)) as OpenRow);
+  }
+  const slowRuns = new SlowRuns();
+  const nowMs = machine.nowMs + MINUTE_MS;
+
+  const found = Array.from({ length: 6 }, () => {
+    const slow = slowRuns.find(machine.state, { open, roster: machine.roster }, nowMs);
+    machine.apply({ type: 'check-times', nowMs, checks: [], slow });
+    return slow.length;
+  });
+
+  assert.equal(Math.max(...found), 50);
+  assert.equal(
+    found.reduce((sum, count) => sum + count),
+    120,
+  );
+});
+
+test('whoever hears of missed times hears of a run that has waited for ten minutes, and then that it succeeded', () => {
+  for (const on of [
+    ['missed', 'recovered'],
+    ['waiting', 'recovered'],
+  ] as const) {
+    const { server } = setup({ schedule: '@every 1h', tags: { role: 'db' }, notify: { to: ['ops@example.org'], on } });
+    server.advance(65 * MINUTE_MS, ['n1']);
+    assert.deepEqual(sent(server), []);
+    server.advance(6 * MINUTE_MS, ['n1']);
+
+    server.hello('n2', { tags: { role: 'db' } });
+    server.advance(SECOND_MS, ['n1', 'n2']);
+    const execution = server.told('n2', 'execute').at(-1)?.items[0]?.execution ?? '';
+    server.from({ type: 'finish', node: 'n2', boot: 1, finishes: [makeFinish(execution, 'succeeded')] });
+    server.advance(SECOND_MS, ['n1', 'n2']);
+
+    assert.deepEqual(
+      sent(server).map(({ happening, reason }) => [happening, reason]),
+      [
+        ['waiting', 'it has waited for 10m for a node: no node matched the tag role=db'],
+        ['recovered', ''],
+      ],
+    );
+  }
+});

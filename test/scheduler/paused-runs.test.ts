@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { PauseChange } from '../../src/scheduler/state/model/intent.ts';
+import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
+import { leadingServer, put } from './server.ts';
+
+const JOB = { type: 'job', name: 'job' } as const;
+const WAYS: readonly PauseChange['of'][] = [JOB, { type: 'label', label: ['team', 'db'] }, { type: 'all' }];
+const LABELLED = { metadata: { team: 'db' }, startWithinMs: 60 * MINUTE_MS };
+
+/** A leader with one node, whose slots `busy` takes. */
+function setup(slots = 1) {
+  const server = leadingServer(slots);
+  const { state } = server.machine;
+  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
+  const pause = (of: PauseChange['of'], untilMs: number | null = null) =>
+    server.submit({ type: 'set-pause', of, pause: { untilMs, reason: '' } });
+  const resume = (of: PauseChange['of']) => server.submit({ type: 'set-pause', of, pause: null });
+  const pass = (ms: number) => server.advance(ms, ['n1']);
+  const run = (name: string) => {
+    server.submit({ type: 'run-job', name });
+    const uid = server.machine.uid(name) as string;
+    return server.machine.openRuns(uid)[0]?.id as string;
+  };
+  const finish = (execution: string, outcome: 'succeeded' | 'failed') => {
+    server.machine.nowMs = server.machine.clock.now();
+    server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(execution, outcome)] });
+  };
+  const stateOf = (id: string) => server.machine.run(id)?.state;
+  return { server, pause, resume, pass, run, finish, stateOf };
+}
+
+test('whatever pauses a job, its runs in the line stay there, and begin when the pause is over', () => {
+  for (const of of WAYS) {
+    const { server, pause, resume, pass, run, finish, stateOf } = setup();
+    put(server, { name: 'busy' });
+    const uid = put(server, { schedule: '30 0 * * * *', ...LABELLED });
+    const busy = run('busy');
+    pass(MINUTE_MS);
+    const waiting = server.machine.openRuns(uid)[0]?.id as string;
+
+    pause(of);
+    finish(`${busy}-0-1`, 'succeeded');
+    pass(20 * MINUTE_MS);
+    assert.equal(stateOf(waiting), 'pending', of.type);
+    resume(of);
+    pass(SECOND_MS);
+
+    assert.equal(stateOf(waiting), 'running', of.type);
+  }
+});
+
+test('a retry waits for the end of the pause, also if that comes by itself', () => {
+  const { server, pause, pass, run, finish } = setup();
+  put(server, { retries: 1, ...LABELLED });
+  const id = run('job');
+  pass(500);
+  finish(`${id}-0-1`, 'failed');
+
+  pause({ type: 'all' }, server.machine.clock.now() + 10 * MINUTE_MS);
+  pass(10 * MINUTE_MS - SECOND_MS);
+  const during = server.machine.execution(id, 0, 2);
+  pass(2 * SECOND_MS);
+
+  assert.deepEqual([during, server.machine.execution(id, 0, 2)?.state], [undefined, 'assigned']);
+});
+
+test('a run by hand from before the pause waits; one that somebody starts meanwhile runs, retries too', () => {
+  const { server, pause, pass, run, finish, stateOf } = setup();
+  put(server, { name: 'busy' });
+  put(server, { retries: 1, ...LABELLED });
+  const busy = run('busy');
+  const before = run('job');
+  pass(SECOND_MS);
+
+  pause(JOB);
+  pass(SECOND_MS);
+  const meant = run('job');
+  finish(`${busy}-0-1`, 'succeeded');
+  pass(SECOND_MS);
+  assert.deepEqual([stateOf(before), stateOf(meant)], ['pending', 'running']);
+  finish(`${meant}-0-1`, 'failed');
+  pass(5 * SECOND_MS);
+
+  assert.equal(server.machine.execution(meant, 0, 2)?.state, 'assigned');
+  assert.equal(stateOf(before), 'pending');
+});
+
+test('a run that is held keeps neither slots nor units of a shared limit from the jobs that are not paused', () => {
+  const { server, pause, pass, run, finish, stateOf } = setup();
+  server.submit({ type: 'set-limit', name: 'db', units: 1 });
+  put(server, { name: 'busy', limits: { db: 1 } });
+  put(server, { limits: { db: 1 }, ...LABELLED });
+  put(server, { name: 'other', limits: { db: 1 } });
+  const [busy, held, other] = [run('busy'), run('job'), run('other')] as const;
+  pass(SECOND_MS);
+
+  pause(JOB);
+  finish(`${busy}-0-1`, 'succeeded');
+  pass(SECOND_MS);
+
+  assert.deepEqual([stateOf(held), stateOf(other)], ['pending', 'running']);
+});

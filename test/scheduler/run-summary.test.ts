@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { endOfRun, summarizeRun } from '../../src/scheduler/state/notifications/run-summary.ts';
+import { Machine, MINUTE_MS } from './machine.ts';
+
+test('the message of a failed run tells of the node that failed for good, not of a failure that a retry has mended', () => {
+  for (const [bad, mended] of [
+    [0, 1],
+    [1, 0],
+  ] as const) {
+    const machine = new Machine();
+    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+    const targets = [machine.node('n1'), machine.node('n2')] as const;
+    const uid = machine.put({ schedule: '0 * * * * *', retries: 1 });
+    machine.nowMs += MINUTE_MS;
+    machine.fire(uid, targets);
+    const run = `${uid}-s${machine.nowMs}`;
+
+    for (const [ordinal, attempt, outcome, exitCode] of [
+      [bad, 1, 'failed', 4],
+      [bad, 2, 'failed', 5],
+      [mended, 1, 'failed', 6],
+      [mended, 2, 'succeeded', 0],
+    ] as const) {
+      machine.nowMs += 2_000;
+      const items = attempt === 1 ? [] : [{ run, ordinal, targets: [targets[ordinal]] }];
+      machine.apply({ type: 'assign', nowMs: machine.nowMs, items });
+      machine.finish(`${run}-${ordinal}-${attempt}`, outcome, { exitCode, finishedAtMs: machine.nowMs });
+    }
+
+    const row = machine.run(run);
+    assert.ok(row !== undefined);
+    const { state, node, exitCode, attempts } = summarizeRun(machine.state, row);
+    assert.deepEqual([state, node, exitCode, attempts], ['partially-failed', `n${bad + 1}`, 5, 2]);
+  }
+});
+
+test('a run on several nodes has ended when the last of them says, in whatever order and however late that is heard', () => {
+  const machine = new Machine();
+  const targets = ['n1', 'n2', 'n3'].map((node) => machine.node(node));
+  const uid = machine.put({ schedule: '0 * * * * *' });
+  machine.nowMs += MINUTE_MS;
+  machine.fire(uid, targets);
+  const beganMs = machine.nowMs;
+  const run = `${uid}-s${beganMs}`;
+  machine.nowMs += 60 * MINUTE_MS;
+
+  for (const [ordinal, minutes] of [2, 7, 4].entries())
+    machine.finish(`${run}-${ordinal}-1`, 'succeeded', { finishedAtMs: beganMs + minutes * MINUTE_MS });
+
+  const row = machine.run(run);
+  assert.ok(row !== undefined);
+  assert.equal(endOfRun(machine.state, row), beganMs + 7 * MINUTE_MS);
+});

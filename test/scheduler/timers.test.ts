@@ -1,0 +1,127 @@
+/** The leader begins delayed runs in time, and has few of them in its memory. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
+import { leadingServer, put, type Server } from './server.ts';
+
+function setup(slots?: number): Server {
+  const server = leadingServer(slots);
+  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level: KNOWN_LEVEL, version: '' });
+  put(server, { name: 'remind' });
+  return server;
+}
+
+function delay(server: Server, delayMs: number): string {
+  const [answer] = server.submit({ type: 'run-job', name: 'remind', terms: { delayMs } });
+  assert.ok(answer?.type === 'done' && answer.result.type === 'run', JSON.stringify(answer));
+  return answer.result.run.id;
+}
+
+/** A timer that nothing else needs may be so late. */
+const LOOSE_MS = 60;
+
+const stateOf = (server: Server, run: string) => server.machine.run(run)?.state;
+
+test('a delayed run begins at its time, also under a leader that was elected meanwhile', () => {
+  const server = setup();
+  const [soon, late] = [delay(server, 3 * SECOND_MS), delay(server, 20 * MINUTE_MS)];
+  server.advance(3 * SECOND_MS - 1, ['n1']);
+  const early = stateOf(server, soon);
+  server.advance(1 + LOOSE_MS, ['n1']);
+  const inTime = stateOf(server, soon);
+  server.lead();
+  server.advance(20 * MINUTE_MS - 3 * SECOND_MS - LOOSE_MS - 1, ['n1']);
+  const before = stateOf(server, late);
+
+  server.advance(1 + LOOSE_MS, ['n1']);
+
+  assert.deepEqual([early, inTime], ['delayed', 'running']);
+  assert.deepEqual([before, stateOf(server, late)], ['delayed', 'running']);
+});
+
+test('of a crowd that is due together no more begin than half of those that may wait', () => {
+  const server = setup();
+  server.submit({ type: 'set-settings', settings: { pendingRunsMax: 1_000 } });
+  const runs = Array.from({ length: 3_000 }, () => delay(server, 10 * MINUTE_MS));
+  const waits: number[] = [];
+  server.onApplied = () => waits.push(server.machine.state.meta.waits);
+
+  server.advance(10 * MINUTE_MS + SECOND_MS, ['n1']);
+
+  const begun = runs.filter((run) => stateOf(server, run) !== 'delayed').length;
+  assert.ok(begun >= 500 && Math.max(...waits) < 1_000, `${begun} have begun, and ${Math.max(...waits)} waited`);
+});
+
+test('a limit with a rate lets so many runs begin in its time, and the others after it', () => {
+  const server = setup();
+  server.submit({ type: 'set-limit', name: 'mails', units: 1_000, rate: { count: 3, perMs: 10 * SECOND_MS } });
+  const uid = put(server, { name: 'mail', limits: { mails: 1 } });
+  for (let runs = 0; runs < 7; runs += 1) server.submit({ type: 'run-job', name: 'mail' });
+  const running = () => server.machine.openRuns(uid).filter(({ state }) => state === 'running').length;
+
+  const counts = [0, 9, 2, 11, 11].map((seconds) => {
+    server.advance(seconds * SECOND_MS, ['n1']);
+    return running();
+  });
+
+  assert.deepEqual(counts, [3, 3, 6, 7, 7]);
+});
+
+test('a run that wants many units of a rate gets them, however many that want one come after it', () => {
+  const server = setup(100);
+  server.submit({ type: 'set-limit', name: 'mails', units: 1_000, rate: { count: 4, perMs: 10 * SECOND_MS } });
+  const many = put(server, { name: 'many', limits: { mails: 3 } });
+  put(server, { name: 'mail', limits: { mails: 1 } });
+  const submit = (name: string) => void server.submit({ type: 'run-job', name });
+
+  for (let second = 0; second < 60; second += 1) {
+    submit(second === 10 ? 'many' : 'mail');
+    server.advance(SECOND_MS, ['n1']);
+  }
+
+  assert.equal(server.machine.openRuns(many)[0]?.state, 'running');
+});
+
+test('a retry has its part of a rate, however many runs wait for the units that its run holds', () => {
+  const server = setup();
+  server.submit({ type: 'set-limit', name: 'mails', units: 2, rate: { count: 3, perMs: 10 * SECOND_MS } });
+  const uid = put(server, { name: 'mail', limits: { mails: 2 }, retries: 1 });
+  for (let runs = 0; runs < 3; runs += 1) server.submit({ type: 'run-job', name: 'mail' });
+  server.advance(SECOND_MS, ['n1']);
+  const first = server.machine.openRuns(uid).find(({ state }) => state === 'running')?.id ?? '';
+
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(`${first}-0-1`, 'failed')] });
+  server.advance(MINUTE_MS, ['n1']);
+
+  assert.equal(server.machine.execution(first, 0, 2)?.state, 'assigned');
+});
+
+test('a run on several nodes takes as much of a rate as it begins attempts', () => {
+  const server = setup();
+  for (const node of ['n2', 'n3']) server.hello(node);
+  const nodes = ['n1', 'n2', 'n3'];
+  server.advance(2 * SECOND_MS, nodes);
+  server.submit({ type: 'set-limit', name: 'mails', units: 1_000, rate: { count: 4, perMs: 10 * SECOND_MS } });
+  const uid = put(server, { name: 'mail', limits: { mails: 1 }, targets: 3 });
+  for (let runs = 0; runs < 3; runs += 1) server.submit({ type: 'run-job', name: 'mail' });
+  const running = () => server.machine.openRuns(uid).filter(({ state }) => state === 'running').length;
+
+  const counts = [0, 9, 2, 11].map((seconds) => {
+    server.advance(seconds * SECOND_MS, nodes);
+    return running();
+  });
+
+  assert.deepEqual(counts, [1, 1, 2, 3]);
+});
+
+test('a delayed run begins although raft has refused the first entry that was to begin it', () => {
+  const server = setup();
+  const run = delay(server, 3 * SECOND_MS);
+  server.refuse = ({ type }) =>
+    type === 'end-delays' && server.commands('end-delays').length === 1 ? 'overloaded' : null;
+
+  server.advance(10 * SECOND_MS, ['n1']);
+
+  assert.deepEqual([stateOf(server, run), server.commands('end-delays').length], ['running', 2]);
+});

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { formatFreeSpace, type Shortage, shortageOf } from '../../src/store/disk-space.ts';
+
+test('what was too little ends a quarter above its bound, so that it does not come and go', () => {
+  const cases: readonly (readonly [freeBytes: number, last: 'enough' | 'low' | 'scarce', now: string])[] = [
+    [100, 'enough', 'enough'],
+    [99, 'enough', 'low'],
+    [124, 'low', 'low'],
+    [125, 'low', 'enough'],
+    [50, 'low', 'low'],
+    [49, 'low', 'scarce'],
+    [49, 'enough', 'scarce'],
+    [62, 'scarce', 'scarce'],
+    [63, 'scarce', 'low'],
+    [Number.POSITIVE_INFINITY, 'scarce', 'enough'],
+  ];
+  const lasts = { enough: null, low: { freeBytes: 70, isScarce: false }, scarce: { freeBytes: 10, isScarce: true } };
+
+  for (const [freeBytes, last, now] of cases) {
+    assert.equal(nameOf(shortageOf({ freeBytes }, 100, lasts[last])), now, `${freeBytes} after ${last}`);
+  }
+});
+
+test('without a bound a full disk is no shortage', () => {
+  assert.equal(shortageOf({ freeBytes: 0 }, 0, null), null);
+});
+
+test('a disk that has no room for files is full, however many bytes are free', () => {
+  const found = (freeFiles: number) => shortageOf({ freeBytes: 2 ** 40, freeFiles }, 100 * 2 ** 20, null);
+
+  assert.equal(found(1_024), null);
+  assert.deepEqual([found(1_000)?.isScarce, found(500)?.isScarce, found(0)?.isScarce], [false, true, true]);
+  assert.equal(formatFreeSpace(found(500) as Shortage), '500 files (inodes)');
+  assert.equal(formatFreeSpace(shortageOf({ freeBytes: 2 ** 20, freeFiles: 500 }, 2 ** 30, null) as Shortage), '1 MiB');
+});
+
+function nameOf(shortage: Shortage | null): string {
+  if (shortage === null) return 'enough';
+  return shortage.isScarce ? 'scarce' : 'low';
+}

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { documentTriggers } from '../../src/jobs/dependencies.ts';
+import { buildGraph, edgesOf, type GraphNode, JOBS_MAX } from '../../web/jobs/dependency-graph.ts';
+import { layOutGraph } from '../../web/jobs/graph-layout.ts';
+
+/** Jobs by name, each with what stands in its `after`. */
+function jobsOf(after: Readonly<Record<string, readonly string[]>>): ReadonlyMap<string, GraphNode> {
+  const entries = Object.entries(after).map(([name, list]) => {
+    const startsBy = documentTriggers({ after: [...list] });
+    return [name, startsBy] as const;
+  });
+  return new Map(
+    entries.map(([name, startsBy]) => {
+      const children = entries.filter(([, { parents }]) => parents.includes(name)).map(([child]) => child);
+      return [name, { startsBy, children }];
+    }),
+  );
+}
+
+const NIGHT = jobsOf({
+  export: [],
+  extract: ['export'],
+  rates: [],
+  load: ['extract'],
+  report: ['extract', 'load', 'rates'],
+  alarm: ['load failed'],
+  audit: ['export'],
+});
+
+test('a chain has the jobs above and below, and the others that those below wait for', () => {
+  const { names, more } = buildGraph('extract', NIGHT);
+
+  // `audit` neither starts `extract` nor follows it.
+  assert.deepEqual([...names].sort(), ['alarm', 'export', 'extract', 'load', 'rates', 'report']);
+  assert.equal(more, 0);
+  assert.deepEqual(buildGraph('alone', jobsOf({ alone: [] })).names, ['alone']);
+});
+
+test('a large chain keeps the nearest jobs of both sides, and counts the others', () => {
+  const names = Array.from({ length: 60 }, (_, at) => `spoke-${at}`);
+  const spokes = Object.fromEntries(names.map((name) => [name, ['hub']]));
+
+  const chain = buildGraph('hub', jobsOf({ first: [], second: ['first'], hub: ['second'], ...spokes }));
+
+  assert.equal(chain.names.length, JOBS_MAX);
+  assert.deepEqual(
+    ['first', 'second', 'hub'].filter((name) => !chain.names.includes(name)),
+    [],
+  );
+  assert.equal(chain.more, 63 - JOBS_MAX);
+});
+
+test('each job stands right of all that it waits for, and arrows pass between the jobs of other columns', () => {
+  const { names } = buildGraph('extract', NIGHT);
+  const { jobs, arrows, rows } = layOutGraph(names, edgesOf(names, NIGHT));
+
+  const columns = new Map(jobs.map(([name, { column }]) => [name, column]));
+  assert.deepEqual(Object.fromEntries(columns), { export: 0, extract: 1, load: 2, rates: 2, report: 3, alarm: 3 });
+  const long = arrows.find(([{ from, to }]) => from === 'extract' && to === 'report');
+  assert.deepEqual(
+    long?.[1].map(({ column }) => column),
+    [1, 2, 3],
+  );
+  const taken = [...jobs.map(([, place]) => place), ...(long?.[1].slice(1, -1) ?? [])];
+  assert.equal(new Set(taken.map(({ column, row }) => `${column} ${row}`)).size, taken.length);
+  assert.equal(rows, 3);
+});
+
+test('answers of different ages that make a ring are drawn all the same', () => {
+  const ring = jobsOf({ a: ['b'], b: ['a'] });
+
+  assert.equal(layOutGraph(['a', 'b'], edgesOf(['a', 'b'], ring)).jobs.length, 2);
+});

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { labelOfFire, reasonOf, statusOfFire } from '../../web/format/status.ts';
+
+test('a missed time that a backfill has made up for is no longer shown as missed, and still says why it was', () => {
+  const time = '2026-12-21T03:00:00Z';
+  const missed = { outcome: 'missed', reason: 'shed', index: 1, first: time, last: time, count: 1 } as const;
+  const madeUp = { ...missed, made_up: true };
+
+  assert.deepEqual([statusOfFire(missed), labelOfFire(missed)], ['missed', 'missed']);
+  assert.deepEqual([statusOfFire(madeUp), labelOfFire(madeUp)], ['late', 'backfilled']);
+  assert.match(reasonOf(madeUp), /too many runs were waiting/);
+});
+
+test('a missed time says why in the words of the server, which knows the nodes', () => {
+  const time = '2026-12-21T03:00:00Z';
+  const missed = { outcome: 'missed', reason: 'no-target', index: 1, first: time, last: time, count: 1 } as const;
+
+  assert.equal(reasonOf({ ...missed, why: 'no node matched the tag role=db' }), 'no node matched the tag role=db');
+});

@@ -1,0 +1,22 @@
+/** The signed-in user's permissions. The UI uses them only to hide actions; the server enforces them. */
+import type { Whoami } from '../../src/api/access/schemas.ts';
+import { isAtLeast } from '../../src/jobs/role.ts';
+import { PROBE_PATH, useApi } from './queries.ts';
+import { REQUIRED_ROLES, type UiOperation } from './required-roles.ts';
+
+export interface Permissions {
+  /** Undefined while loading. */
+  readonly caller: Whoami | undefined;
+  readonly may: (act: UiOperation) => boolean;
+  /** Whether the token is scoped to a subset of jobs. */
+  readonly isLimited: boolean;
+}
+
+export function usePermissions(): Permissions {
+  const caller = useApi<Whoami>(PROBE_PATH).data?.body;
+  return {
+    caller,
+    may: (act) => caller !== undefined && isAtLeast(caller.role, REQUIRED_ROLES[act]),
+    isLimited: (caller?.jobs ?? caller?.labels ?? caller?.nodes) !== undefined,
+  };
+}

@@ -1,0 +1,220 @@
+/**
+ * Query and mutation hooks. Previous data stays visible while it is refetched. Change events trigger refetches; without
+ * the event stream the UI polls, less often if the server is slow.
+ */
+import {
+  keepPreviousData,
+  MutationCache,
+  QueryCache,
+  QueryClient,
+  queryOptions,
+  type UseQueryResult,
+  useMutation,
+  useQueries,
+  useQuery,
+} from '@tanstack/react-query';
+import type { Staleness } from '../../src/jobs/staleness.ts';
+import { dropDrafts } from '../editor/draft-store.ts';
+import { followEvents, hasEvents } from './change-events.ts';
+import { ApiError, encodeSegment, fetchJson, type Reply } from './client.ts';
+import { useOriginError } from './origin-check.ts';
+import { recordIndex, reloadChanged } from './refetch.ts';
+import { authEvents, storedToken } from './token-store.ts';
+
+export const FAST_POLL_MS = 2_000;
+export const SLOW_POLL_MS = 10_000;
+/** Polling interval while the event stream is connected. */
+const IDLE_POLL_MS = 30_000;
+/** The largest fraction of time that a polled query may spend waiting for the server. */
+const LOAD_SHARE_MAX = 1 / 40;
+const RETRY_MS_MAX = 5_000;
+/**
+ * Polled with a short timeout to detect an unreachable server, because connections to a dead machine hang. Also detects
+ * a token that is no longer valid.
+ */
+export const PROBE_PATH = '/v1/whoami';
+const PROBE_TIMEOUT_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 60_000;
+/** The cheapest read of the state. Its headers tell whether the server's data is stale. */
+const STALENESS_PROBE = '/v1/settings';
+
+/** After a 401, refetch the probe, whose failure shows the sign-in form. */
+const recheckAuth = (error: Error, path?: unknown) => {
+  if (error instanceof ApiError && error.status === 401 && path !== PROBE_PATH)
+    void client.invalidateQueries({ queryKey: [PROBE_PATH] });
+};
+
+export const client: QueryClient = new QueryClient({
+  queryCache: new QueryCache({ onError: (error, { queryKey: [path] }) => recheckAuth(error, path) }),
+  mutationCache: new MutationCache({ onError: (error) => recheckAuth(error) }),
+  defaultOptions: {
+    queries: {
+      // Client errors are permanent. Anything else may be transient.
+      retry: (count, error) => !(error instanceof ApiError && error.status < 500) && count < 3,
+      retryDelay: (count) => Math.min(500 * 2 ** count, RETRY_MS_MAX),
+      placeholderData: keepPreviousData,
+      networkMode: 'always',
+    },
+    mutations: { networkMode: 'always' },
+  },
+});
+
+export function startEvents(): void {
+  followEvents(
+    (change, index) => reloadChanged(client, change, index),
+    () => void client.refetchQueries({ type: 'active' }),
+  );
+  // The event stream may stay open while offline, and the next poll may be a long way off.
+  addEventListener('offline', () => void client.invalidateQueries({ queryKey: [PROBE_PATH] }));
+  // Do not leave one user's data for the next.
+  authEvents.addEventListener('changed', () => {
+    if (storedToken() === null) dropDrafts();
+    void client.resetQueries();
+  });
+}
+
+/** `path` identifies the request, because the previous response is shown while the next one loads. */
+type Timed<Body> = Reply<Body> & { readonly tookMs: number; readonly path: string | null };
+
+/** A null path disables the query. */
+export function useApi<Body>(
+  path: string | null,
+  everyMs: number | false = SLOW_POLL_MS,
+  load: typeof fetchJson<Body> = fetchJson,
+): UseQueryResult<Timed<Body>> {
+  return useQuery(apiQueryOptions(path, everyMs, load));
+}
+
+/** Null while the server's data is up to date. */
+export function useStaleness(): Staleness | null {
+  return useApi(STALENESS_PROBE).data?.staleness ?? null;
+}
+
+/** No event announces that a server has fallen behind, so any stale response triggers the probe. */
+function probeStaleness(): void {
+  const queryKey = [STALENESS_PROBE];
+  if (client.getQueryData<Reply<unknown>>(queryKey)?.staleness === null)
+    void client.refetchQueries({ queryKey }, { cancelRefetch: false });
+}
+
+/** Like `useApi` for several paths. Results are in the same order. */
+export function useApiEach<Body>(paths: readonly string[]): readonly UseQueryResult<Timed<Body>>[] {
+  return useQueries({ queries: paths.map((path) => apiQueryOptions<Body>(path, SLOW_POLL_MS, fetchJson)) });
+}
+
+function apiQueryOptions<Body>(path: string | null, everyMs: number | false, load: typeof fetchJson<Body>) {
+  // No event reports replication progress or servers waiting to join, so keep polling.
+  const needsPolling = path === '/v1/cluster' && everyMs === FAST_POLL_MS;
+  return queryOptions({
+    queryKey: [path],
+    enabled: path !== null,
+    queryFn: async ({ signal }) => {
+      const startedMs = performance.now();
+      const limit = AbortSignal.timeout(path === PROBE_PATH ? PROBE_TIMEOUT_MS : REQUEST_TIMEOUT_MS);
+      const reply = await load(path ?? '', { signal: AbortSignal.any([signal, limit]) });
+      recordIndex(client, path ?? '', reply.index);
+      if (reply.staleness !== null && path !== STALENESS_PROBE) probeStaleness();
+      return { ...reply, path, tookMs: Math.round(performance.now() - startedMs) };
+    },
+    refetchInterval:
+      everyMs !== false &&
+      (({ state }) => {
+        // Stop polling after a 401: the server records every failed attempt.
+        const isUnauthorized = state.error instanceof ApiError && state.error.status === 401;
+        if (!isUnauthorized && path === STALENESS_PROBE && state.data?.staleness) return FAST_POLL_MS;
+        const pauseMs = hasEvents() && !needsPolling ? IDLE_POLL_MS : everyMs;
+        return !isUnauthorized && Math.max(pauseMs, (state.data?.tookMs ?? 0) / LOAD_SHARE_MAX);
+      }),
+    // Keep the old object if nothing changed, to avoid a re-render.
+    structuralSharing: (before, after) => {
+      const [old, fresh] = [before as Timed<Body> | undefined, after as Timed<Body>];
+      return old !== undefined && isSame(old, fresh) ? old : fresh;
+    },
+  });
+}
+
+/** Loads all pages of a list, without polling. A null path disables the query. */
+export function useAllPages<Item>(path: string | null): UseQueryResult<readonly Item[]> {
+  return useQuery({
+    queryKey: ['all', path],
+    enabled: path !== null,
+    queryFn: async ({ signal }) => {
+      const items: Item[] = [];
+      for (let more: string | null = ''; more !== null; ) {
+        const { body }: Reply<Page<Item>> = await fetchJson(`${path}${more}`, { signal });
+        items.push(...body.items);
+        more = body.next === null ? null : `&cursor=${encodeSegment(body.next)}`;
+      }
+      return items;
+    },
+  });
+}
+
+export interface Page<Item> {
+  readonly items: readonly Item[];
+  readonly next: string | null;
+}
+
+/**
+ * The server scans a limited number of rows per request, so a page may be short. The returned loader follows the cursor
+ * until it has `limit` items or has made `requestsMax` requests.
+ */
+export function pagedLoader<Item>(limit: number, requestsMax: number): typeof fetchJson<Page<Item>> {
+  return async (path, request) => {
+    const reply = await fetchJson<Page<Item>>(path, request);
+    let { items, next } = reply.body;
+    for (let requests = 1; next !== null && items.length < limit && requests < requestsMax; requests += 1) {
+      const { body } = await fetchJson<Page<Item>>(`${path}&cursor=${encodeSegment(next)}`, request);
+      items = [...items, ...body.items].slice(0, limit);
+      next = body.next;
+    }
+    return { ...reply, body: { items, next } };
+  };
+}
+
+function isSame(old: Reply<unknown>, fresh: Reply<unknown>): boolean {
+  const textOf = ({ total, staleness, body }: Reply<unknown>): string => JSON.stringify([total, staleness, body]);
+  return old === fresh || textOf(old) === textOf(fresh);
+}
+
+export interface WriteRequest<Body = unknown> {
+  readonly method: 'POST' | 'PUT' | 'DELETE';
+  readonly path: string;
+  readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Awaited before the next request is sent. */
+  readonly untilDone?: (answer: Body) => Promise<void>;
+}
+
+/** The response to a request to run a job. */
+export interface Started {
+  readonly run?: { readonly id: string };
+}
+
+/** Sends write requests in sequence, continuing after an error response, and then refetches all queries. */
+export function useWrites<Body = unknown>(mutationKey: readonly string[] = []) {
+  const isCrossOrigin = useOriginError() !== undefined;
+  const mutation = useMutation({
+    mutationKey,
+    mutationFn: async (writes: readonly WriteRequest<Body>[]) => {
+      const replies: Reply<Body>[] = [];
+      const errors: ApiError[] = [];
+      for (const { path, untilDone, ...request } of writes) {
+        try {
+          const reply = await fetchJson<Body>(path, request);
+          replies.push(reply);
+          await untilDone?.(reply.body);
+        } catch (error) {
+          if (!(error instanceof ApiError) || writes.length === 1) throw error;
+          errors.push(error);
+        }
+      }
+      const [first] = errors;
+      if (first === undefined) return replies;
+      throw new ApiError(first.status, `${errors.length} of ${writes.length} requests failed: ${first.message}`);
+    },
+    onSettled: () => client.invalidateQueries(),
+  });
+  // `isDisabled` disables the buttons that trigger the mutation.
+  return { ...mutation, isDisabled: mutation.isPending || isCrossOrigin };
+}

@@ -1,0 +1,24 @@
+/** The API operations that the UI offers, with the minimum role for each. Must match the API's operation table. */
+import type { Role } from '../../src/jobs/role.ts';
+
+export const REQUIRED_ROLES = {
+  put: 'operator',
+  delete: 'operator',
+  'version-restore': 'operator',
+  enable: 'operator',
+  disable: 'operator',
+  pause: 'operator',
+  resume: 'operator',
+  unquarantine: 'operator',
+  take: 'runner',
+  run: 'runner',
+  'run-stop': 'runner',
+  'run-again': 'operator',
+  'calendar-put': 'operator',
+  'calendar-delete': 'operator',
+  'node-drain': 'operator',
+  'server-add': 'admin',
+  transfer: 'admin',
+} as const satisfies Readonly<Record<string, Role>>;
+
+export type UiOperation = keyof typeof REQUIRED_ROLES;

@@ -1,0 +1,134 @@
+/** Global search for jobs, runs and nodes. The `/` key focuses it. */
+import { type KeyboardEvent, useEffect, useRef, useState } from 'react';
+import { Link, useLocation } from 'wouter';
+import type { Member } from '../../src/api/cluster/schemas.ts';
+import type { Job } from '../../src/api/job-schemas.ts';
+import type { Run } from '../../src/api/runs/schemas.ts';
+import { CAUSE } from '../../src/jobs/run.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { useApi } from '../api/queries.ts';
+import { useDebounced } from '../format/time.ts';
+import { EXEC_JOB } from '../jobs/job-list.ts';
+
+const JOBS_MAX = 6;
+const NODES_MAX = 3;
+const RUN_ID = new RegExp(`^[0-9a-z]+-[0-9a-z]+-[${Object.values(CAUSE).join('')}][0-9a-z]+`);
+
+interface Hit {
+  readonly href: string;
+  readonly text: string;
+  readonly what: string;
+}
+
+export function GlobalSearch() {
+  const [, navigate] = useLocation();
+  const box = useRef<HTMLElement>(null);
+  const [text, setText] = useState('');
+  const [isOpen, setIsOpen] = useState(false);
+  const settled = useDebounced(text.trim());
+  const found = useHits(settled);
+  // Enter must not open a result of an earlier query.
+  const hits = settled === text.trim() ? found : [];
+  const links = () => [...(box.current?.querySelectorAll<HTMLElement>('input, li a') ?? [])];
+
+  useEffect(() => {
+    const onKey = (event: globalThis.KeyboardEvent) => {
+      const isTyping = event.target instanceof HTMLElement && event.target.matches('input, textarea, select');
+      if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey) return;
+      event.preventDefault();
+      box.current?.querySelector('input')?.focus();
+    };
+    document.addEventListener('keydown', onKey);
+    return () => document.removeEventListener('keydown', onKey);
+  }, []);
+
+  const leave = () => {
+    setIsOpen(false);
+    setText('');
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (event.key === 'Escape') {
+      box.current?.querySelector('input')?.focus();
+      return leave();
+    }
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (step === undefined) return;
+    event.preventDefault();
+    const all = links();
+    all[(all.indexOf(document.activeElement as HTMLElement) + step + all.length) % all.length]?.focus();
+  };
+  return (
+    <search
+      className="find"
+      ref={box}
+      onKeyDown={onKeyDown}
+      onBlur={({ relatedTarget }) => {
+        if (!(relatedTarget instanceof Node && box.current?.contains(relatedTarget))) setIsOpen(false);
+      }}
+    >
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          const [only] = hits;
+          navigate(
+            only !== undefined && (hits.length === 1 || only.text === text.trim())
+              ? only.href
+              : `/jobs${query({ q: text.trim() })}`,
+          );
+          leave();
+        }}
+      >
+        <input
+          type="search"
+          placeholder="Find a job, run or node"
+          aria-label="Find a job, run or node"
+          value={text}
+          onFocus={() => setIsOpen(true)}
+          onChange={({ target }) => setText(target.value)}
+        />
+        <kbd>/</kbd>
+      </form>
+      {isOpen && text.trim() !== '' && hits.length > 0 && (
+        <ul>
+          {hits.map(({ href, text: name, what }) => (
+            <li key={href}>
+              <Link href={href} onClick={leave}>
+                {name}
+                <small>{what}</small>
+              </Link>
+            </li>
+          ))}
+        </ul>
+      )}
+    </search>
+  );
+}
+
+function useHits(text: string): readonly Hit[] {
+  const isRun = RUN_ID.test(text);
+  const path = text === '' ? null : `/v1/jobs${query({ find: text, _end: JOBS_MAX })}`;
+  const jobs = useApi<readonly Job[]>(path, false).data;
+  const members = useApi<readonly Member[]>(text === '' ? null : '/v1/members', false).data;
+  const run = useApi<Run>(isRun ? `/v1/runs/${encodeSegment(text)}` : null, false).data;
+  if (text === '') return [];
+  const isAnswer = jobs?.path === path;
+  const named = isAnswer ? jobs.body.filter(({ name }) => name !== EXEC_JOB) : [];
+  const nodes = (members?.body ?? []).filter(({ Name: name }) => name.includes(text)).slice(0, NODES_MAX);
+  return [
+    ...(isRun && run?.body.id === text
+      ? [
+          {
+            href: `/jobs/${encodeSegment(run.body.job)}/runs/${encodeSegment(run.body.id)}`,
+            text: run.body.id,
+            what: `run of ${run.body.job}`,
+          },
+        ]
+      : []),
+    ...named.map(({ name, displayname, owner }) => ({
+      href: `/jobs/${encodeSegment(name)}`,
+      text: name,
+      what: displayname || (owner === '' ? 'job' : `job owned by ${owner}`),
+    })),
+    ...nodes.map(({ Name: name }) => ({ href: `/runs${query({ node: name })}`, text: name, what: 'node' })),
+  ];
+}

@@ -1,0 +1,176 @@
+/** The layout around every page: navigation, search, time zone selector and connection banners. */
+import { type ReactNode, useState, useSyncExternalStore } from 'react';
+import { Link, useLocation } from 'wouter';
+import type { Cluster } from '../../src/api/cluster/schemas.ts';
+import { type Staleness, stalenessText } from '../../src/jobs/staleness.ts';
+import { ApiError } from '../api/client.ts';
+import { useOriginError } from '../api/origin-check.ts';
+import { FAST_POLL_MS, PROBE_PATH, useApi, useStaleness } from '../api/queries.ts';
+import { EmptyState } from '../components/card.tsx';
+import { useToast } from '../components/toast.ts';
+import { capitalize } from '../format/text.ts';
+import { formatTimeWithZone, useZone, type ZoneChoice, ZoneContext } from '../format/time.ts';
+import { describeOutage } from '../monitoring/health.ts';
+import { ErrorBoundary } from './error-boundary.tsx';
+import { GlobalSearch } from './global-search.tsx';
+import { TokenForm } from './token-form.tsx';
+import { UserMenu } from './user-menu.tsx';
+
+const MENU = [
+  ['/', 'Overview'],
+  ['/jobs', 'Jobs'],
+  ['/runs', 'Runs'],
+  ['/upcoming', 'Upcoming'],
+  ['/nodes', 'Nodes'],
+  ['/cluster', 'Cluster'],
+] as const;
+
+/** Maps pages without a menu item to the item to highlight. */
+const MENU_PARENTS: Readonly<Record<string, string>> = { '/new': '/jobs', '/calendars': '/upcoming' };
+
+const ZONES: readonly (readonly [ZoneChoice, string])[] = [
+  ['job', 'Job time'],
+  ['mine', 'Local time'],
+  ['utc', 'UTC'],
+];
+
+export function Layout({ children }: { readonly children: ReactNode }) {
+  const [zone, setZone] = useState<ZoneChoice>(() => (localStorage.getItem('zone') as ZoneChoice | null) ?? 'mine');
+  const toast = useToast();
+  const [path] = useLocation();
+  const cluster = useApi<Cluster>('/v1/cluster').data?.body;
+  const staleness = useStaleness();
+  const server = useApi(PROBE_PATH, FAST_POLL_MS);
+  const authError = server.error instanceof ApiError && server.error.status === 401 ? server.error : undefined;
+  // Keep the banner up while a retry is in flight.
+  const hasFailed = server.isRefetchError && !(server.error instanceof ApiError);
+  const isOnline = useIsOnline();
+  const isUnreachable = (server.failureCount > 1 || hasFailed) && authError === undefined;
+  return (
+    <ZoneContext value={zone}>
+      <button type="button" className="skip-link" onClick={() => document.getElementById('content')?.focus()}>
+        Skip to content
+      </button>
+      <header className="top">
+        <Link href="/" className="brand">
+          <Bell />
+          Carillon
+        </Link>
+        <Menu />
+        <GlobalSearch />
+        <select
+          aria-label="Display time zone"
+          value={zone}
+          onChange={({ target }) => {
+            localStorage.setItem('zone', target.value);
+            setZone(target.value as ZoneChoice);
+          }}
+        >
+          {ZONES.map(([value, text]) => (
+            <option key={value} value={value}>
+              {text}
+            </option>
+          ))}
+        </select>
+        <UserMenu />
+      </header>
+      {isUnreachable && server.data !== undefined && (
+        <p className="away" role="alert">
+          {isOnline ? `This server is unreachable. ${describeOutage(cluster)}` : OFFLINE} The data shown may be out of
+          date. Retrying automatically.
+        </p>
+      )}
+      {!isUnreachable && staleness !== null && <StaleBanner staleness={staleness} />}
+      <OriginBanner />
+      <main id="content" tabIndex={-1}>
+        <ErrorBoundary key={path}>
+          {authError !== undefined ? (
+            <TokenForm refusal={authError} />
+          ) : isUnreachable && server.data === undefined ? (
+            <Unreachable isOnline={isOnline} />
+          ) : (
+            children
+          )}
+        </ErrorBoundary>
+      </main>
+      <p className="notice" role="status">
+        {toast.text}
+        {toast.href !== undefined && <Link href={toast.href}>View</Link>}
+      </p>
+    </ZoneContext>
+  );
+}
+
+function StaleBanner({ staleness }: { readonly staleness: Staleness }): ReactNode {
+  const zone = useZone();
+  return (
+    <p className="away" role="alert">
+      {capitalize(stalenessText(staleness, (atMs) => formatTimeWithZone(atMs, zone, 'second')))}.
+      {staleness.reason === 'no-leader' && ' Without a quorum, no runs start and no changes can be made.'}
+    </p>
+  );
+}
+
+const OFFLINE = 'This device is offline. Jobs are not affected.';
+
+function useIsOnline(): boolean {
+  const subscribe = (listener: () => void) => {
+    for (const event of ['online', 'offline']) addEventListener(event, listener);
+    return () => {
+      for (const event of ['online', 'offline']) removeEventListener(event, listener);
+    };
+  };
+  return useSyncExternalStore(subscribe, () => navigator.onLine);
+}
+
+function Unreachable({ isOnline }: { readonly isOnline: boolean }) {
+  if (!isOnline) return <EmptyState title="This device is offline">Retrying automatically.</EmptyState>;
+  return (
+    <EmptyState title="This server is unreachable">
+      Jobs keep running while the cluster has a quorum, and you can open this UI on any other server. In a single-server
+      cluster, no runs start until the server is back. Retrying automatically.
+    </EmptyState>
+  );
+}
+
+function Menu() {
+  const [location] = useLocation();
+  const path = MENU_PARENTS[location] ?? location;
+  return (
+    <nav className="menu" aria-label="Pages">
+      {MENU.map(([href, text]) => {
+        const isHere = href === '/' ? path === '/' : path.startsWith(href);
+        return (
+          <Link
+            key={href}
+            href={href}
+            className={isHere ? 'on' : ''}
+            {...(isHere ? { 'aria-current': 'page' as const } : {})}
+          >
+            {text}
+          </Link>
+        );
+      })}
+    </nav>
+  );
+}
+
+function Bell() {
+  return (
+    <svg className="bell" width="20" height="20" viewBox="0 0 20 20" aria-hidden="true">
+      <path d="M10 2.2a5 5 0 0 1 5 5c0 4 1.4 5.4 2 6.3H3c.6-.9 2-2.3 2-6.3a5 5 0 0 1 5-5Z" />
+      <circle cx="10" cy="16.2" r="1.9" />
+    </svg>
+  );
+}
+
+/** A banner that explains why the server rejects writes from this origin. */
+function OriginBanner() {
+  const reason = useOriginError();
+  if (reason === undefined) return null;
+  return (
+    <p className="away" role="alert">
+      Changes are disabled: {reason}.
+    </p>
+  );
+}

@@ -1,0 +1,106 @@
+/** Maps schedule outcomes and run states to the statuses that the UI shows, each with a shape, a colour and a label. */
+import type { ListedRun, Run } from '../../src/api/runs/schemas.ts';
+import { describeReason } from '../../src/jobs/runs/describe-outcome.ts';
+import type { PastFire, RunState } from '../api/api-types.ts';
+import { withLocalTimes } from './text.ts';
+import { duration } from './time.ts';
+
+export type Status = 'ok' | 'run' | 'late' | 'bad' | 'missed' | 'skip' | 'next';
+
+export const STATUS_LABELS: Readonly<Record<Status, string>> = {
+  ok: 'succeeded',
+  run: 'running or queued',
+  late: 'ran late',
+  bad: 'failed',
+  missed: 'missed',
+  skip: 'skipped',
+  next: 'upcoming',
+};
+
+/** In ascending severity. Of overlapping markers, the most severe is shown. */
+export const SEVERITY: readonly Status[] = ['next', 'skip', 'ok', 'late', 'run', 'missed', 'bad'];
+
+/** Longer than a leader failover takes. */
+const LATE_MS = 5_000;
+
+export function statusOfFire({ outcome, state, lateness_ms: latenessMs, made_up: isBackfilled }: PastFire): Status {
+  // The time was backfilled.
+  if (isBackfilled === true) return 'late';
+  if (outcome === 'missed') return 'missed';
+  if (outcome === 'skipped') return 'skip';
+  const kind = state === null || state === undefined ? (outcome === 'open' ? 'run' : 'ok') : statusOfRun(state);
+  return kind === 'ok' && (latenessMs ?? 0) >= LATE_MS ? 'late' : kind;
+}
+
+export function labelOfFire(fire: PastFire): string {
+  const kind = statusOfFire(fire);
+  if (fire.made_up === true) return 'backfilled';
+  return kind === 'late' || !fire.state ? STATUS_LABELS[kind] : labelOfRun(fire.state);
+}
+
+export function statusOfRun(state: RunState): Status {
+  switch (state) {
+    case 'delayed':
+      return 'next';
+    case 'pending':
+    case 'running':
+      return 'run';
+    case 'succeeded':
+      return 'ok';
+    case 'cancelled':
+      return 'skip';
+    case 'missed':
+      return 'missed';
+    default:
+      return 'bad';
+  }
+}
+
+export function labelOfRun(state: RunState): string {
+  switch (state) {
+    case 'delayed':
+      return 'delayed';
+    case 'pending':
+      return 'queued';
+    case 'running':
+      return 'running';
+    case 'succeeded':
+      return 'succeeded';
+    case 'partially-failed':
+      return 'partially failed';
+    case 'cancelled':
+      return 'cancelled';
+    default:
+      return state;
+  }
+}
+
+/** Labels for what triggered a run. */
+export const CAUSES: Readonly<Record<Run['cause'], string>> = {
+  schedule: '',
+  hand: 'via API',
+  parent: 'triggered by a parent job',
+  backfill: 'backfill',
+  event: 'triggered by an event',
+};
+
+/** Returns what a queued run is waiting for, as a phrase that can follow "waiting". */
+export function waitReasonOf({ why = '' }: Pick<ListedRun, 'why'>, zone: string): string {
+  return withLocalTimes(why.replace(/^waits /, ''), zone);
+}
+
+/** Returns the scheduled time, the delayed start time or the creation time, in that order of preference. */
+export function timeOfRun(run: Pick<ListedRun, 'scheduled_at' | 'begins_at' | 'created_at'>): string {
+  return run.scheduled_at ?? run.begins_at ?? run.created_at;
+}
+
+export function reasonOf({ reason, why, lateness_ms: latenessMs, count, outcome }: PastFire): string {
+  if (reason !== '') return why ?? describeReason(reason);
+  if ((count ?? 1) > 1) return `${count} times`;
+  return outcome === 'ran' && (latenessMs ?? 0) >= LATE_MS ? `started ${duration(latenessMs ?? 0)} late` : '';
+}
+
+/** Returns the scheduled time, or the start of a range. */
+export function startOfFire(fire: PastFire): number {
+  return Date.parse(fire.scheduled_at ?? fire.first ?? '');
+}

@@ -1,0 +1,138 @@
+/** Actions on jobs, such as run, pause and delete. */
+import { useMutation } from '@tanstack/react-query';
+import type { Job } from '../../src/api/job-schemas.ts';
+import type { ListedRun } from '../../src/api/runs/schemas.ts';
+import { isPaused } from '../api/api-types.ts';
+import { ApiError, encodeSegment, fetchJson, isOutcomeUnknown, query, type Reply } from '../api/client.ts';
+import { useOriginError } from '../api/origin-check.ts';
+import { client } from '../api/queries.ts';
+import { count } from '../format/text.ts';
+
+/** Resolves to a phrase that follows the job's name in the result message. */
+export type JobAction = (job: string) => Promise<string>;
+
+export interface ActionResult {
+  readonly job: string;
+  readonly text: string;
+  readonly hasFailed: boolean;
+}
+
+export const runJob: JobAction = async (job) => {
+  await post(job, 'run?wait=false');
+  return 'was started';
+};
+
+export const resumeJob: JobAction = async (job) => resumeResult((await post(job, 'resume')).body);
+
+/** Lifts the pause on `label`, which resumes all jobs with that label. */
+export function resumeLabel(label: string): JobAction {
+  const [key = '', value = ''] = label.split(/=(.*)/s, 2);
+  return async (job) => {
+    await fetchJson(`/v1/resume${query({ [`metadata[${key}]`]: value })}`, { method: 'POST' });
+    return resumeResult((await fetchJson<Job>(`/v1/jobs/${encodeSegment(job)}`)).body);
+  };
+}
+
+export const enableJob: JobAction = async (job) => {
+  const suspension = suspensionOf((await post(job, 'enable')).body);
+  return suspension === undefined ? 'is enabled' : `is enabled, but will not run yet: ${suspension}`;
+};
+
+export const disableJob: JobAction = async (job) => {
+  // Undo must not enable a job that was already disabled.
+  const { disabled } = (await fetchJson<Job>(`/v1/jobs/${encodeSegment(job)}`)).body;
+  if (disabled) return 'was already disabled';
+  await post(job, 'disable');
+  return DISABLED;
+};
+
+const DISABLED = 'is disabled';
+
+/** Returns the jobs whose change can be undone, and the action that undoes it. */
+export function undoOf(outcomes: readonly ActionResult[]): {
+  readonly jobs: readonly string[];
+  readonly order: JobAction;
+} {
+  return { jobs: outcomes.filter(({ text }) => text === DISABLED).map(({ job }) => job), order: enableJob };
+}
+
+export const stopRuns: JobAction = async (job) => {
+  const fields = { job, state: 'pending,running', limit: 1_000 };
+  const { body } = await fetchJson<{ readonly items: readonly ListedRun[] }>(`/v1/runs${query(fields)}`);
+  for (const { id } of body.items) await fetchJson(`/v1/runs/${encodeSegment(id)}/stop?wait=false`, { method: 'POST' });
+  return body.items.length === 0 ? 'has no active runs' : `is stopping ${count(body.items.length, 'run')}`;
+};
+
+export const deleteJob: JobAction = async (job) => {
+  await fetchJson(`/v1/jobs/${encodeSegment(job)}`, { method: 'DELETE' });
+  return 'was deleted';
+};
+
+/** Deletes the job only if it has not changed since the user saw it. */
+export function deleteVersion(job: Job): JobAction {
+  const headers = { 'If-Match': `"${job.modified_index}"` };
+  return async (name) => {
+    await fetchJson(`/v1/jobs/${encodeSegment(name)}`, { method: 'DELETE', headers });
+    return 'was deleted';
+  };
+}
+
+export function pauseJob(fields: { readonly reason: string; readonly until: string }): JobAction {
+  return async (job) => {
+    await post(job, `pause${query(fields)}`);
+    return 'is paused';
+  };
+}
+
+/** Returns the reason why the job's schedule is suspended, if it is. */
+export function suspensionOf(job: Job): string | undefined {
+  if (job.disabled) return 'it is disabled';
+  if (!isPaused(job)) return undefined;
+  const label = job.paused?.label;
+  if (label === undefined) return 'it is paused';
+  return label === null ? 'all jobs are paused' : `all jobs with ${label} are paused`;
+}
+
+function resumeResult(job: Job): string {
+  const suspension = suspensionOf(job);
+  return suspension === undefined ? 'was resumed' : `will not run yet: ${suspension}`;
+}
+
+function post(job: string, rest: string): Promise<Reply<Job>> {
+  return fetchJson<Job>(`/v1/jobs/${encodeSegment(job)}/${rest}`, { method: 'POST' });
+}
+
+/** Applies an action to jobs in sequence. Continues after a rejection, but stops if an outcome is unknown. */
+export function useJobActions() {
+  const isCrossOrigin = useOriginError() !== undefined;
+  const mutation = useMutation({
+    mutationFn: async ({ jobs, order }: { readonly jobs: readonly string[]; readonly order: JobAction }) => {
+      const outcomes = new Map<string, ActionResult>();
+      let isUnknown = false;
+      const applyTo = async (job: string): Promise<ActionResult> => {
+        if (isUnknown) return { job, text: 'was skipped', hasFailed: true };
+        try {
+          return { job, text: await order(job), hasFailed: false };
+        } catch (error) {
+          isUnknown = isOutcomeUnknown(error);
+          const state = isUnknown ? 'may or may not have been changed' : 'was not changed';
+          return { job, text: `${state}: ${textOf(error)}`, hasFailed: true };
+        }
+      };
+      // Retry rejected deletions: a parent can be deleted once its children are gone.
+      for (let left = jobs; left.length > 0; ) {
+        for (const job of left) outcomes.set(job, await applyTo(job));
+        const refused = left.filter((job) => outcomes.get(job)?.hasFailed);
+        left = order === deleteJob && !isUnknown && refused.length < left.length ? refused : [];
+      }
+      return [...outcomes.values()];
+    },
+    // Not awaited, or the page of a deleted job would unmount before it could navigate away.
+    onSettled: () => void client.invalidateQueries(),
+  });
+  return { ...mutation, isDisabled: mutation.isPending || isCrossOrigin };
+}
+
+function textOf(error: unknown): string {
+  return error instanceof ApiError ? error.message : 'the server did not respond';
+}

@@ -1,0 +1,175 @@
+/** The action buttons of the job page: Run, Edit, and a menu with the rest. */
+import { useIsMutating } from '@tanstack/react-query';
+import { useState } from 'react';
+import { Link, useLocation } from 'wouter';
+import type { Job } from '../../src/api/job-schemas.ts';
+import { documentTriggers } from '../../src/jobs/dependencies.ts';
+import { isPaused } from '../api/api-types.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { type Started, useWrites } from '../api/queries.ts';
+import { waitForRun } from '../api/wait-for-run.ts';
+import { Allowed } from '../components/allowed.tsx';
+import { ErrorMessage } from '../components/card.tsx';
+import { Dialog } from '../components/dialog.tsx';
+import { DropdownMenu } from '../components/dropdown-menu.tsx';
+import { showToast } from '../components/toast.ts';
+import { count } from '../format/text.ts';
+import {
+  deleteVersion,
+  disableJob,
+  enableJob,
+  type JobAction,
+  pauseJob,
+  resumeJob,
+  resumeLabel,
+  stopRuns,
+  useJobActions,
+} from './actions.ts';
+import { BackfillDialog } from './backfill-dialog.tsx';
+import { InputsDialog } from './inputs-dialog.tsx';
+import { PauseDialog } from './pause-dialog.tsx';
+
+export function JobActions({ job }: { readonly job: Job }) {
+  const path = `/v1/jobs/${encodeSegment(job.name)}`;
+  const [, navigate] = useLocation();
+  const running = useWrites<Started>();
+  const actions = useJobActions();
+  // A backfill may take hours. It has its own mutation, so that it blocks no other action and survives navigation.
+  const backfillKey = ['make-up', job.name];
+  const backfilling = useWrites<Started>(backfillKey);
+  const isBackfilling = useIsMutating({ mutationKey: backfillKey }) > 0;
+  /** The open dialog. For a deletion, the job as it was when the dialog opened. */
+  const [dialog, setDialog] = useState<'pause' | 'make-up' | 'inputs' | Job>();
+  const isBusy = running.isDisabled || actions.isDisabled;
+  const refused = actions.data?.find(({ hasFailed }) => hasFailed);
+  const perform = (order: JobAction, onDone?: () => void) => {
+    setDialog(undefined);
+    actions.mutate(
+      { jobs: [job.name], order },
+      {
+        onSuccess: ([outcome]) => {
+          if (outcome === undefined || outcome.hasFailed) return;
+          showToast(`${job.name} ${outcome.text}.`);
+          onDone?.();
+        },
+      },
+    );
+  };
+  const inputs = job.inputs ?? {};
+  const hasInputs = Object.keys(inputs).length > 0;
+  const run = (values?: Readonly<Record<string, string>>) => {
+    setDialog(undefined);
+    const body = values === undefined ? {} : { body: { inputs: values } };
+    running.mutate([{ method: 'POST', path: `${path}/run?wait=false`, ...body }], {
+      onSuccess: ([reply]) => {
+        if (reply?.body.run !== undefined)
+          navigate(`/jobs/${encodeSegment(job.name)}/runs/${encodeSegment(reply.body.run.id)}`);
+      },
+    });
+  };
+  const backfill = (times: readonly string[]) => {
+    const what = count(times.length, 'run');
+    setDialog(undefined);
+    showToast(`Backfill of ${job.name} started (${what}).`);
+    const each = times.map((time) => ({
+      method: 'POST' as const,
+      path: `${path}/run?wait=false`,
+      body: { scheduled_at: time },
+      untilDone: async ({ run }: Started) => run && waitForRun(run.id),
+    }));
+    // Use the promise, because the user may have left the page by then.
+    backfilling.mutateAsync(each).then(
+      () => showToast(`Backfill of ${job.name} finished (${what}).`),
+      (error: Error) => showToast(`Backfill of ${job.name} failed: ${error.message}`),
+    );
+  };
+  const label = job.paused?.label;
+  const isOwnPause = isPaused(job) && label === undefined;
+  const { caller, may } = usePermissions();
+  return (
+    <>
+      {(may('run') || may('put')) && (
+        <DropdownMenu>
+          {isPaused(job) && may('resume') && (
+            <button type="button" disabled={isBusy} onClick={() => perform(resumeJob)}>
+              Resume
+            </button>
+          )}
+          {isPaused(job) && typeof label === 'string' && may('resume') && (
+            <button type="button" disabled={isBusy} onClick={() => perform(resumeLabel(label))}>
+              Resume all with {label}
+            </button>
+          )}
+          {!isOwnPause && may('pause') && (
+            <button type="button" disabled={isBusy} onClick={() => setDialog('pause')}>
+              Pause …
+            </button>
+          )}
+          <button type="button" disabled={isBusy} onClick={() => perform(stopRuns)}>
+            Stop active runs
+          </button>
+          <Allowed to="enable">
+            <button type="button" disabled={isBusy} onClick={() => perform(job.disabled ? enableJob : disableJob)}>
+              {job.disabled ? 'Enable' : 'Disable'}
+            </button>
+          </Allowed>
+          {documentTriggers(job).isScheduled && (
+            <button type="button" disabled={isBusy || isBackfilling} onClick={() => setDialog('make-up')}>
+              Backfill …
+            </button>
+          )}
+          {may('put') && <Link href={`/new${query({ from: job.name })}`}>Duplicate</Link>}
+          <Allowed to="delete">
+            <button type="button" className="final" disabled={isBusy} onClick={() => setDialog(job)}>
+              Delete …
+            </button>
+          </Allowed>
+        </DropdownMenu>
+      )}
+      <Link className="btn" href={`/jobs/${encodeSegment(job.name)}/edit`}>
+        {caller === undefined || may('put') ? 'Edit' : 'Definition'}
+      </Link>
+      <Allowed to="run">
+        <button
+          type="button"
+          className="main"
+          disabled={isBusy}
+          aria-busy={running.isPending}
+          onClick={() => (hasInputs ? setDialog('inputs') : run())}
+        >
+          {hasInputs ? 'Run …' : 'Run now'}
+        </button>
+      </Allowed>
+      <ErrorMessage error={running.error ?? backfilling.error} />
+      {refused !== undefined && !actions.isPending && (
+        <p className="fault" role="alert">
+          {refused.job} {refused.text}
+        </p>
+      )}
+      {dialog === 'make-up' && <BackfillDialog job={job} onNo={() => setDialog(undefined)} onYes={backfill} />}
+      {dialog === 'inputs' && (
+        <InputsDialog job={job.name} inputs={inputs} onRun={run} onNo={() => setDialog(undefined)} />
+      )}
+      {dialog === 'pause' && (
+        <PauseDialog
+          what={job.name}
+          zone={job.zone}
+          onNo={() => setDialog(undefined)}
+          onPause={(fields) => perform(pauseJob(fields))}
+        />
+      )}
+      {typeof dialog === 'object' && (
+        <Dialog
+          title={`Delete ${job.name}?`}
+          yes="Delete"
+          isDestructive
+          onNo={() => setDialog(undefined)}
+          onYes={() => perform(deleteVersion(dialog), () => navigate('/jobs'))}
+        >
+          <p>This deletes the job and its run history. Running attempts are allowed to finish.</p>
+        </Dialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,36 @@
+/** Empty states for jobs, and the button that creates one. */
+import { Link } from 'wouter';
+import { Allowed } from '../components/allowed.tsx';
+import { EmptyState } from '../components/card.tsx';
+
+export function NoSuchJob({ name }: { readonly name: string }) {
+  return (
+    <EmptyState title={`Job ${name} not found`}>
+      It may have been deleted. <Link href="/jobs">All jobs</Link>
+    </EmptyState>
+  );
+}
+
+export function NoJobs() {
+  return (
+    <EmptyState title="No jobs yet">
+      A job defines what to run and when.
+      <Allowed to="put">
+        <Link href="/new" className="btn main">
+          Create your first job
+        </Link>
+      </Allowed>
+      Or use the CLI: <code>carillon job put --name hello --schedule "@every 1m" --command date --targets 1</code>
+    </EmptyState>
+  );
+}
+
+export function NewJob() {
+  return (
+    <Allowed to="put">
+      <Link href="/new" className="btn main">
+        New job
+      </Link>
+    </Allowed>
+  );
+}

@@ -1,0 +1,128 @@
+/** A job's version history, with the option to restore a version. */
+import { useState } from 'react';
+import type { Version } from '../../src/api/audit/schemas.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { useApi, useWrites } from '../api/queries.ts';
+import { Card, ErrorMessage } from '../components/card.tsx';
+import { Dialog } from '../components/dialog.tsx';
+import { showToast } from '../components/toast.ts';
+import { formatTimeWithZone } from '../format/time.ts';
+import { FieldChanges } from './field-changes.tsx';
+
+const SHOWN = 5;
+
+interface VersionsProps {
+  readonly job: string;
+  readonly zone: string;
+}
+
+/** Renders nothing for a job that has never changed. */
+export function Versions({ job, zone }: VersionsProps) {
+  const path = `/v1/jobs/${encodeSegment(job)}/versions`;
+  const versions = useApi<readonly Version[]>(path).data?.body ?? [];
+  const [shown, setShown] = useState(SHOWN);
+  const [selected, setSelected] = useState<Version>();
+  const { may } = usePermissions();
+  const writes = useWrites();
+  const current = versions.find((version) => version.current);
+  const restore = ({ version, at }: Version) => {
+    setSelected(undefined);
+    // The server rejects the restore if the job has changed since the diff was shown.
+    const headers = current === undefined ? { 'If-None-Match': '*' } : { 'If-Match': `"${current.version}"` };
+    writes.mutate([{ method: 'POST', path: `${path}/${version}/restore`, headers }], {
+      onSuccess: () => showToast(`${job} was restored to the version of ${formatTimeWithZone(at, zone)}.`),
+    });
+  };
+  if (versions.length === 0 || (versions.length === 1 && current !== undefined)) return null;
+  return (
+    <Card title="Version history" note="newest first">
+      <ol className="changes">
+        {versions.slice(0, shown).map((version, place) => (
+          <li key={version.version}>
+            <div>
+              <p>
+                <b>{formatTimeWithZone(version.at, zone)}</b>
+                {version.by !== null && ` by ${version.by}`}
+                {version.deleted_at !== undefined &&
+                  `, deleted ${formatTimeWithZone(version.deleted_at, zone)}${version.deleted_by ? ` by ${version.deleted_by}` : ''}`}
+              </p>
+              {version.current ? (
+                <span className="soft">current</span>
+              ) : (
+                may('version-restore') && (
+                  <button
+                    type="button"
+                    className="small"
+                    disabled={writes.isDisabled}
+                    aria-label={`Restore the version of ${formatTimeWithZone(version.at, zone)}`}
+                    onClick={() => setSelected(version)}
+                  >
+                    Restore …
+                  </button>
+                )
+              )}
+            </div>
+            {place === versions.length - 1 ? (
+              <p className="soft">Oldest retained version.</p>
+            ) : (
+              <FieldChanges changes={version.changes} />
+            )}
+          </li>
+        ))}
+      </ol>
+      {versions.length > shown && (
+        <button type="button" className="older" onClick={() => setShown(shown + 50)}>
+          Show older
+        </button>
+      )}
+      <ErrorMessage error={writes.error} />
+      {selected !== undefined && (
+        <Restore
+          job={job}
+          zone={zone}
+          version={selected}
+          current={current}
+          onNo={() => setSelected(undefined)}
+          onYes={() => restore(selected)}
+        />
+      )}
+    </Card>
+  );
+}
+
+interface RestoreProps extends VersionsProps {
+  readonly version: Version;
+  /** Undefined if the job was deleted. */
+  readonly current: Version | undefined;
+  readonly onYes: () => void;
+  readonly onNo: () => void;
+}
+
+function Restore({ job, zone, version, current, onYes, onNo }: RestoreProps) {
+  const path = `/v1/jobs/${encodeSegment(job)}/versions/${version.version}${query({ from: current?.version })}`;
+  const found = useApi<Version>(path, false);
+  // Ignore the previous response, which is kept while the next one loads.
+  const changes = found.data?.path === path ? found.data.body.changes : undefined;
+  return (
+    <Dialog
+      title={`Restore ${job} as of ${formatTimeWithZone(version.at, zone)}?`}
+      yes="Restore"
+      isReady={changes !== undefined}
+      onNo={onNo}
+      onYes={onYes}
+    >
+      {current === undefined ? (
+        <p>The job was deleted. Restoring it brings back its definition, but not its run history.</p>
+      ) : changes?.length === 0 ? (
+        <p>This version is identical to the current one.</p>
+      ) : (
+        <>
+          <p>Restoring it makes these changes:</p>
+          <FieldChanges changes={changes ?? []} isWhole />
+        </>
+      )}
+      <ErrorMessage error={found.error} />
+    </Dialog>
+  );
+}

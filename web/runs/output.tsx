@@ -1,0 +1,164 @@
+/** The output viewer. The list is virtualised, so that megabytes of output scroll smoothly. */
+import { useVirtualizer } from '@tanstack/react-virtual';
+import { useEffect, useMemo, useRef, useState } from 'react';
+import type { Execution } from '../../src/api/runs/schemas.ts';
+import { encodeSegment, fetchResponse, query } from '../api/client.ts';
+import { showToast } from '../components/toast.ts';
+import { useUrlState } from '../components/url-state.ts';
+import { count } from '../format/text.ts';
+import { LogLine } from './log-line.tsx';
+import type { OutputSnapshot } from './output-buffer.ts';
+
+const LINE_PX = 21;
+/** Within this distance of the bottom, the view counts as scrolled to the end. */
+const END_PX = 30;
+
+interface OutputProps {
+  readonly execution: Execution;
+  /** Undefined while loading. */
+  readonly printed: OutputSnapshot | undefined;
+}
+
+export function Output({ execution, printed }: OutputProps) {
+  const [search, setSearch] = useState('');
+  const [isWrapped, setIsWrapped] = useState(() => localStorage.getItem('wrap') !== 'no');
+  const { lines = [], droppedCharacters = 0 } = printed ?? {};
+  const shown = useMemo(() => {
+    const wanted = search.toLowerCase();
+    return wanted === '' ? lines : lines.filter(({ text }) => text.toLowerCase().includes(wanted));
+  }, [lines, search]);
+  const isOpen = execution.outcome === null;
+  const hasFailed = !isOpen && execution.outcome !== 'succeeded';
+  const [read, write] = useUrlState();
+  const linked = Number(read('line'));
+  // Start at the end for running and failed attempts, where errors usually are.
+  const log = useLog({ count: shown.length, isWrapped, isAtEnd: (isOpen || hasFailed) && linked === 0 });
+  const linkedAt = linked === 0 ? -1 : shown.findIndex(({ number }) => number === linked);
+  const { scrollToIndex } = log.rows;
+  useEffect(() => {
+    if (linkedAt >= 0) scrollToIndex(linkedAt, { align: 'center' });
+  }, [linkedAt, scrollToIndex]);
+
+  /** The link includes the execution, because the run may have more attempts by the time it is opened. */
+  const link = (line: number) => {
+    write('execution', execution.id);
+    write('line', String(line));
+  };
+  const wrap = () => {
+    localStorage.setItem('wrap', isWrapped ? 'no' : 'yes');
+    setIsWrapped(!isWrapped);
+  };
+  return (
+    <section className="output" aria-label="Output">
+      <div className="row">
+        <h2>Output</h2>
+        <input
+          type="search"
+          placeholder="Search"
+          aria-label="Search the output"
+          value={search}
+          onChange={({ target }) => setSearch(target.value)}
+        />
+        <small>{lines.length === 0 ? '' : count(shown.length, 'line')}</small>
+        {isOpen && (
+          <button
+            type="button"
+            className="small"
+            aria-pressed={log.follows}
+            onClick={() => log.setFollows(!log.follows)}
+          >
+            Follow
+          </button>
+        )}
+        <button type="button" className="small" aria-pressed={isWrapped} onClick={wrap}>
+          Wrap
+        </button>
+        {lines.length > 0 && (
+          <button type="button" className="small" onClick={() => void download(execution)}>
+            Download
+          </button>
+        )}
+      </div>
+      <div
+        className={isWrapped ? 'log wrapped' : 'log'}
+        ref={log.box}
+        onScroll={log.onScroll}
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be focusable.
+        tabIndex={0}
+        role="log"
+        aria-live="off"
+        aria-label="Output lines"
+      >
+        {droppedCharacters > 0 && (
+          <p>
+            The first {droppedCharacters.toLocaleString('en')} characters are not shown. Download the output to see
+            them.
+          </p>
+        )}
+        {lines.length === 0 && <p>{isOpen || printed === undefined ? 'No output yet.' : 'No output.'}</p>}
+        {lines.length > 0 && shown.length === 0 && <p>No matching lines.</p>}
+        <div style={{ height: log.rows.getTotalSize() }}>
+          {log.rows.getVirtualItems().map(({ index, start }) => {
+            const line = shown[index];
+            return (
+              line !== undefined && (
+                <div
+                  key={index}
+                  data-index={index}
+                  ref={isWrapped ? log.rows.measureElement : undefined}
+                  className="log-line"
+                  style={{ transform: `translateY(${start}px)` }}
+                >
+                  <LogLine line={line} hasFailed={hasFailed} isLinked={line.number === linked} onLink={link} />
+                </div>
+              )
+            );
+          })}
+        </div>
+      </div>
+    </section>
+  );
+}
+
+/** Virtualises the lines, and follows new output until the user scrolls up. */
+function useLog(options: { readonly count: number; readonly isWrapped: boolean; readonly isAtEnd: boolean }) {
+  const { count: lines, isWrapped, isAtEnd } = options;
+  const [follows, setFollows] = useState(isAtEnd);
+  const box = useRef<HTMLDivElement>(null);
+  const topPx = useRef(0);
+  const rows = useVirtualizer({
+    count: lines,
+    getScrollElement: () => box.current,
+    estimateSize: () => LINE_PX,
+    overscan: 20,
+  });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: wrapping changes the row heights.
+  useEffect(() => rows.measure(), [isWrapped, rows]);
+  const height = rows.getTotalSize();
+  // biome-ignore lint/correctness/useExhaustiveDependencies: scroll again whenever the height changes.
+  useEffect(() => {
+    if (follows && box.current !== null) box.current.scrollTop = box.current.scrollHeight;
+  }, [follows, height]);
+  const onScroll = () => {
+    if (box.current === null) return;
+    const { scrollTop, scrollHeight, clientHeight } = box.current;
+    if (scrollHeight - scrollTop - clientHeight < END_PX) setFollows(true);
+    else if (scrollTop < topPx.current) setFollows(false);
+    topPx.current = scrollTop;
+  };
+  return { box, rows, follows, setFollows, onScroll };
+}
+
+/** Downloads all stored output, which may be more than the page holds. */
+async function download({ run, node_name: node }: Execution): Promise<void> {
+  try {
+    const response = await fetchResponse(`/v1/runs/${encodeSegment(run)}/logs${query({ node })}`, {});
+    const link = document.createElement('a');
+    link.href = URL.createObjectURL(await response.blob());
+    link.download = `${run}-${node}.txt`;
+    link.click();
+    setTimeout(() => URL.revokeObjectURL(link.href), 1_000);
+  } catch {
+    showToast('The download failed. Try again.');
+  }
+}

@@ -1,0 +1,73 @@
+/** A histogram of past and scheduled run starts. */
+import type { Starts } from '../../src/api/job-schemas.ts';
+import { query } from '../api/client.ts';
+import { SLOW_POLL_MS, useApi } from '../api/queries.ts';
+import { Card } from '../components/card.tsx';
+import { duration, formatTime, formatTimeWithZone, useNow } from '../format/time.ts';
+import { queryRange, type SpanName, useSpan } from './span.ts';
+import { axisOf, useWidth } from './timeline.tsx';
+
+const HEIGHT = 92;
+/** Bars on each side of now. Narrow screens get fewer, so that they remain visible. */
+const BARS = 60;
+const BARS_NARROW = 30;
+const NARROW = 500;
+
+interface StartsCardProps {
+  readonly zone: string;
+  readonly span: SpanName;
+  readonly hasPast: boolean;
+}
+
+export function StartsCard({ zone, span: fallback, hasPast }: StartsCardProps) {
+  const [span] = useSpan(fallback);
+  const nowMs = useNow();
+  const [box, width] = useWidth();
+  const starts = useApi<Starts>(
+    `/v1/starts${query({ ...queryRange(span, hasPast, Date.now(), width < NARROW ? BARS_NARROW : BARS) })}`,
+    SLOW_POLL_MS,
+  ).data?.body;
+  // Uses the same axis as the timeline above, so that the two line up.
+  const axis = axisOf(width, true, hasPast ? nowMs - span.ms : nowMs, nowMs + span.ms);
+  const { from = '', step_ms: stepMs = 1, counts = [] } = starts ?? {};
+  const fromMs = Date.parse(from);
+  const most = Math.max(1, ...counts);
+  const bars = counts
+    .map((count, at) => ({ count, atMs: fromMs + at * stepMs }))
+    .filter(({ count, atMs }) => count > 0 && atMs + stepMs > axis.fromMs && atMs < axis.toMs);
+  const coming = bars.filter(({ atMs }) => atMs > nowMs);
+  const busiest = coming.reduce((best, bar) => (bar.count > best.count ? bar : best), { count: 0, atMs: 0 });
+  const every = stepMs === 60_000 ? 'per minute' : `per ${duration(stepMs)}`;
+  const note =
+    busiest.count === 0
+      ? 'no upcoming runs'
+      : `upcoming peak: ${busiest.count.toLocaleString('en')} at ${formatTimeWithZone(busiest.atMs, zone)}`;
+  return (
+    <Card title={`Starts ${every}`} note={note}>
+      <div ref={box}>
+        <svg width={width} height={HEIGHT} role="img" aria-label={`Starts ${every}, ${note}`}>
+          <path className="grid" d={`M${axis.left} ${HEIGHT - 1}H${axis.right}`} />
+          {bars.map(({ count, atMs }) => {
+            const start = Math.max(axis.left, axis.x(atMs) + 0.75);
+            const end = Math.min(axis.right, axis.x(atMs + stepMs) - 0.75);
+            const height = Math.max(2, (count / most) * (HEIGHT - 6));
+            return (
+              <rect
+                key={atMs}
+                className={!hasPast || atMs + stepMs / 2 > nowMs ? 'bar to-be' : 'bar'}
+                x={start}
+                y={HEIGHT - 1 - height}
+                width={Math.max(1, end - start)}
+                height={height}
+                rx={2}
+              >
+                <title>{`${formatTime(atMs, zone)}: ${count}`}</title>
+              </rect>
+            );
+          })}
+          {hasPast && <path className="now" d={`M${axis.x(nowMs)} 0V${HEIGHT}`} />}
+        </svg>
+      </div>
+    </Card>
+  );
+}
