@@ -6,8 +6,8 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const load = (path) => import(pathToFileURL(`${root}dist/src/${path}.js`).href);
 
 const { API } = await load('api/dispatch');
-const { QUERY_EVERYWHERE } = await load('api/operation-table');
-const { meaningOf, openApiDocument } = await load('api/openapi');
+const { COMMON_QUERY } = await load('api/operation-table');
+const { fieldDescription, openApiDocument } = await load('api/openapi');
 const { PROBLEMS } = await load('api/problem');
 const { METRICS } = await load('base/metrics/metrics');
 const { registerClientCommands } = await load('cli/commands/client-commands');
@@ -29,7 +29,7 @@ await registerClientCommands(program);
 
 /** Returns the pages by file name. Tests can pass their own table of `operations`. */
 export function referencePages(operations = API) {
-  const { schemas } = openApiDocument(operations, QUERY_EVERYWHERE, '').components;
+  const { schemas } = openApiDocument(operations, COMMON_QUERY, '').components;
   return {
     'README.md': page(
       'Reference',
@@ -60,7 +60,7 @@ export function referencePages(operations = API) {
       'The server ignores `Content-Type` and does not accept compressed bodies. If a response exceeds the NATS `max_payload`, the server truncates it and explains how in `Carillon-Warning`; a job or a paginated list is rejected with 413 instead.',
       'Streams send a keep-alive (a comment or a `waiting` message) at least every 10 s. At most 1,000 clients can watch one server for changes. Once half of that capacity is in use, change streams end after an hour over HTTP, and after a minute for a plain NATS request.',
       ...operations.map(operationText),
-      `## Common parameters\n\n${paramTable(QUERY_EVERYWHERE)}`,
+      `## Common parameters\n\n${paramTable(COMMON_QUERY)}`,
     ),
     'answers.md': page(
       'API responses',
@@ -292,7 +292,7 @@ function paramTable(params) {
     ['Field', 'Meaning', 'Allowed'],
     Object.entries(params).map(([name, param]) => [
       code('isMap' in param && name === 'metadata' ? 'metadata[name]=value' : name),
-      meaningOf(param),
+      fieldDescription(param),
       'isMap' in param ? 'a map of strings' : param.allowed,
     ]),
   );

@@ -11,7 +11,7 @@ const OF_SERVERS = new URL('api/jobs/job-document.js', BUILT).href;
 
 test('commands that ask a server load none of its checks of jobs', () => {
   const files = readdirSync(COMMANDS, { recursive: true, encoding: 'utf8' }).filter((name) =>
-    /^(?!rehearse|import-sources|import.run-import).*\.js$/.test(name),
+    /^(?!rehearse|import.run-import).*\.js$/.test(name),
   );
 
   const heavy = files.filter((name) => importsOf(new URL(name, COMMANDS).href).has(OF_SERVERS));

@@ -1,7 +1,7 @@
 /** Ends waits, streams and downloads when their token is revoked or expires after the request was admitted. */
 
 import type { Timer } from '../../base/clock.ts';
-import { CodedError } from '../../base/errors.ts';
+import type { CodedError } from '../../base/errors.ts';
 import type { ApiContext } from '../request.ts';
 import { hasExpired, invalidatedTokenError } from './authenticate.ts';
 import type { Token } from './token-cache.ts';
