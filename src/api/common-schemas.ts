@@ -18,7 +18,6 @@ import {
   word,
 } from '../base/json/shape.ts';
 
-/** A page of items with a cursor. */
 export function pageOf<Item>(items: Shape<Item>) {
   return object({
     items: listOf(items),

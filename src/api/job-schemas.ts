@@ -1,4 +1,3 @@
-/** Response schemas for jobs, schedules and schedule outcomes. */
 import {
   as,
   bool,
@@ -253,9 +252,7 @@ export const STARTS = object(
 );
 export type Starts = ValueOf<typeof STARTS>;
 
-/** The stored job, with any warnings. */
 export const PUT_JOB = extend(JOB, { warnings: optional(listOf(text(), 'warnings about the job')) });
-/** The job after the run, together with the run. */
 export const JOB_WITH_RUN = extend(JOB, {
   repeated: optional(bool('`true`: an earlier request with the same request ID started the run')),
   run: STARTED_RUN,

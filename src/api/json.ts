@@ -7,7 +7,6 @@ import { isJsonMap } from '../jobs/values/field-types.ts';
 export const BODY_BYTES_MAX = 1024 * 1024;
 /** A job must fit in one Raft log entry, so "body too large" errors mention this lower limit too. */
 export const JOB_LIMIT_HINT = '(a job is limited to 524288 bytes)';
-/** Maximum jobs per request. */
 export const LIST_JOBS_MAX = 500;
 /** Maximum jobs per log entry; applying an entry blocks every server. */
 export const JOBS_PER_ENTRY_MAX = 50;

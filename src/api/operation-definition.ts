@@ -16,7 +16,6 @@ import {
   yesOrNo,
 } from './query-parsers.ts';
 
-/** A query or body field, with its description for the reference. */
 export interface Param<Value = unknown> extends QueryParser<Value>, Privilege {
   readonly meaning: string;
 }
@@ -110,7 +109,6 @@ export const START_PARAMS = {
   again: param(runId, 'the run that this request ID started; if it failed or was cancelled, the job runs again'),
 };
 
-/** Enqueue options: start time, deduplication, ordering and priority. */
 export const ENQUEUE_PARAMS = {
   at: param(plain, 'a future start time, such as `2027-01-31T09:30:00Z`, `18:00` or `Monday 06:00`'),
   delay: param(upToYears, 'how long to delay the run, such as `10m`. Default: the `delay` of the job, or none'),

@@ -38,7 +38,6 @@ export const OPERATION_ENTRIES = Object.entries(OPERATIONS) as readonly (readonl
   OperationDefinition,
 ])[];
 
-/** Query fields that every operation accepts. */
 export const COMMON_QUERY = {
   pretty: param(yesOrNo, 'pretty-prints the response'),
   consistent: param(yesOrNo, '`true`: a linearizable read, which sees every write that any server has acknowledged'),

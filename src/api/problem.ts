@@ -170,7 +170,6 @@ export function problem(
   };
 }
 
-/** Maximum validation errors per response. */
 export const VALIDATION_ERRORS_MAX = 20;
 
 /** Builds an `invalid` error. Its message describes the first validation error, and it carries all of them. */

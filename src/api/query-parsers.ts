@@ -1,4 +1,3 @@
-/** Parsers for query fields. Each takes a string, as found in a URL. */
 import type { Schema } from '../base/json/shape.ts';
 import { MISSED_KINDS, type MissedKind } from '../jobs/fire.ts';
 import { parseRunId } from '../jobs/ids.ts';
@@ -14,7 +13,6 @@ import { RUN_LISTS, type RunCursor } from './reads/run-cursor.ts';
 import { RUN_STATES } from './runs/schemas.ts';
 
 export interface QueryParser<Value> {
-  /** Describes the valid values in error messages. */
   readonly allowed: string;
   /** Returns undefined if the value is invalid. */
   readonly read: (text: string) => Value | undefined;
@@ -23,7 +21,6 @@ export interface QueryParser<Value> {
 }
 
 export const plain: QueryParser<string> = { allowed: 'text', read: (text) => text };
-/** Any string, lowercased. */
 export const anyWord: QueryParser<string> = { ...plain, read: (text) => text.toLowerCase() };
 
 export const wholeNumber: QueryParser<number> = {

@@ -26,7 +26,6 @@ import type { OperationDefinition } from './operation-definition.ts';
 import type { Gap, OutputPiece } from './runs/output-text.ts';
 import type { writeRun } from './view-json.ts';
 
-/** An operation definition with its name and handler. */
 export interface Operation extends OperationDefinition {
   readonly name: string;
   readonly run: (context: ApiContext, call: ApiRequest) => Promise<ApiResponse>;
@@ -39,7 +38,6 @@ export interface ApiContext {
   readonly backend: Backend;
   readonly clock: Clock;
   readonly zones: Zones;
-  /** Known executors, for job validation. */
   readonly executors: readonly string[];
   /** External executor programs whose options this server can validate. */
   readonly programs?: ReadonlyMap<string, ExecutorKind>;
@@ -69,7 +67,6 @@ export interface ApiContext {
   readonly listening: { count: number; readonly countMax: number };
 }
 
-/** This server's authentication settings. */
 export interface Access {
   readonly tokens: TokenCache;
   /** Returns the current token from `--api-token-file`. Null if there is no file, which leaves HTTP open. */
@@ -93,7 +90,6 @@ export interface WorkerPort {
   readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
 }
 
-/** This server's notification dispatcher. */
 export interface NotificationPort {
   /** Sends a test notification to the job's channels, or to all channels if `job` is null. */
   readonly test: (job: JobView | null) => Promise<readonly Tested[]>;
@@ -116,7 +112,6 @@ export interface HookHeaders {
   readonly delivery?: string | undefined;
 }
 
-/** A request as parsed by a transport. */
 export interface ApiRequest {
   readonly query: Query;
   readonly body: Uint8Array;

@@ -1,4 +1,3 @@
-/** Submits writes to the cluster on behalf of a request. */
 import assert from 'node:assert/strict';
 
 import { CodedError } from '../base/errors.ts';

@@ -1,4 +1,3 @@
-/** Exit codes of client commands and of nodes (`dev`, `server`, `agent`). */
 import { constants } from 'node:os';
 import type { ErrorCode } from '../base/errors.ts';
 
@@ -11,7 +10,6 @@ export function exitOnUsageError({ exitCode }: { readonly exitCode: number }): n
 }
 
 export const JOB_FAILED = 1;
-/** Returned by `carillon plan`. */
 export const PLAN_HAS_CHANGES = 1;
 export const JOB_TIMED_OUT = 124;
 export const JOB_CANCELLED = 130;
@@ -22,7 +20,6 @@ export const TERMINATED = 143;
 const SIGNAL_BASE = 128;
 const CODE_MAX = 255;
 
-/** The execution fields that determine the exit code of `job run`. */
 export interface EndedExecution {
   readonly id: string;
   readonly outcome: string | null;

@@ -1,4 +1,3 @@
-/** Builds the command tree and runs the command given on the command line. */
 import { Command } from 'commander';
 import { compileEarly } from '../base/process/system-v8.ts';
 import {

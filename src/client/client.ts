@@ -24,7 +24,6 @@ export interface ClientOptions extends Target {
   readonly cluster?: string | undefined;
   readonly token?: string | undefined;
   readonly natsCreds?: Uint8Array | undefined;
-  /** Receives progress messages for the user, one line at a time. */
   readonly note?: ((text: string) => void) | undefined;
   /** Called for each response from a server that has no leader or lags. */
   readonly onStale?: (staleness: Staleness) => void;
@@ -65,7 +64,6 @@ export interface ClientReply {
 /** Sends a request and throws on an error response. `subject` is what any warnings refer to. */
 export type SendRequest = (call: ClientCall, subject?: string) => Promise<ClientReply>;
 
-/** One event of a streaming operation. */
 export interface ClientEvent {
   /** The position to resume from after this event; empty if unchanged. */
   readonly id: string;
@@ -75,7 +73,6 @@ export interface ClientEvent {
 
 /** Idle timeout of an event stream. Servers send keep-alives more often than this. */
 export const EVENTS_IDLE_MS = 15_000;
-/** Idle timeout of a download. */
 export const DOWNLOAD_IDLE_MS = 60_000;
 
 export interface Client extends Target {

@@ -173,7 +173,6 @@ function statusFromBody(text: string): number {
   return typeof status === 'number' ? status : 200;
 }
 
-/** Parses server-sent events, which are separated by blank lines. */
 async function* readEvents(response: IncomingMessage): AsyncGenerator<ClientEvent> {
   let rest = '';
   for await (const text of response.setEncoding('utf8')) {

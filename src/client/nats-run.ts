@@ -91,7 +91,6 @@ function reasonOf(seen: ClientReply | undefined): string {
   return `its status is unavailable: ${seen.header('Nats-Service-Error') ?? `status ${seen.status}`}`;
 }
 
-/** Returns the run request with a short wait. */
 function withShortWait(call: ClientCall, waitMs: number): ClientCall {
   const seconds = Math.max(1, Math.ceil(Math.min(waitMs, FIRST_WAIT_MS) / 1_000));
   return { ...call, query: { ...call.query, timeout: `${seconds}s` } };

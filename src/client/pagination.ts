@@ -1,4 +1,3 @@
-/** Pagination: fetches a long list page by page and returns it as one list. */
 import { CodedError } from '../base/errors.ts';
 import { endsOfValues } from '../base/text/decode.ts';
 import { type ClientCall, type ClientReply, parseItems, parseReply, type SendRequest } from './client.ts';
@@ -137,7 +136,6 @@ export async function fetchPages(
   return { items, next, text: `{"items":[${texts.join()}],"next":${JSON.stringify(next)}}` };
 }
 
-/** Iterates over all items of a cursor-paginated list. */
 export async function* everyItem({ ask }: Pick<Requester, 'ask'>, call: ClientCall): AsyncGenerator<Document> {
   const pages = new Pages(ask);
   for (let cursor: string | null = call.query?.['cursor'] ?? ''; cursor !== null; ) {

@@ -8,7 +8,6 @@ const OUTAGE_MS_MAX = 30_000;
 const RETRY_MS = 500;
 
 export interface RetryPolicyOptions {
-  /** Receives progress messages for the user, one line at a time. */
   readonly note?: ((text: string) => void) | undefined;
   /** Aborts all waits. */
   readonly signal: AbortSignal;
@@ -54,7 +53,6 @@ export class RetryPolicy {
   }
 }
 
-/** Whether every server would reject the request in the same way. */
 function isPermanent(failure: unknown): boolean {
   return !(failure instanceof CodedError) || isRequestError(failure) || failure.code === 'unauthorized';
 }

@@ -13,7 +13,6 @@ export interface CallerPermissions {
   readonly token?: Token;
 }
 
-/** A transport's authentication requirements. */
 export interface AuthPolicy {
   /** Returns the current token, which can be rotated. Null if there is no token file. */
   readonly apiToken: (() => string) | null;
@@ -53,7 +52,6 @@ export function hasExpired({ value: { expiresMs } }: Token, nowMs: number): bool
   return expiresMs !== undefined && expiresMs <= nowMs;
 }
 
-/** Adds the token to the caller's identity. */
 export function withToken(by: Caller, { hasToken, token }: CallerPermissions): Caller {
   if (hasToken === undefined) return by;
   return { ...by, hasToken, ...(token === undefined ? {} : { token: token.name }) };

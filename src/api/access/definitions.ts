@@ -1,5 +1,3 @@
-/** Operation definitions for tokens and `whoami`. */
-
 import { listOf } from '../../base/json/shape.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { type MapParam, type OperationDefinition, param } from '../operation-definition.ts';

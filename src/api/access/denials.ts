@@ -77,7 +77,6 @@ export class DenialAuditor {
   }
 }
 
-/** A denied request. */
 export interface Denial {
   readonly by: Caller;
   readonly operation: string;

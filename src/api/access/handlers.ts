@@ -1,4 +1,3 @@
-/** Handlers for `whoami` and for listing, creating and revoking tokens. */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';

@@ -4,7 +4,6 @@ import { parseTags, type Tags, tagsOfNode } from '../../jobs/placement/placement
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
 
-/** Matches the job's name, labels and node tags. */
 export function coversJob(
   { jobs, labels = {}, nodes = {} }: TokenLimits,
   { name, metadata, tags }: JobScopeFields,
@@ -41,7 +40,6 @@ export function mayRunAs(
   return user === '' || su.includes(user);
 }
 
-/** Whether the token's jobs may use the secret. */
 export function coversSecret({ secrets = [] }: TokenLimits, name: string): boolean {
   return secrets.some((pattern) => matchesGlob(name, pattern));
 }

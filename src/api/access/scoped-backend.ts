@@ -193,7 +193,6 @@ async function lastVersion(unscoped: Backend, name: string): Promise<JobScopeFie
   return found?.job ?? { name, metadata: null, tags: null };
 }
 
-/** Filters the names to existing jobs in the token's scope. */
 async function namesInScope(
   unscoped: Backend,
   isOwn: (job: JobScopeFields) => boolean,

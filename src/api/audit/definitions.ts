@@ -1,4 +1,3 @@
-/** Operation definitions for the audit log and job versions. */
 import { listOf } from '../../base/json/shape.ts';
 import { PUT_JOB } from '../job-schemas.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';

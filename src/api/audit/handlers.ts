@@ -1,4 +1,3 @@
-/** Handlers for the audit log and the version history of jobs. */
 import { CodedError } from '../../base/errors.ts';
 import { type Attributed, formatCaller } from '../../jobs/caller.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';

@@ -1,4 +1,3 @@
-/** Response schemas for the audit log and job versions. */
 import {
   as,
   bool,

@@ -51,11 +51,9 @@ export interface HealthView {
   readonly term: number;
   readonly appliedIndex: number;
   readonly commitIndex: number;
-  /** The server is ready when all checks pass. */
   readonly checks: readonly Check[];
 }
 
-/** How to search for output that this server does not have. */
 export interface OutputSearch {
   /** How long to query other servers; 0 disables the search. */
   readonly forMs: number;
@@ -90,7 +88,6 @@ export interface FoundRun extends FinishedRun, Indexed {
 }
 
 export interface Backend {
-  /** Evaluates job schedules with this server's calendars. */
   readonly schedules: Schedules;
   /**
    * Proposes the submission and waits until this server has applied it. Without a leader, waits up to 4.5 s and then
@@ -132,9 +129,7 @@ export interface Backend {
   /** Versions of an existing or recently deleted job, newest first. */
   versions(job: string): Promise<{ readonly versions: readonly VersionView[] } & Indexed>;
   messages(filter: NotificationFilter): Promise<NotificationsPage & Indexed>;
-  /** Counts the scheduled starts in each time step. */
   starts(range: StartsRange, nowMs: number): Promise<{ readonly counts: readonly number[] } & Indexed>;
-  /** Counts the finished runs in each time step. */
   ended(range: StartsRange): Promise<readonly FinishedCount[]>;
   settings(): Promise<ClusterSettings>;
   /** The log index of the last record change (token, secret, calendar) on disk. */

@@ -42,7 +42,6 @@ export function whyNoLeader(checks: readonly Check[]): string | undefined {
   return checks.find(({ name, isOk }) => name === 'leader' && !isOk)?.detail;
 }
 
-/** Explains why there is no leader, and what an operator can do. */
 function explainNoLeader(reader: DiskReader, { voters, heard, standing }: Reachability): string {
   if (typeof heard === 'string') return `NATS at ${heard} does not answer`;
   const unreachable = voters.filter((voter) => !heard.has(voter));

@@ -1,4 +1,3 @@
-/** The definition of the backup operation. */
 import { text } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { yesOrNo } from '../query-parsers.ts';

@@ -1,5 +1,3 @@
-/** Handlers for nodes, health, shared limits and cluster settings. */
-
 import { CodedError } from '../../base/errors.ts';
 import type { LimitChange, SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { writeRate } from '../../jobs/placement/rate-limit.ts';

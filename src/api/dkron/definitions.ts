@@ -1,4 +1,3 @@
-/** Operation definitions for Dkron compatibility and migration. */
 import { bool, integer, listOf, object, optional, orNull, text, time, word } from '../../base/json/shape.ts';
 import { JOB, JOB_DOCUMENT, PUT_OUTCOME } from '../job-schemas.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';

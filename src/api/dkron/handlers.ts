@@ -25,7 +25,6 @@ export const DKRON_HANDLERS = {
 
 type Document = Readonly<Record<string, Json>>;
 
-/** Jobs per batch of an import. */
 const IMPORT_BATCH_SIZE = 100;
 
 async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -1,4 +1,3 @@
-/** Operation definitions for jobs and schedules. */
 import { listOf } from '../../base/json/shape.ts';
 import { pageOf } from '../common-schemas.ts';
 import {

@@ -24,7 +24,6 @@ export interface StoredTimes extends Pick<Job, 'startsAtMs' | 'expiresAtMs'> {
   readonly zone: string;
 }
 
-/** Whether the document has a time without a UTC offset. */
 export function hasLocalTimes(document: Json): boolean {
   const fields = isJsonMap(document) ? Object.entries(document) : [];
   return fields.some(

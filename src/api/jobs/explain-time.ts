@@ -239,13 +239,11 @@ function arrivedText(subject: ExplainContext): string {
   return `; ${there.join(' and ')} ${there.length === 1 ? 'has' : 'have'} ended so since its last run, and it waits for ${left.join(' and ')}`;
 }
 
-/** Describes what currently prevents a dependent job from running. */
 function whyNoChild(subject: ExplainContext): string {
   const { job, parentStatus = '' } = subject.view;
   return job.disabled ? '; the job is disabled' : pausedNow(subject) || (PARENT_STATUS_SUFFIXES[parentStatus] ?? '');
 }
 
-/** Describes the latest parent completions, if they started no run. */
 function triggersWithoutRun(subject: ExplainContext): string {
   const { triggered } = subject.view;
   if (triggered?.outcome !== 'skipped' && triggered?.outcome !== 'missed') return '';

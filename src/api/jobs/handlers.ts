@@ -1,4 +1,3 @@
-/** Handlers that read, delete, enable, pause and acknowledge jobs. */
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { hasPauseEnded, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';

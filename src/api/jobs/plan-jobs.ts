@@ -96,7 +96,6 @@ function setsDisabled({ disabled = null, modified_index: version = null }: Reado
 /** A safety limit: parent chains are short, and the state machine rejects cycles. */
 const ANCESTORS_MAX = 1_000;
 
-/** Returns the job's stored ancestors. */
 async function storedAncestors({ backend }: ApiContext, job: Job): Promise<readonly string[]> {
   const ancestors = new Set<string>();
   const left = [...triggersOf(job).parents];

@@ -68,7 +68,6 @@ export async function prepareJob(context: ApiContext, request: ApiRequest, docum
   };
 }
 
-/** Returns why a manual run would be rejected. */
 function whyNotRun(job: Job): string | undefined {
   if (job.disabled && triggersOf(job).isScheduled) return 'the job is disabled';
   const [missing] = requiredInputs(job.inputs);

@@ -1,5 +1,3 @@
-/** Previews a schedule: its description and its next times. */
-
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { type Pause, pausedThroughMs } from '../../jobs/pause.ts';
 import type { FireSource } from '../../jobs/schedule/catch-up.ts';
@@ -80,7 +78,6 @@ export function writePreview(job: Job, source: FireSource, defaultZone: string, 
   };
 }
 
-/** Returns a predicate for times that a calendar has moved. */
 function movesOf(job: Job, { context }: FireSource): (atMs: number) => boolean {
   const parsed = parseSchedule(job.schedule, job.name);
   if (calendarsOf(job).length === 0 || parsed.type !== 'schedule') return () => false;

@@ -1,4 +1,3 @@
-/** Handlers that save or validate a single job. */
 import { sha256Hex } from '../../base/hash.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { triggersOf } from '../../jobs/triggers.ts';

@@ -74,7 +74,6 @@ function versionIn(document: Json): VersionCondition {
   throw invalid(`job ${shorten(String(name), 60)}`, [fault]);
 }
 
-/** Returns the list's documents, not yet validated. */
 export function readList({ body, ifMatch, ifNoneMatch }: ApiRequest): readonly Json[] {
   if (ifMatch !== undefined || ifNoneMatch !== undefined)
     throw new CodedError('invalid', 'If-Match and If-None-Match apply to a single job: put the jobs individually');

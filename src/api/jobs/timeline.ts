@@ -52,7 +52,6 @@ export async function readTimeline(context: ApiContext, request: ApiRequest): Pr
   return withWarnings({ status: 200, headers, body }, warnings);
 }
 
-/** Counts starts per time step, for a chart. */
 export async function readStarts(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   const clock = wallClockIn(context);

@@ -1,5 +1,3 @@
-/** Operation definitions for notifications. */
-
 import { listOf } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, plain } from '../query-parsers.ts';

@@ -124,7 +124,6 @@ export class JobNames {
     return this.#newest.named;
   }
 
-  /** Evicts the oldest entry when full. */
   keep(uid: string, name: string): void {
     const [oldest] = this.#names.keys();
     if (this.#names.size >= CACHE_MAX && oldest !== undefined) this.#names.delete(oldest);

@@ -1,5 +1,3 @@
-/** Lists delayed runs, soonest first. */
-
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import type { RunKeyRow } from '../../scheduler/state/model/queue-rows.ts';

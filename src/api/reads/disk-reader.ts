@@ -21,7 +21,6 @@ export class DiskReader {
     return bytes === undefined ? undefined : decodeRow<RowType>(bytes);
   }
 
-  /** The caller must close it. */
   snapshot(): StorageSnapshot {
     return this.#storage().snapshot();
   }

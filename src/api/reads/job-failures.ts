@@ -1,5 +1,3 @@
-/** Summarises one job's recent failures: failed runs and missed times. */
-
 import { fireTimeOf } from '../../scheduler/state/history/triggers.ts';
 import { historyOf } from '../../scheduler/state/model/reader.ts';
 import type { FireRow, RunRow } from '../../scheduler/state/model/rows.ts';

@@ -1,4 +1,3 @@
-/** Iterates over the runs of one job. */
 import { pause } from '../../base/system-clock.ts';
 import { retainedRuns } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';

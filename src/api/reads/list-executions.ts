@@ -9,7 +9,6 @@ import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { Order, Page } from './list-jobs.ts';
 
-/** Maximum length of a run or execution list. */
 export const LIST_MAX = 10_000;
 
 type ExecutionSort = 'id' | 'attempt' | 'started_at' | 'finished_at';
@@ -17,7 +16,6 @@ type ExecutionSort = 'id' | 'attempt' | 'started_at' | 'finished_at';
 /** Sorting by `id` is sorting by age. */
 export type ExecutionOrder = Order<ExecutionSort>;
 
-/** An execution's row key and sort key. */
 interface ExecutionRef {
   readonly run: RunRow;
   readonly key: string;

@@ -9,7 +9,6 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { JobEntry } from './job-entry.ts';
 
-/** The sort order and page bounds of a list. */
 export interface Order<Sort> {
   readonly sort: Sort;
   readonly isDescending: boolean;
@@ -18,7 +17,6 @@ export interface Order<Sort> {
   readonly end: number | null;
 }
 
-/** The job fields that a token's scope can match. */
 export type JobScopeFields = Pick<Job, 'name' | 'metadata' | 'tags'>;
 
 export interface JobScope {
@@ -38,7 +36,6 @@ export interface JobFilter extends JobScope, Order<keyof typeof SORT_KEYS> {
   readonly paused?: { readonly isPaused: boolean; readonly nowMs: number };
   /** Lowercase search words; see `hasWords`. */
   readonly words?: readonly string[];
-  /** Selects jobs that use this calendar. */
   readonly calendar?: string;
 }
 

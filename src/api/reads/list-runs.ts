@@ -34,7 +34,6 @@ export interface RunFilter extends JobScope {
   readonly isByJob: boolean;
   /** Name of a node that the run was assigned to. */
   readonly node: string | null;
-  /** Deduplication key. */
   readonly key?: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly limit: number;
@@ -202,7 +201,6 @@ async function* endedRunsOf(
   }
 }
 
-/** Returns a predicate on run IDs that reads each job only once. */
 export function jobMatcher(
   reader: DiskReader,
   { metadata, text, fits }: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,

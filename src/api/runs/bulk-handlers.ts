@@ -50,7 +50,6 @@ const POLL_MS = 250;
 
 type Run = ManyRuns['runs'][number];
 
-/** The runs of one log entry. */
 export interface Part {
   readonly runs: Run[];
   /** Their indexes in the request. */

@@ -1,4 +1,3 @@
-/** Operation definitions for runs and executions. */
 import { anything, listOf } from '../../base/json/shape.ts';
 import { pageOf } from '../common-schemas.ts';
 import { JOB_WITH_RUN } from '../job-schemas.ts';

@@ -15,7 +15,6 @@ import type { ApiContext, ApiRequest, ApiResponse, StreamEvent } from '../reques
 import { isOpen, writeRun } from '../view-json.ts';
 import { type ExecutionEvent, followExecution } from './follow-execution.ts';
 
-/** Poll interval for new attempts and for the end of the run. */
 const POLL_MS = 500;
 /** Poll interval while an attempt is running; its end triggers an immediate poll. */
 const SLOW_POLL_MS = 2_500;
@@ -53,7 +52,6 @@ async function* counted<Value>({ waiting }: ApiContext, events: AsyncGenerator<V
   }
 }
 
-/** The next event of one execution. */
 interface Step {
   readonly view: ExecutionView;
   readonly source: AsyncGenerator<ExecutionEvent>;

@@ -9,9 +9,7 @@ import { shorten } from '../json.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Decodes output chunks without splitting a UTF-8 character. */
 export class OutputText {
-  /** Offset of the next byte to fetch. */
   next: number;
   /** The leading bytes of an incomplete character. */
   #partial: Uint8Array = NO_BYTES;

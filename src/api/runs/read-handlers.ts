@@ -1,5 +1,3 @@
-/** Handlers that read runs and executions. */
-
 import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
@@ -113,7 +111,6 @@ async function listBusy(context: ApiContext, _request: ApiRequest): Promise<ApiR
   return { status: 200, headers: pageHeaders(page), body };
 }
 
-/** The run as returned to a caller that waited for it. */
 export async function writeFinishedRun(context: ApiContext, ended: FinishedRun): Promise<JsonOut> {
   const executions = await writeExecutions(context, ended.executions, null, ARRIVAL_MS);
   return { id: ended.run.id, state: ended.run.state, reason: ended.run.reason, executions };

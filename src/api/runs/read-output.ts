@@ -13,7 +13,6 @@ import { withEndingLine } from './output-text.ts';
 
 /** Four times Dkron's limit per output. */
 const OUTPUT_BYTES_MAX = 1024 * 1024;
-/** Total output per response. */
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
 /** Time budget per response for querying other servers. */
 const SEARCH_MS = 1_000;

@@ -1,4 +1,3 @@
-/** The chronological steps of one run, for `why`. */
 import { byCallerSuffix } from '../../jobs/caller.ts';
 import { describeEnding, describeSkippedNodes, WAIT_DESCRIPTIONS } from '../../jobs/runs/describe-outcome.ts';
 import { describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';

@@ -1,5 +1,3 @@
-/** Response schemas for runs and executions. */
-
 import {
   anything,
   as,

@@ -42,7 +42,6 @@ const LAST_POST_MS = 1_000;
 /** How far back a new leader starts; longer than the usual export delay. */
 const OVERLAP_MS = 5_000;
 
-/** Returns a function that flushes the remaining traces and stops. */
 export function sendTraces(options: TracesOptions): () => Promise<void> {
   const sender = new TraceSender(options);
   let sending: Promise<void> | null = null;
@@ -198,7 +197,6 @@ function decoded(text: string): string {
   }
 }
 
-/** The exporter's position in the index of finished runs. */
 export interface ExportCursor {
   readonly sinceMs: number;
   /** Runs already read that finished at exactly `sinceMs`; more with that time may follow. */

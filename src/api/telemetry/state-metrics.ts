@@ -27,7 +27,6 @@ interface StateMetricsOptions {
   readonly hasDkronNames: boolean;
 }
 
-/** Cached data about a job's last finished run. */
 interface LastRun {
   /** The job's `finishedNext`. The entry is valid while that is unchanged. */
   readonly nextNumber: number;

@@ -33,7 +33,6 @@ export interface HttpServerOptions {
   readonly tokens?: AuthPolicy['tokens'];
   /** Routes that need no token, in addition to the probes. */
   readonly openRoutes?: ReadonlySet<string>;
-  /** Enables HTTPS. */
   readonly certificate?: ServerCertificate | null;
   /** Time limit for receiving a request's headers and body. Default 30 s. */
   readonly requestTimeoutMs?: number;

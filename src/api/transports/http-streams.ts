@@ -114,7 +114,6 @@ export function sendWhenReady(clock: Clock, reply: FastifyReply, text: Promise<s
   return reply.header('X-Accel-Buffering', 'no').send(body);
 }
 
-/** Renders log events as plain text, marking any gaps. */
 export async function* plainText(events: AsyncGenerator<StreamEvent>): AsyncGenerator<string> {
   let lines = new OutputLines(false);
   for await (const item of events) {

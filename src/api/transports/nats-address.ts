@@ -1,4 +1,3 @@
-/** Parses NATS URLs given by users. */
 import { CodedError } from '../../base/errors.ts';
 import { parseNatsUrl } from '../../base/net/nats-url.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';

@@ -53,7 +53,6 @@ export function startWaitingNatsService(options: TransportOptions & { readonly r
 }
 
 const RETRY_MS = 1_000;
-/** Delay before restarting a service that stopped unexpectedly. */
 const RESTART_MS = 5_000;
 const LINES_PER_MINUTE = 6;
 /** Extra time at shutdown for NATS to confirm that the service has left. */
@@ -260,7 +259,6 @@ class NatsApiService implements NatsService {
   }
 }
 
-/** The queue group of all the cluster's servers. */
 function queueOf(cluster: string): string {
   return `carillon-${cluster}`;
 }

@@ -16,7 +16,6 @@ import { readNatsCaller } from './read-caller.ts';
 
 const RETRY_MS = 500;
 const LINES_PER_MINUTE = 6;
-/** How long to wait at shutdown for subscriptions to drain. */
 const DRAIN_MS = 500;
 const DISCONNECTS = 'carillon_nats_subject_disconnects_total';
 /**

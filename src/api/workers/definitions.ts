@@ -1,4 +1,3 @@
-/** The definition and schemas of the `work` operation, which workers poll. */
 import {
   anything,
   as,

@@ -1,4 +1,3 @@
-/** `carillon audit`: lists or follows the audit log. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { Audited, AuditPage } from '../../api/audit/schemas.ts';

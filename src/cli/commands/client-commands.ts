@@ -36,7 +36,6 @@ export async function registerClientCommand(program: Command, word: string, next
   addUsageHints(program);
 }
 
-/** Registers all commands, for help and for unknown commands. */
 export async function registerClientCommands(program: Command): Promise<void> {
   for (const command of await Promise.all(Object.values(COMMANDS).map((load) => load()))) program.addCommand(command);
   const { addSuggestions } = await import('./common/command-group.ts');
@@ -51,7 +50,6 @@ const NODES = 'carillon cluster members lists the nodes';
 
 const HISTORY = "carillon audit shows the audit log, and carillon job executions NAME a job's run history";
 
-/** Suggestions for commands that users often try but that do not exist. */
 const SUGGESTIONS: Readonly<Record<string, string>> = {
   logs: LOGS,
   log: LOGS,

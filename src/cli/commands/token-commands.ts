@@ -101,7 +101,6 @@ function tokensText(reply: ClientReply): string {
   return table(['NAME', 'ROLE', 'ONLY', 'EXPIRES', 'MADE BY'], rows, 'there are no tokens');
 }
 
-/** Formats a token's scope, such as `jobs backup-*, label team=db`. */
 function scopeText({ jobs, labels, nodes, su, secrets }: Document): string {
   const list = (word: string, items: unknown): string[] =>
     Array.isArray(items) ? items.map((item) => `${word} ${cellText(item)}`) : [];

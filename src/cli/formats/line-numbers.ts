@@ -1,7 +1,6 @@
 /** Finds the line number of a job or field for error messages, by parsing its file again. */
 import type { Node } from 'yaml';
 
-/** A job's position in YAML or JSON text. */
 export interface JobPosition {
   readonly text: string;
   /** Number of lines in the file before `text`. */

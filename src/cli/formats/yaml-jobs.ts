@@ -61,7 +61,6 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
   });
 }
 
-/** A number or boolean with its source text. */
 class SourceScalar {
   readonly value: number | boolean;
   readonly source: string;

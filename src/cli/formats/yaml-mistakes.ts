@@ -3,7 +3,6 @@ import { type Document, isCollection, isPair, isScalar, type Scalar, visit } fro
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 
 export interface Mistake {
-  /** The value's offset in the text. */
   readonly offset: number;
   readonly message: string;
   /** True for a definite error, false if it may be intended. */

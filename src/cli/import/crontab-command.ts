@@ -1,11 +1,9 @@
-/** Converts the command and environment of a crontab entry. */
 import { findEmailAddresses } from '../../jobs/fields/recipients.ts';
 import { VARIABLE_NAME } from '../../jobs/values/variables.ts';
 import type { Variable } from './crontab-lines.ts';
 
 export interface CommandParts {
   readonly command: string;
-  /** The command's stdin, if any. */
   readonly input?: string;
 }
 

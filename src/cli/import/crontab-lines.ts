@@ -17,7 +17,6 @@ export interface Variable {
 
 export interface CrontabLines {
   readonly entries: readonly CrontabEntry[];
-  /** Unparsable lines, with an explanation for each. */
   readonly unread: readonly UnparsedLine[];
   readonly variables: readonly (Variable & { readonly name: string })[];
 }

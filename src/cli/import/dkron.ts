@@ -1,4 +1,3 @@
-/** Converts the jobs in a Dkron `/v1/jobs` response. */
 import { unknownFields, withFieldNames } from '../../api/jobs/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { EXECUTORS } from '../../jobs/executor-kinds/executor-kinds.ts';
@@ -77,7 +76,6 @@ function reportedTime(document: Fields): readonly ReportedTime[] {
 interface Context extends Pick<DkronOptions, 'tags'> {
   /** The Dkron servers' time zone. */
   readonly zone: string;
-  /** Maps Dkron job names to Carillon job names. */
   readonly names: ReadonlyMap<string, string>;
 }
 

@@ -11,10 +11,8 @@ import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 export interface Note {
   /** The line number or job name in the source; '' for the source as a whole. */
   readonly place: number | string;
-  /** The resulting job, if any. */
   readonly job?: string;
   readonly text: string;
-  /** Set if the job could not be imported. */
   readonly isLeftOut?: true;
 }
 
@@ -34,7 +32,6 @@ export interface Imported {
   readonly jobs: readonly ImportedJob[];
   /** Notes about the source as a whole and about skipped jobs. */
   readonly notes: readonly Note[];
-  /** The value of the jobs' `crontab` label. */
   readonly crontab?: string | undefined;
 }
 

@@ -5,7 +5,6 @@ import { isJobName } from '../../jobs/ids.ts';
 const NAME_CHARACTERS_MAX = 40;
 const WORDS_MAX = 4;
 
-/** Shell keywords that can precede a command. */
 const KEYWORDS = /^(?:(?:if|then|else|elif|while|until|do|!|\{|\()(?:\s+|$)|\()+/;
 /** Setup commands and shell syntax, which make poor names. */
 const SETUP_COMMANDS =
@@ -47,7 +46,6 @@ export function nameOfCommand(command: string): string {
   return slug([baseOf(program), ...rest.filter(isMeaningful).map(baseOf)].slice(0, WORDS_MAX).join(' '));
 }
 
-/** Converts text to a valid job name, or '' if it has no letters or digits. */
 export function slug(text: string, charactersMax = NAME_CHARACTERS_MAX): string {
   const words = text
     .normalize('NFKC')

@@ -2,7 +2,6 @@
 import type { Imported, ImportedJob } from './import.ts';
 import { NameAllocator } from './job-names.ts';
 
-/** The label that records which crontab a job came from. */
 export const LABEL = 'crontab';
 
 type Fields = Readonly<Record<string, unknown>>;

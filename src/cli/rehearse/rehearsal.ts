@@ -45,7 +45,6 @@ export interface Scenario {
   readonly limits: readonly Pick<SharedLimit, 'name' | 'units' | 'rate'>[];
   readonly calendars: readonly { readonly name: string; readonly closed: readonly string[] }[];
   readonly tookMs: (job: Job, run: RunRow) => number;
-  /** The rehearsal stops after this many runs. */
   readonly runsMax: number;
 }
 

@@ -1,4 +1,3 @@
-/** Settings for scheduled backups. */
 import { isS3 } from '../../backup/system-s3-store.ts';
 import { forServers, type SettingDefinition, type SettingsOf } from './definition.ts';
 import { duration, integer } from './parsers.ts';

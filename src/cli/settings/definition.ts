@@ -2,7 +2,6 @@
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { readBoolean } from './parsers.ts';
 
-/** Commands that run a node. */
 export type NodeCommand = 'dev' | 'server' | 'agent';
 
 export interface SettingDefinition {
@@ -34,7 +33,6 @@ export interface SettingDefinition {
   readonly isLive?: true;
 }
 
-/** Used in place of a default for a required setting. */
 export const REQUIRED = 'required';
 
 export function forAllNodes(defaultValue: string): SettingDefinition['standards'] {
@@ -51,7 +49,6 @@ export function forServers(defaultValue: string): SettingDefinition['standards']
   return { dev: defaultValue, server: defaultValue };
 }
 
-/** Defines a string setting, used verbatim. */
 export function text<const Key extends string>(
   key: Key,
   placeholder: string,

@@ -1,4 +1,3 @@
-/** Settings for the NATS connection and for access over NATS. */
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES } from '../nats-logins.ts';
 import { forAllNodes, forClusterNodes, forServers, REQUIRED, type SettingDefinition, text } from './definition.ts';

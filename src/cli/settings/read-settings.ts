@@ -27,7 +27,6 @@ export interface ServerSettings extends NodeSettings {
   readonly http: HttpAddress;
 }
 
-/** The raw values from each source. */
 export interface SettingSources {
   readonly flags: Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
   readonly environment: Readonly<Record<string, string | undefined>>;

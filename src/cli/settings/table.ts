@@ -289,7 +289,6 @@ export const SETTINGS = {
 
 /** Settings that the running command does not accept have another command's default. */
 export type NodeSettings = SettingsOf<typeof SETTINGS> & {
-  /** The names of the settings that were set explicitly. */
   readonly given: ReadonlySet<string>;
 };
 export type SettingRow = SettingDefinition & { readonly key: Exclude<keyof NodeSettings, 'given'> };
@@ -300,7 +299,6 @@ export function variableOf(name: string): string {
   return `CARILLON_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/** Returns the settings that a command accepts, each with its default. */
 export function settingsFor(node: NodeCommand): readonly (readonly [SettingName, SettingRow, string])[] {
   return (Object.entries(SETTINGS) as [SettingName, SettingRow][]).flatMap(([name, row]) => {
     const defaultValue = row.standards[node];

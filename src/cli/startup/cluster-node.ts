@@ -1,4 +1,3 @@
-/** Types and start-up code shared by servers and agents. */
 import { createPinoLog } from '../../base/log/pino-log.ts';
 import { createPromMetrics } from '../../base/metrics/prom-metrics.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
@@ -19,7 +18,6 @@ export interface ClusterNode {
   readonly ended: Promise<void>;
 }
 
-/** Sets up logging, signal handling, configuration reload and metrics. */
 export function initProcess(
   kind: 'server' | 'agent',
   loaded: LoadedConfig,

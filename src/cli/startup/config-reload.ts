@@ -16,7 +16,6 @@ import type { Secrets } from './secrets.ts';
 export interface LoadedConfig<Read extends NodeSettings = NodeSettings> {
   readonly settings: Read;
   readonly secrets: Secrets;
-  /** The notification configuration. */
   readonly post: NotificationConfig;
 }
 

@@ -1,4 +1,3 @@
-/** What `carillon dev` shows once it is up: its banner and the sample job. */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CodedError } from '../../base/errors.ts';

@@ -1,4 +1,3 @@
-/** Starts `carillon dev`, a single-node cluster. */
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
@@ -159,7 +158,6 @@ const POLL_MS = 10;
 /** Polling backs off, to leave a busy machine time for the start-up itself. */
 const POLL_MS_MAX = 250;
 
-/** Transient errors from a slow server. */
 const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set([
   'deadline',
   'overloaded',

@@ -9,7 +9,6 @@ const REPEAT_WARNING_MS = 60_000;
 
 export class LeadershipLog {
   readonly #log: Log;
-  /** The last logged leader and term. */
   #lastLogged = '';
   /** When the leader was lost, and when to warn next. */
   #gap: { readonly sinceMs: number; warnAtMs: number } | null = null;

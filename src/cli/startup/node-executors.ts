@@ -22,7 +22,6 @@ import type { NodeSettings } from '../settings/table.ts';
 
 export interface NodeExecutors {
   readonly executors: ReadonlyMap<string, Executor>;
-  /** Returns the names of the executors that are currently usable. */
   readonly executorsHere: () => readonly string[];
   /** The options that each custom executor accepts. */
   readonly programs: ReadonlyMap<string, ExecutorKind>;
@@ -44,7 +43,6 @@ type ExecutorSettings = Pick<
 
 /** Higher priority than any job, so that heartbeats and timers never wait for a CPU behind user work. */
 const NODE_NICENESS = -10;
-/** How long executor availability is cached. */
 const CACHE_MS = 5_000;
 
 export function createExecutors(

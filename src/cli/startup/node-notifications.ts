@@ -1,4 +1,3 @@
-/** Wires a server's notification sender to email, HTTP and NATS. */
 import type { NatsConnection } from 'nats';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';

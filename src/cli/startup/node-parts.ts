@@ -1,4 +1,3 @@
-/** Start-up helpers shared by `dev`, `server` and `agent`. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -63,7 +62,6 @@ export function nodeConfig(settings: Omit<ServerSettings, 'http'>, version: stri
   };
 }
 
-/** An HTTP address reserved before the node starts listening. */
 export interface ReservedAddress extends HttpAddress {
   /** Call immediately before listening on the address. */
   release(): void;

@@ -1,4 +1,3 @@
-/** Starts and gracefully stops `carillon server`. */
 import type { HealthView } from '../../api/backend/backend.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import { API } from '../../api/dispatch.ts';
@@ -160,7 +159,6 @@ function memberCheck(isOk: boolean): HealthView['checks'][number] {
 }
 
 const POLL_MS = 250;
-/** The poll interval once the server is ready. */
 const READY_POLL_MS = 1_000;
 
 /**

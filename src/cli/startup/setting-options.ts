@@ -19,10 +19,8 @@ import { checkSecrets, SecretFileReader } from './secrets.ts';
 /** A snapshot from start-up, because the node later sets variables for its threads. */
 const ENVIRONMENT = { ...process.env };
 
-/** Options as parsed by commander. */
 export type NodeOptions = Readonly<Record<string, string | string[] | boolean>>;
 
-/** Adds a flag for each setting that the command takes, and `--config`. */
 export function addSettingOptions(command: Command, node: NodeCommand): Command {
   for (const [name, row, defaultValue] of settingsFor(node)) {
     const flag = row.placeholder === '' ? `--${name}` : `--${name} <${row.placeholder}>`;

@@ -14,7 +14,6 @@ export interface Applied {
   readonly failed: number;
 }
 
-/** Reports each rejected job and continues with the others. */
 export async function applyPlan(session: Session, { puts, removals }: JobPlan): Promise<Applied> {
   const documents = puts.map(versionedDocument);
   const paused = new Set(

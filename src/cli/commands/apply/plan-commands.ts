@@ -72,7 +72,6 @@ export function applyCommand(): Command {
   return apply;
 }
 
-/** Creates a command with the flags for reading job files. */
 export function filesCommand(name: string, description: string): Command {
   return new Command(name)
     .description(description)

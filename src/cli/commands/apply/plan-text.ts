@@ -1,4 +1,3 @@
-/** Formats a plan as text or JSON. */
 import type { PlannedJob } from '../../../api/job-schemas.ts';
 import { formatTime, oneLine } from '../common/output.ts';
 import { cellText, type Document } from '../common/session.ts';

@@ -27,7 +27,6 @@ export interface Outcome {
   readonly left: number;
 }
 
-/** Runs the job for each time, and reports each run when it finishes. */
 export async function backfillTimes(
   session: Session,
   name: string,
@@ -106,7 +105,6 @@ export async function recordedTimes(
   return times.reverse();
 }
 
-/** Builds the query for exactly the period of a summary. */
 export function queryFor({ job: name, first, last }: MissedLine, flags: MissedFlags): MissedQuery {
   return { ...flags, name, from: String(Date.parse(String(first))), to: String(Date.parse(String(last))) };
 }

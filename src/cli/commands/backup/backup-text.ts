@@ -74,7 +74,6 @@ function plural(count: number, noun: string): string {
 
 const SHOWN_EVERY_MS = 200;
 
-/** A progress line that is redrawn in place on a terminal. */
 export class Progress {
   bytes = 0;
   readonly #isShown: boolean;

@@ -61,7 +61,6 @@ async function readRows({ rows }: Backup): Promise<ReadonlyMap<string, StateRow>
   return found;
 }
 
-/** Returns the job as `carillon job get` shows it, including its pause. */
 function documentOf(source: RowSource, row: JobRow): Document {
   return JSON.parse(writeJson(writeJob(jobView(source, row), Date.now()))) as Document;
 }

@@ -1,4 +1,3 @@
-/** `carillon cluster`, `carillon node` and `carillon limit`. */
 import type { Command } from 'commander';
 import { type Client, type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
 import { table } from '../common/output.ts';
@@ -76,7 +75,6 @@ function tagsText(tags: unknown): string {
   return cellText(shown.map(([key, value]) => `${key}=${String(value)}`).join(' '));
 }
 
-/** `carillon limit`: concurrency and rate limits shared between jobs. */
 export function limitCommands(): Command {
   const limit = clientGroup('limit', 'manage concurrency and rate limits shared between jobs');
   requestAction(
@@ -119,7 +117,6 @@ function limitsText(reply: ClientReply): string {
   return rows.length === 0 ? 'there are no limits\n' : table(['NAME', 'UNITS', 'USED', 'RATE'], rows, '');
 }
 
-/** `carillon node list`, `drain` and `undrain`. */
 export function nodeAdminCommands(): Command {
   const node = clientGroup('node', 'list, drain and undrain nodes');
   requestAction(

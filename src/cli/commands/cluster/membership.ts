@@ -108,7 +108,6 @@ async function waitForDiscovery({ ask, note }: Session, name: string, { operatio
 
 const NO_WAIT = new Option('--no-wait', 'do not wait for the change to complete');
 
-/** Reports the new server's progress until it has the given role. */
 async function waitForRole(
   { ask, isJson, print, note }: Session,
   name: string,

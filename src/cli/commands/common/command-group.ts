@@ -10,7 +10,6 @@ interface Group {
   readonly name: string;
   readonly description: string;
   readonly adders: CommandLoaders;
-  /** Suggestions for subcommands that users often try but that do not exist. */
   readonly meant: Readonly<Record<string, string>>;
 }
 

@@ -1,4 +1,3 @@
-/** Parses `name=value` flags such as `--label team=web`. */
 import { CodedError } from '../../../base/errors.ts';
 import { isJson } from '../../../base/text/decode.ts';
 import type { Json } from '../../../jobs/job.ts';

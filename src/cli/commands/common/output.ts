@@ -1,4 +1,3 @@
-/** Formatting for terminal output: tables, times, durations and job output. */
 import { stripVTControlCharacters } from 'node:util';
 import type { FieldChange } from '../../../api/common-schemas.ts';
 import { shorten } from '../../../api/json.ts';

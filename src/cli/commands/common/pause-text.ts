@@ -1,4 +1,3 @@
-/** Formats pauses. */
 import { parentsIn } from '../../../jobs/dependencies.ts';
 import { formatTime, relativeTime } from './output.ts';
 import { cellText, type Document } from './session.ts';

@@ -61,7 +61,6 @@ export interface Session extends Reporter {
   print(text: string): void;
 }
 
-/** How error messages refer to the client options. */
 const NAMES: OptionNames = {
   url: '--url or CARILLON_URL',
   cluster: '--cluster or CARILLON_CLUSTER',
@@ -196,7 +195,6 @@ export function fail(error: unknown, { json = false }: Pick<ClientFlags, 'json'>
   process.exitCode = CLIENT_FAILED;
 }
 
-/** Formats a response field as a table cell. */
 export function cellText(value: unknown): string {
   if (value === null || value === undefined || value === '') return '-';
   return typeof value === 'string' ? value : writeJson(value as JsonOut);
@@ -245,7 +243,6 @@ const READ_ERRORS: ReadonlyMap<string | undefined, string> = new Map([
   ['EISDIR', 'it is a directory'],
 ]);
 
-/** Accumulates the values of a repeatable flag. */
 export function collect(value: string, earlier: readonly string[] | undefined): string[] {
   return [...(earlier ?? []), value];
 }

@@ -1,4 +1,3 @@
-/** "Did you mean" suggestions for not-found errors. */
 import { CodedError, noSuch } from '../../../base/errors.ts';
 import { nearestName } from '../../../base/text/nearest-name.ts';
 import type { Client } from '../../../client/client.ts';
@@ -13,7 +12,6 @@ export function didYouMean(name: string, known: readonly string[]): string {
 const JOBS_MAX = 1_000;
 const NAMES_TIMEOUT_MS = 3_000;
 
-/** The command that lists each kind of resource. */
 const LISTS: Readonly<Record<string, string>> = {
   job: 'carillon job list',
   run: 'carillon run list',

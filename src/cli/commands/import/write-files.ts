@@ -1,4 +1,3 @@
-/** Writes imported jobs to a directory, one file each, or to stdout. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Document } from 'yaml';

@@ -1,4 +1,3 @@
-/** `carillon job delete`. */
 import type { Command } from 'commander';
 import { parseItems } from '../../../client/client.ts';
 import { cellText, type Document, forEachItem, sessionAction } from '../common/session.ts';

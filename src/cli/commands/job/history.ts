@@ -1,4 +1,3 @@
-/** `carillon job executions` and `job fires`: a job's history. */
 import { type Command, Option } from 'commander';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';

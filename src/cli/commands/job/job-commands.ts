@@ -1,4 +1,3 @@
-/** The `carillon job` command group. */
 import type { Command } from 'commander';
 import { type CommandLoaders, commandGroup } from '../common/command-group.ts';
 

@@ -1,4 +1,3 @@
-/** `carillon job list`: each job's schedule, status, next run and counters. */
 import { type Command, Option } from 'commander';
 import { parseItems } from '../../../client/client.ts';
 import { fetchList, fetchPages } from '../../../client/pagination.ts';

@@ -1,4 +1,3 @@
-/** Defines `carillon job put`: its options and examples. */
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { type ClientFlags, type Document, fail, withClientFlags, withSession } from '../common/session.ts';

@@ -48,7 +48,6 @@ const FLAG_ALIASES = Object.entries({ cron: 'schedule', tz: 'timezone', label: '
   OPTIONS.filter(({ name }) => name === meant).map((option) => [word, option] as const),
 );
 
-/** Returns commander's attribute name for a flag. */
 function keyOf(option: string): string {
   return new Option(`--${option}`).attributeName();
 }

@@ -99,7 +99,6 @@ const UNSUPPORTED_CODES: ReadonlySet<string> = new Set(['not-found', 'no-leader'
 
 interface Stored {
   readonly job: Document;
-  /** The job's JSON as the server sent it. */
   readonly text: string;
   readonly isReplaced: boolean;
   /** Unset for single requests, whose warnings the session has already printed. */

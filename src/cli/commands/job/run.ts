@@ -26,7 +26,6 @@ export interface OverrideFlags {
   readonly node?: string;
 }
 
-/** Flags for the run's start time, keys and priority. */
 interface EnqueueFlags {
   readonly at?: string;
   readonly delay?: string;
@@ -238,7 +237,6 @@ function enqueueOptions({ at, delay, key, onSameKey, keyFor, concurrencyKey, pri
   return { at, delay, key, on_same_key: onSameKey, key_for: keyFor, concurrency_key: concurrencyKey, priority };
 }
 
-/** Builds the request body with the per-run overrides. */
 export function overridesOf(
   { command, env, payload, input, tag, node }: OverrideFlags,
   isJsonPayload = false,

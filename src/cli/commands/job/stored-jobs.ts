@@ -44,7 +44,6 @@ export function withVersions(documents: readonly Document[], stored: StoredJobs)
   });
 }
 
-/** Whether saving the document would change nothing. */
 export async function matchesStored({ ask }: Session, document: Document): Promise<boolean> {
   // Older servers do not support `plan`.
   const reply = await ask({ operation: 'plan', body: JSON.stringify([document]) }).catch(() => undefined);
@@ -61,7 +60,6 @@ export function versionOf(document: Document, stored: Document | undefined): str
   return typeof index === 'number' && isSame ? `"${index}"` : undefined;
 }
 
-/** Adds advice to a version conflict error. */
 export function conflictError(
   { code, message }: CodedError,
   document: Document | undefined,

@@ -1,4 +1,3 @@
-/** `carillon job why`: explains the outcome of one scheduled time. */
 import type { Command } from 'commander';
 import type { Run } from '../../../api/runs/schemas.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';

@@ -1,4 +1,3 @@
-/** Formats a rehearsal's results as text or JSON. */
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { compare, type Difference, FINDING_KINDS, type Finding } from '../../rehearse/findings.ts';
 import type { Rehearsed } from '../../rehearse/rehearsal.ts';

@@ -1,4 +1,3 @@
-/** `carillon run failures`: summarizes recent failures, one line per job. */
 import type { Command } from 'commander';
 import type { Taken } from '../../../api/common-schemas.ts';
 import { shorten } from '../../../api/json.ts';

@@ -1,5 +1,3 @@
-/** Prints a finished run: its output, result and outcome. */
-
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/output-text.ts';
 import { type EndedExecution, lastAttempts } from '../../exit-codes.ts';
@@ -23,7 +21,6 @@ export function printFinishedRun({ print }: Pick<Session, 'print'>, run: RunResp
   explain(run, last);
 }
 
-/** Reports why the run did not succeed, or that it needed retries. */
 function explain(run: RunResponse, last: readonly RunExecution[]): void {
   for (const execution of last) process.stderr.write(endText(execution));
   if (last.length === 0) process.stderr.write(runEndText(run));
@@ -59,7 +56,6 @@ export function endText(execution: AttemptEnd): string {
   return `${node}: ${cellText(outcome)}${code}${signalled}${which}${why}\n`;
 }
 
-/** Describes how a run without any attempts ended. */
 export function runEndText({ id, state, reason = '' }: RunEnd): string {
   return state === 'succeeded' ? '' : `run ${id}: ${state}${reason === '' ? '' : `: ${reason}`}\n`;
 }

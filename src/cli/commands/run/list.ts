@@ -1,4 +1,3 @@
-/** `carillon run list`: active and finished runs across all jobs. */
 import type { Command } from 'commander';
 import { parseItems } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';

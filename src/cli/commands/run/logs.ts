@@ -80,7 +80,6 @@ function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
   return text === '' ? Promise.resolve() : new Promise((resolve) => void stream.write(text, () => resolve()));
 }
 
-/** The text to print for one log event. */
 export interface Printed {
   readonly output: string;
   /** For stderr. */

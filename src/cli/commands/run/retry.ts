@@ -1,4 +1,3 @@
-/** `carillon run again`: retries failed runs in bulk. */
 import type { Command } from 'commander';
 import { fetchPages } from '../../../client/pagination.ts';
 import { collect, noteMore, sessionAction, wholeNumber } from '../common/session.ts';

@@ -15,7 +15,6 @@ import {
 } from '../common/session.ts';
 import { STOP_WAIT } from './wait.ts';
 
-/** Maximum number of concurrent stop requests. */
 const STOPS_MAX = 1_000;
 
 interface StopFlags extends ClientFlags {

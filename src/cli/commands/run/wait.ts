@@ -87,7 +87,6 @@ export async function waitUntilFinished(
   throw new CodedError('deadline', `run ${id} ${now}`);
 }
 
-/** Parses `--timeout` into milliseconds. */
 export function readTimeout(text: string): number {
   const timeoutMs = parseDuration(text) ?? 0;
   if (timeoutMs > 0) return timeoutMs;

@@ -1,4 +1,3 @@
-/** Notes that explain to a waiting user why a run is not making progress. */
 import { parseItems, parseReply } from '../../../client/client.ts';
 import type { OutputHolder } from '../../../executors/executor.ts';
 import { type Blocker, describeOutputHolder } from '../../../jobs/runs/describe-outcome.ts';

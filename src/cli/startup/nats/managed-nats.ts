@@ -123,7 +123,6 @@ async function ownPort({ natsPeers, join: joined }: ManagedNatsOptions['settings
   throw new CodedError('address-in-use', `${nameOf({ join: joined })}: ${why}`);
 }
 
-/** Returns the name of the setting that enabled managed NATS. */
 function nameOf({ join: joined }: Pick<NodeSettings, 'join'>): string {
   return joined.length > 0 ? 'join' : 'nats-peers';
 }
