@@ -14,7 +14,7 @@ import { isJobName } from './ids.ts';
 import type { Job } from './job.ts';
 import type { ExecutorConfig, IgnoredOptions } from './options/option-reader.ts';
 import { processorWarnings } from './options/processor-kinds.ts';
-import { shellWarnings } from './options/shell-warnings.ts';
+import { shellWarnings } from './options/shell-syntax.ts';
 import { type HasExecutors, hasExecutor } from './placement/node-executors.ts';
 import { matchesTags, type ParsedTags, parseTags, type Tags, validateSelector } from './placement/placement.ts';
 import { DEFAULT_RETRY, RETRIES_MADE_MAX } from './runs/retry.ts';

@@ -1,5 +1,5 @@
 /** Selects the recipients of a notification from the server's rules and the job's `notify` field. */
-import { findEmailAddresses } from '../jobs/fields/recipients.ts';
+import { findEmailAddresses } from '../jobs/fields/notify.ts';
 import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
 import type { JobNotification } from './notification.ts';
 import {

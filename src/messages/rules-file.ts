@@ -8,7 +8,7 @@
  */
 import type { ValidationError } from '../base/errors.ts';
 import { nearestName } from '../base/text/nearest-name.ts';
-import { parseRecipients } from '../jobs/fields/recipients.ts';
+import { parseRecipients } from '../jobs/fields/notify.ts';
 import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
 import { validateSelector } from '../jobs/placement/placement.ts';
 import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';

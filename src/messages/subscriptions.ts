@@ -3,8 +3,7 @@
  * notifications cost nothing. `apply` calls this code, so its results may change only with a feature level.
  */
 
-import type { Notify } from '../jobs/fields/notify.ts';
-import { findEmailAddresses } from '../jobs/fields/recipients.ts';
+import { findEmailAddresses, type Notify } from '../jobs/fields/notify.ts';
 import type { Happening } from '../jobs/happening.ts';
 import { matchesSelector } from '../jobs/placement/placement.ts';
 

@@ -12,7 +12,7 @@ import type { Log, Metrics } from '../base/telemetry.ts';
 import { type NatsConnection, openNatsConnection } from '../cluster/nats/nats-connection.ts';
 import type { NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
 import { openNatsTransport } from '../cluster/nats/nats-transport.ts';
-import type { PeerBoots } from '../cluster/transport/peer-boots.ts';
+import type { PeerBoots } from '../cluster/transport/replay-guard.ts';
 import type { Channel, Transport } from '../cluster/transport/transport.ts';
 import type { Self } from './self.ts';
 

@@ -9,7 +9,7 @@
  */
 import { CodedError } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
-import { successorUuid } from '../cluster/discovery/successor.ts';
+import { successorUuid } from '../cluster/discovery/announcement.ts';
 import { type Identity, readIdentity, saveIdentity } from '../cluster/identity.ts';
 import { ballotFileOn } from '../raft/log/ballot.ts';
 import { findStateSource, openLogStore, resetLogToState } from '../raft/log/log-open.ts';

@@ -7,7 +7,7 @@ import { startNatsService } from '../../src/api/transports/nats-service.ts';
 import type { ValidationError } from '../../src/base/errors.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { noMetrics } from '../../src/base/telemetry.ts';
-import { natsSubjects } from '../../src/jobs/fields/nats-subjects.ts';
+import { natsSubjects } from '../../src/jobs/fields/start-fields.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { until } from '../helpers/dev-node.ts';

@@ -2,7 +2,7 @@ import { strict as assert } from 'node:assert';
 import type { Clock } from '../../src/base/clock.ts';
 import { type Addressee, type EnvelopeRejection, NULL_ID } from '../../src/cluster/transport/envelope.ts';
 import { FrameCodec } from '../../src/cluster/transport/frame-codec.ts';
-import { PeerBoots } from '../../src/cluster/transport/peer-boots.ts';
+import { PeerBoots } from '../../src/cluster/transport/replay-guard.ts';
 import type { Arrival, Channel, Transport } from '../../src/cluster/transport/transport.ts';
 
 /** What an endpoint needs of its network. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PeerBoots } from '../../src/cluster/transport/peer-boots.ts';
+import { PeerBoots } from '../../src/cluster/transport/replay-guard.ts';
 
 test('the highest boot of a peer counts; earlier ones are refused', () => {
   const boots = new PeerBoots();

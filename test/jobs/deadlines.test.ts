@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ValidationError } from '../../src/base/errors.ts';
-import { succeedBy } from '../../src/jobs/fields/deadlines.ts';
 import { notify } from '../../src/jobs/fields/notify.ts';
+import { succeedBy } from '../../src/jobs/fields/run-fields.ts';
 import { fullJob } from '../../src/jobs/job.ts';
 import { checkDeadlines, deadlineWarnings } from '../../src/jobs/job-check.ts';
 import type { Json } from '../../src/jobs/values/field-types.ts';

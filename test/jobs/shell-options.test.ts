@@ -4,8 +4,7 @@ import { configWithLimits } from '../../src/jobs/executor-kinds/job-limits.ts';
 import { checkShellFields } from '../../src/jobs/executor-kinds/shell-fields.ts';
 import { fullJob, type Json } from '../../src/jobs/job.ts';
 import { readShellOptions } from '../../src/jobs/options/shell-options.ts';
-import { findBackgroundCommand, findMaskedPipeFailure } from '../../src/jobs/options/shell-syntax.ts';
-import { shellWarnings } from '../../src/jobs/options/shell-warnings.ts';
+import { findBackgroundCommand, findMaskedPipeFailure, shellWarnings } from '../../src/jobs/options/shell-syntax.ts';
 
 function warningsOf(config: Readonly<Record<string, Json>>): string {
   const read = readShellOptions({ shell: 'true', ...config });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
-import { shellWarnings } from '../../src/jobs/options/shell-warnings.ts';
+import { shellWarnings } from '../../src/jobs/options/shell-syntax.ts';
 
 function doubtsOf(executorConfig: Job['executorConfig'], env: Job['env'] = null): readonly string[] {
   return shellWarnings(fullJob({ name: 'a', executor: 'shell', executorConfig, env }));

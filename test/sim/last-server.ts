@@ -6,7 +6,7 @@
  */
 import type { Random } from '../../src/base/random.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
-import { successorUuid } from '../../src/cluster/discovery/successor.ts';
+import { successorUuid } from '../../src/cluster/discovery/announcement.ts';
 import type { Identity } from '../../src/cluster/identity.ts';
 import { recoverServer } from '../../src/node/recover-server.ts';
 import { State } from '../../src/scheduler/state/core/state.ts';

@@ -1,4 +1,6 @@
 /** The signed-in user's permissions. The UI uses them only to hide actions; the server enforces them. */
+
+import type { ReactNode } from 'react';
 import type { Whoami } from '../../src/api/access/schemas.ts';
 import { isAtLeast } from '../../src/jobs/role.ts';
 import { PROBE_PATH, useApi } from './queries.ts';
@@ -19,4 +21,9 @@ export function usePermissions(): Permissions {
     may: (act) => caller !== undefined && isAtLeast(caller.role, REQUIRED_ROLES[act]),
     isLimited: (caller?.jobs ?? caller?.labels ?? caller?.nodes) !== undefined,
   };
+}
+
+/** Renders its children only if the user is permitted to perform the operation. */
+export function Allowed({ to, children }: { readonly to: UiOperation; readonly children: ReactNode }) {
+  return usePermissions().may(to) ? children : null;
 }

@@ -5,6 +5,7 @@
 import {
   keepPreviousData,
   MutationCache,
+  type Query,
   QueryCache,
   QueryClient,
   queryOptions,
@@ -13,13 +14,67 @@ import {
   useQueries,
   useQuery,
 } from '@tanstack/react-query';
+import type { ChangeEvent } from '../../src/api/cluster/schemas.ts';
 import type { Staleness } from '../../src/jobs/staleness.ts';
 import { dropDrafts } from '../editor/draft-store.ts';
 import { followEvents, hasEvents } from './change-events.ts';
 import { ApiError, encodeSegment, fetchJson, type Reply } from './client.ts';
 import { useOriginError } from './origin-check.ts';
-import { recordIndex, reloadChanged } from './refetch.ts';
 import { authEvents, storedToken } from './token-store.ts';
+
+const INTERVAL_MS_MIN = 1_000;
+/** A slow query waits this multiple of its response time before it is refetched. */
+const BACKOFF_FACTOR = 10;
+/** Queries awaiting a refetch, with the log index that their response must reach. */
+const wanted = new Map<Query, number>();
+/**
+ * The index of each query's last response. The cached data may be older, because identical responses do not replace it.
+ */
+const indexes = new WeakMap<Query, number>();
+
+function recordIndex(path: string, index: number): void {
+  const query = client.getQueryCache().find({ queryKey: [path] });
+  if (query !== undefined) indexes.set(query, index);
+}
+
+/** Refetches the affected queries, each at most once a second. Responses at `index` or later include the change. */
+function reloadChanged(change: ChangeEvent, index: number): void {
+  for (const query of client.getQueryCache().findAll({ type: 'active' })) {
+    const path = String(query.queryKey[0]);
+    // Queries that do not poll must not change while the user works with them.
+    const isLive = query.observers.some(({ options }) => typeof options.refetchInterval === 'function');
+    if (!isLive || !isAffected(path, change)) continue;
+    const isWaiting = wanted.has(query);
+    // The log index does not reflect leadership, so always refetch the members.
+    wanted.set(query, path === '/v1/members' ? Number.POSITIVE_INFINITY : Math.max(index, wanted.get(query) ?? 0));
+    if (!isWaiting) void reloadSoon(query);
+  }
+}
+
+async function reloadSoon(query: Query): Promise<void> {
+  const isOld = () => (indexes.get(query) ?? 0) < (wanted.get(query) ?? 0);
+  // A request in flight may already include the change.
+  await query.promise?.catch(() => undefined);
+  const { data, dataUpdatedAt, errorUpdatedAt } = query.state;
+  const { tookMs = 0 } = (data ?? {}) as { readonly tookMs?: number };
+  const fromMs = Math.max(dataUpdatedAt, errorUpdatedAt) + Math.max(INTERVAL_MS_MIN, BACKOFF_FACTOR * tookMs);
+  if (isOld()) await new Promise((resolve) => setTimeout(resolve, fromMs - Date.now()));
+  const needsRefetch = isOld();
+  wanted.delete(query);
+  if (needsRefetch) await client.refetchQueries({ queryKey: query.queryKey, exact: true, type: 'active' });
+}
+
+function isAffected(path: string, { jobs, nodes, cluster }: ChangeEvent): boolean {
+  const { pathname, searchParams } = new URL(path, 'http://server');
+  if (/^\/v1\/(cluster|settings|whoami)$/.test(pathname)) return nodes || cluster;
+  // Pauses and limits can affect any response about jobs.
+  if (cluster || jobs === 'all') return true;
+  if (pathname === '/v1/members') return nodes || jobs.length > 0;
+  const ofOne = /^\/v1\/jobs\/([^/]+)/.exec(pathname)?.[1];
+  const asked = searchParams.get('job') || searchParams.get('jobs');
+  const names = ofOne === undefined ? asked?.split(',') : [decodeURIComponent(ofOne)];
+  return names === undefined ? jobs.length > 0 : names.some((name) => jobs.includes(name));
+}
 
 export const FAST_POLL_MS = 2_000;
 export const SLOW_POLL_MS = 10_000;
@@ -60,9 +115,7 @@ export const client: QueryClient = new QueryClient({
 });
 
 export function startEvents(): void {
-  followEvents(
-    (change, index) => reloadChanged(client, change, index),
-    () => void client.refetchQueries({ type: 'active' }),
+  followEvents(reloadChanged,    () => void client.refetchQueries({ type: 'active' }),
   );
   // The event stream may stay open while offline, and the next poll may be a long way off.
   addEventListener('offline', () => void client.invalidateQueries({ queryKey: [PROBE_PATH] }));
@@ -112,7 +165,7 @@ function apiQueryOptions<Body>(path: string | null, everyMs: number | false, loa
       const startedMs = performance.now();
       const limit = AbortSignal.timeout(path === PROBE_PATH ? PROBE_TIMEOUT_MS : REQUEST_TIMEOUT_MS);
       const reply = await load(path ?? '', { signal: AbortSignal.any([signal, limit]) });
-      recordIndex(client, path ?? '', reply.index);
+      recordIndex(path ?? '', reply.index);
       if (reply.staleness !== null && path !== STALENESS_PROBE) probeStaleness();
       return { ...reply, path, tookMs: Math.round(performance.now() - startedMs) };
     },
@@ -129,23 +182,6 @@ function apiQueryOptions<Body>(path: string | null, everyMs: number | false, loa
     structuralSharing: (before, after) => {
       const [old, fresh] = [before as Timed<Body> | undefined, after as Timed<Body>];
       return old !== undefined && isSame(old, fresh) ? old : fresh;
-    },
-  });
-}
-
-/** Loads all pages of a list, without polling. A null path disables the query. */
-export function useAllPages<Item>(path: string | null): UseQueryResult<readonly Item[]> {
-  return useQuery({
-    queryKey: ['all', path],
-    enabled: path !== null,
-    queryFn: async ({ signal }) => {
-      const items: Item[] = [];
-      for (let more: string | null = ''; more !== null; ) {
-        const { body }: Reply<Page<Item>> = await fetchJson(`${path}${more}`, { signal });
-        items.push(...body.items);
-        more = body.next === null ? null : `&cursor=${encodeSegment(body.next)}`;
-      }
-      return items;
     },
   });
 }

@@ -2,15 +2,17 @@
 import { useContext, useState } from 'react';
 import { Link } from 'wouter';
 import type { CalendarAnswer } from '../../src/api/calendars/schemas.ts';
+import { parentsIn } from '../../src/jobs/dependencies.ts';
 import type { ExecutorKind } from '../../src/jobs/executor-kinds/executor-kind.ts';
 import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { useApi } from '../api/queries.ts';
 import { Choice } from '../components/choice.tsx';
 import { DURATION, LABELS, NAMES, NUMBER, VARIABLES } from '../format/field-formats.ts';
+import { capitalize, skippedTimes } from '../format/text.ts';
+import { formatTime, precisionOf } from '../format/time.ts';
 import { CheckField, ChoiceField, FormContext, TextField } from './fields.tsx';
 import { defaultTextOf, descriptionOf, enumValuesOf, formatOf, optionFields, otherFields } from './form-fields.ts';
 import { executorOf } from './job-draft.ts';
-import { NextTimes } from './next-times.tsx';
 import { ParentsField } from './parents-field.tsx';
 
 const ZONES = Intl.supportedValuesOf('timeZone');
@@ -222,5 +224,28 @@ function AdvancedFields() {
         })}
       </details>
     </section>
+  );
+}
+
+const TIMES = 4;
+
+/** Previews the schedule in the job editor: its description and next run times. */
+function NextTimes() {
+  const { document, timing } = useContext(FormContext);
+  if (timing === undefined || (!document['schedule'] && parentsIn(document).length === 0)) return null;
+  // Use the schedule's zone, as the description does, rather than the user's.
+  const { zone } = timing;
+  const times = timing.times.slice(0, TIMES).map(({ utc }) => utc);
+  const isCounted = /^\s*@every/i.test(timing.schedule) && !timing.exists;
+  return (
+    <p className="next-times" role="status">
+      <b>{capitalize(timing.meaning).slice(0, 200)}.</b>{' '}
+      {times.length === 0
+        ? 'No scheduled runs.'
+        : isCounted
+          ? 'The first run starts one interval after you save the job.'
+          : `Next: ${times.map((at) => formatTime(at, zone, precisionOf(times))).join(' · ')}, ${zone}.`}
+      {skippedTimes(timing)}
+    </p>
   );
 }

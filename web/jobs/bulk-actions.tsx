@@ -2,9 +2,8 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import { encodeSegment } from '../api/client.ts';
-import { usePermissions } from '../api/permissions.ts';
+import { Allowed, usePermissions } from '../api/permissions.ts';
 import type { UiOperation } from '../api/required-roles.ts';
-import { Allowed } from '../components/allowed.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { showToast } from '../components/toast.ts';
 import { count } from '../format/text.ts';

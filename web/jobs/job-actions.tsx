@@ -3,13 +3,12 @@ import { useIsMutating } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Job } from '../../src/api/job-schemas.ts';
+import type { WholeRun } from '../../src/api/runs/schemas.ts';
 import { documentTriggers } from '../../src/jobs/dependencies.ts';
 import { isPaused } from '../api/api-types.ts';
-import { encodeSegment, query } from '../api/client.ts';
-import { usePermissions } from '../api/permissions.ts';
+import { ApiError, encodeSegment, fetchJson, isOutcomeUnknown, query } from '../api/client.ts';
+import { Allowed, usePermissions } from '../api/permissions.ts';
 import { type Started, useWrites } from '../api/queries.ts';
-import { waitForRun } from '../api/wait-for-run.ts';
-import { Allowed } from '../components/allowed.tsx';
 import { ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { DropdownMenu } from '../components/dropdown-menu.tsx';
@@ -172,4 +171,23 @@ export function JobActions({ job }: { readonly job: Job }) {
       )}
     </>
   );
+}
+
+const RETRY_MS = 2_000;
+
+/** Waits for a run to finish, using long polls that are short enough to avoid proxy timeouts. */
+async function waitForRun(run: string): Promise<void> {
+  for (;;) {
+    try {
+      const { body } = await fetchJson<WholeRun>(`/v1/runs/${encodeSegment(run)}?wait=20s`);
+      if (body.finished_at !== null) return;
+    } catch (error) {
+      // The run was deleted with its job.
+      if (error instanceof ApiError && error.status === 404) return;
+      // The run continues while the server is unreachable or has too many long polls.
+      const isRetryable = isOutcomeUnknown(error) || (error instanceof ApiError && error.status === 429);
+      if (!isRetryable) throw error;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    }
+  }
 }

@@ -1,6 +1,6 @@
 /** Empty states for jobs, and the button that creates one. */
 import { Link } from 'wouter';
-import { Allowed } from '../components/allowed.tsx';
+import { Allowed } from '../api/permissions.ts';
 import { EmptyState } from '../components/card.tsx';
 
 export function NoSuchJob({ name }: { readonly name: string }) {

@@ -2,8 +2,8 @@
 import type { ReactNode } from 'react';
 import type { Job } from '../../src/api/job-schemas.ts';
 import { encodeSegment } from '../api/client.ts';
+import { Allowed } from '../api/permissions.ts';
 import { useWrites } from '../api/queries.ts';
-import { Allowed } from '../components/allowed.tsx';
 import { showToast } from '../components/toast.ts';
 import { capitalize } from '../format/text.ts';
 import { formatTimeWithZone } from '../format/time.ts';

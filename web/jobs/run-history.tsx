@@ -2,11 +2,12 @@
 
 import { useState } from 'react';
 import { Link } from 'wouter';
-import type { ScoreLine } from '../../src/api/job-schemas.ts';
+import type { ScoreLine, Why } from '../../src/api/job-schemas.ts';
 import type { Execution, ListedRun } from '../../src/api/runs/schemas.ts';
 import { describeEnding } from '../../src/jobs/runs/describe-outcome.ts';
 import type { PastFire } from '../api/api-types.ts';
 import { encodeSegment } from '../api/client.ts';
+import { useApi } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
 import {
@@ -20,8 +21,8 @@ import {
   statusOfRun,
   waitReasonOf,
 } from '../format/status.ts';
+import { capitalize, withLocalTimes } from '../format/text.ts';
 import { duration, formatTime, formatTimeWithZone, precisionOf, timeColumnLabel } from '../format/time.ts';
-import { WhyNow } from './why-now.tsx';
 
 interface HistoryProps {
   readonly job: string;
@@ -149,4 +150,10 @@ function why(kind: Status, attempts: readonly Execution[]): string {
   const failed = attempts.find(({ outcome }) => outcome !== null && outcome !== 'succeeded');
   if (failed === undefined) return '';
   return `${describeEnding(failed)} on ${failed.node_name}${failed.attempt > 1 ? `, attempt ${failed.attempt}` : ''}`;
+}
+
+/** Shows the server's explanation of what triggers a job and why it is not running. */
+export function WhyNow({ job, zone }: { readonly job: string; readonly zone: string }) {
+  const why = useApi<Why>(`/v1/jobs/${encodeSegment(job)}/why`).data?.body;
+  return <p className="soft">{why === undefined ? 'Loading …' : `${capitalize(withLocalTimes(why.answer, zone))}.`}</p>;
 }

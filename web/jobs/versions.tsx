@@ -1,14 +1,15 @@
 /** A job's version history, with the option to restore a version. */
 import { useState } from 'react';
 import type { Version } from '../../src/api/audit/schemas.ts';
+import type { FieldChange } from '../../src/api/common-schemas.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { showToast } from '../components/toast.ts';
+import { isDocument } from '../format/job-document.ts';
 import { formatTimeWithZone } from '../format/time.ts';
-import { FieldChanges } from './field-changes.tsx';
 
 const SHOWN = 5;
 
@@ -125,4 +126,41 @@ function Restore({ job, zone, version, current, onYes, onNo }: RestoreProps) {
       <ErrorMessage error={found.error} />
     </Dialog>
   );
+}
+
+const LENGTH_MAX = 160;
+
+interface FieldChangesProps {
+  readonly changes: readonly FieldChange[];
+  /** Disables truncation of long values. */
+  readonly isWhole?: boolean;
+}
+
+/** Shows the old and new value of each field that differs between two job versions. */
+function FieldChanges({ changes, isWhole = false }: FieldChangesProps) {
+  const textOf = (value: unknown) => {
+    const text = typeof value === 'string' ? value : JSON.stringify(value, null, isDocument(value) ? 2 : 0);
+    return isWhole || text.length <= LENGTH_MAX ? text : `${text.slice(0, LENGTH_MAX)} …`;
+  };
+  return (
+    <dl className="field-changes">
+      {changes.map(({ field, before, after, secret }) => (
+        <div key={field}>
+          <dt>{field.replace(/^executor_config\./, '')}</dt>
+          {secret === true ? (
+            <dd className="soft">changed (values hidden because they may be secret)</dd>
+          ) : (
+            <dd>
+              {isSet(before) && <del>{textOf(before)}</del>}
+              {isSet(after) ? <ins>{textOf(after)}</ins> : <span className="soft">not set</span>}
+            </dd>
+          )}
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+function isSet(value: unknown): boolean {
+  return value !== null && value !== undefined && value !== '';
 }

@@ -1,15 +1,18 @@
 /** Lists running attempts, longest-running first, and queued runs. */
+
+import { useMemo } from 'react';
 import { Link } from 'wouter';
-import type { Execution } from '../../src/api/runs/schemas.ts';
-import { encodeSegment } from '../api/client.ts';
-import { FAST_POLL_MS, useApi } from '../api/queries.ts';
+import type { Execution, ListedRun } from '../../src/api/runs/schemas.ts';
+import type { Failure } from '../api/api-types.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { FAST_POLL_MS, type Page, useApi } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { StatusLabel } from '../components/status-icon.tsx';
 import { waitReasonOf } from '../format/status.ts';
+import { LONG_WAIT_MS } from '../format/text.ts';
 import { duration, useNow, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
-import { usePending } from './queued-runs.ts';
 
 const SHOWN_MAX = 8;
 
@@ -53,4 +56,29 @@ export function RunningCard() {
       ))}
     </Card>
   );
+}
+
+const RUNS_MAX = 500;
+const CHECK_MS = 10_000;
+
+/** Newest first. */
+function usePending(): Page<ListedRun> | undefined {
+  return useApi<Page<ListedRun>>(`/v1/runs${query({ state: 'pending', limit: RUNS_MAX })}`).data?.body;
+}
+
+/** Returns each job's oldest long-queued run, except for failing, paused and disabled jobs. */
+export function useWaiting(failures: readonly Failure[]): readonly ListedRun[] {
+  const runs = usePending()?.items;
+  const nowMs = useNow(CHECK_MS);
+  return useMemo(() => {
+    const failing = new Set(failures.filter((failure) => failure.is_lasting).map(({ job }) => job));
+    const oldest = new Map<string, ListedRun>();
+    // Runs are listed newest first, so the oldest is set last.
+    for (const run of runs ?? []) {
+      const isLong = run.waiting_since !== null && nowMs - Date.parse(run.waiting_since) >= LONG_WAIT_MS;
+      const isHeld = run.blocked_by === 'paused' || run.blocked_by === 'disabled';
+      if (isLong && !failing.has(run.job) && !isHeld) oldest.set(run.job, run);
+    }
+    return [...oldest.values()];
+  }, [failures, runs, nowMs]);
 }

@@ -1,17 +1,16 @@
 /** The calendars page. A calendar lists the days and hours when the jobs that use it do not run. */
-import { type ReactNode, useState } from 'react';
+import { type ReactNode, useMemo, useState } from 'react';
 import type { CalendarAnswer } from '../../src/api/calendars/schemas.ts';
 import { CLOSURE_SYNTAX } from '../../src/jobs/schedule/calendar.ts';
 import { encodeSegment } from '../api/client.ts';
-import { usePermissions } from '../api/permissions.ts';
+import { Allowed, usePermissions } from '../api/permissions.ts';
 import { useApi, useWrites } from '../api/queries.ts';
-import { MonthOf } from '../calendars/month-view.tsx';
-import { Allowed } from '../components/allowed.tsx';
+import { daysOf, type Month, monthAfter, notedDays } from '../calendars/month.ts';
 import { Card, ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { showToast } from '../components/toast.ts';
 import { count } from '../format/text.ts';
-import { formatTimeWithZone, useZone } from '../format/time.ts';
+import { formatTimeWithZone, localOf, useZone } from '../format/time.ts';
 
 export function CalendarsPage() {
   const found = useApi<readonly CalendarAnswer[]>('/v1/calendars');
@@ -158,5 +157,60 @@ function CalendarEditor({ name, closed, isReady, onDone, children }: CalendarEdi
         {children}
       </div>
     </>
+  );
+}
+
+const WEEKDAYS = ['Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun'];
+const STATES = { open: 'open', closed: 'closed', partly: 'partly closed' };
+
+/** The month view of a calendar, with closed and partly closed days shaded. */
+function MonthOf({ name, closed }: { readonly name: string; readonly closed: readonly string[] }) {
+  const today = localOf(Date.now(), useZone()).slice(0, 10);
+  const [shown, setShown] = useState<Month>({ year: Number(today.slice(0, 4)), month: Number(today.slice(5, 7)) });
+  const days = useMemo(() => daysOf(closed, shown), [closed, shown]);
+  const title = new Intl.DateTimeFormat('en-GB', { month: 'long', year: 'numeric', timeZone: 'UTC' }).format(
+    Date.UTC(shown.year, shown.month - 1),
+  );
+  const dateOf = (day: number) =>
+    `${shown.year}-${String(shown.month).padStart(2, '0')}-${String(day).padStart(2, '0')}`;
+  const step = (steps: number) => setShown(monthAfter(shown, steps));
+  return (
+    <div className="month">
+      <div className="turn">
+        <button type="button" className="small" aria-label={`Previous month: ${name}`} onClick={() => step(-1)}>
+          ‹
+        </button>
+        <b aria-live="polite">{title}</b>
+        <button type="button" className="small" aria-label={`Next month: ${name}`} onClick={() => step(1)}>
+          ›
+        </button>
+      </div>
+      <ol aria-label={`${name}, ${title}`}>
+        {WEEKDAYS.map((weekday) => (
+          <li key={weekday} className="weekday" aria-hidden="true">
+            {weekday}
+          </li>
+        ))}
+        {days.map(({ day, weekday, state, note }) => (
+          <li
+            key={day}
+            className={state}
+            style={{ gridColumnStart: weekday + 1 }}
+            title={note}
+            {...(dateOf(day) === today ? { 'aria-current': 'date' as const } : {})}
+          >
+            {day}
+            <span className="said"> {STATES[state]}</span>
+          </li>
+        ))}
+      </ol>
+      <ul className="notes">
+        {notedDays(days).map(([on, note]) => (
+          <li key={on + note}>
+            <b>{on}</b> {note}
+          </li>
+        ))}
+      </ul>
+    </div>
   );
 }

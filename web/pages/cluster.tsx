@@ -1,19 +1,20 @@
 /** The cluster page: leader, replication progress, servers waiting to join, and this server's metrics. */
+
+import { useQuery } from '@tanstack/react-query';
+import { Link } from 'wouter';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
+import type { Messages, WaitingMessage } from '../../src/api/notifications/schemas.ts';
 import type { Server } from '../api/api-types.ts';
-import { encodeSegment, query } from '../api/client.ts';
-import { useMetrics } from '../api/metrics.ts';
-import { usePermissions } from '../api/permissions.ts';
-import { FAST_POLL_MS, useApi, useWrites } from '../api/queries.ts';
-import { Allowed } from '../components/allowed.tsx';
+import { encodeSegment, fetchResponse, query } from '../api/client.ts';
+import { Allowed, usePermissions } from '../api/permissions.ts';
+import { FAST_POLL_MS, SLOW_POLL_MS, useApi, useWrites } from '../api/queries.ts';
 import { Card, ErrorMessage, PageHeader } from '../components/card.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
 import { showToast } from '../components/toast.ts';
 import type { Status } from '../format/status.ts';
 import { capitalize, count } from '../format/text.ts';
-import { duration } from '../format/time.ts';
+import { duration, fromNow, useNow } from '../format/time.ts';
 import { countUnreachable } from '../monitoring/health.ts';
-import { UndeliveredCard } from '../monitoring/undelivered-card.tsx';
 
 /** A lag of up to this many entries is normal replication delay. */
 const LAG_MAX = 100;
@@ -174,4 +175,64 @@ function describe({ servers, issues = [], leader }: Cluster): string {
 function bytes(number: number): string {
   const [unit, size] = number >= 2 ** 30 ? (['GiB', 2 ** 30] as const) : (['MiB', 2 ** 20] as const);
   return `${(number / size).toFixed(number / size < 10 ? 1 : 0)} ${unit}`;
+}
+
+/** Reads Prometheus metrics from the server that served the UI. */
+function useMetrics() {
+  const { data } = useQuery({
+    queryKey: ['metrics'],
+    refetchInterval: SLOW_POLL_MS,
+    queryFn: async ({ signal }) => {
+      const response = await fetchResponse('/metrics', { signal });
+      return { node: response.headers.get('X-Whom'), text: await response.text() };
+    },
+  });
+  const figureOf = (name: string): number | undefined => {
+    const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(data?.text ?? '')?.[1];
+    return found === undefined ? undefined : Number(found);
+  };
+  return { node: data?.node ?? null, figureOf };
+}
+
+const SHOWN_MAX = 10;
+
+/** Lists undelivered notifications with their errors. Hidden if there are none. */
+function UndeliveredCard() {
+  const { items = [], given_up: givenUp = 0 } = useApi<Messages>('/v1/messages').data?.body ?? {};
+  const late = items.filter(({ undelivered }) => undelivered.length > 0);
+  if (late.length === 0) return null;
+  return (
+    <Card title="Undelivered notifications" note={givenUp === 0 ? '' : `${count(givenUp, 'notification')} abandoned`}>
+      <table className="servers">
+        <thead>
+          <tr>
+            <th>Job</th>
+            <th>Channel and error</th>
+            <th>Next attempt</th>
+          </tr>
+        </thead>
+        <tbody>
+          {late.slice(0, SHOWN_MAX).map((message) => (
+            <Row key={`${message.since} ${message.job} ${message.what} ${message.run}`} message={message} />
+          ))}
+        </tbody>
+      </table>
+      {late.length > SHOWN_MAX && <p className="soft">And {late.length - SHOWN_MAX} more: carillon message list</p>}
+    </Card>
+  );
+}
+
+function Row({ message }: { readonly message: WaitingMessage }) {
+  const nowMs = useNow();
+  const { job, what, run, next_try_at: next, undelivered } = message;
+  return (
+    <tr>
+      <td className="key">
+        <Link href={`/jobs/${encodeSegment(job)}${run === null ? '' : `/runs/${encodeSegment(run)}`}`}>{job}</Link>{' '}
+        {what}
+      </td>
+      <td className="soft">{undelivered.map(({ receiver, error }) => `${receiver}: ${error}`).join('; ')}</td>
+      <td className="soft">{next === null ? 'abandoned' : fromNow(next, nowMs)}</td>
+    </tr>
+  );
 }

@@ -1,23 +1,23 @@
 /** The job editor: a form and its JSON side by side, validated by the server as the user types. */
-import { useQuery } from '@tanstack/react-query';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { type FormEvent, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
-import { ApiError, encodeSegment } from '../api/client.ts';
+import type { Check } from '../../src/api/job-schemas.ts';
+import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
+import { ApiError, encodeSegment, type FieldError, fetchJson } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
-import { usePermissions } from '../api/permissions.ts';
-import { Allowed } from '../components/allowed.tsx';
+import { Allowed, usePermissions } from '../api/permissions.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { showToast } from '../components/toast.ts';
-import { useCheck, useTiming } from '../editor/check.ts';
 import { Conflict } from '../editor/conflict.tsx';
 import { type BaseVersion, loadDraft } from '../editor/draft-store.ts';
-import { FormContext } from '../editor/fields.tsx';
-import { isShown } from '../editor/form-fields.ts';
+import { FieldErrorText, FormContext } from '../editor/fields.tsx';
+import { descriptionOf, isShown } from '../editor/form-fields.ts';
 import { type JobDraft, useJobDraft } from '../editor/job-draft.ts';
 import { JobForm } from '../editor/job-form.tsx';
-import { JsonCard } from '../editor/json-card.tsx';
 import { isNewJob, readJob, useSaveJob } from '../editor/save-job.ts';
-import { valueAt } from '../format/job-document.ts';
+import { type Document, valueAt } from '../format/job-document.ts';
+import { useDebounced } from '../format/time.ts';
 import { NoSuchJob } from '../jobs/no-jobs.tsx';
 
 const BLANK: BaseVersion = { document: { name: '', schedule: '', command: '', targets: 1 }, index: null };
@@ -176,4 +176,105 @@ function Editor({ page, first, name }: EditorProps) {
 
 function isEmpty(value: unknown): boolean {
   return value === undefined || value === null || value === '';
+}
+
+interface CheckResult {
+  readonly answer: Check | undefined;
+  readonly refusal: ApiError | undefined;
+}
+
+/** Pass null to disable the query. */
+function useCheck(document: Document | null): CheckResult {
+  const settled = useDebounced(document === null ? null : JSON.stringify(document));
+  const { data = NOTHING } = useQuery({
+    queryKey: ['check', settled],
+    enabled: settled !== null,
+    placeholderData: keepPreviousData,
+    queryFn: ({ signal }) => checkJob(settled ?? '', signal),
+  });
+  return document === null ? NOTHING : data;
+}
+
+const NOTHING: CheckResult = { answer: undefined, refusal: undefined };
+
+/** Returns a validation error as data, so that it stays visible until the next response arrives. */
+async function checkJob(body: string, signal: AbortSignal): Promise<CheckResult> {
+  try {
+    const reply = await fetchJson<Check>('/v1/check', { method: 'POST', body, signal });
+    return { answer: reply.body, refusal: undefined };
+  } catch (error) {
+    if (error instanceof ApiError && error.status < 500) return { answer: undefined, refusal: error };
+    throw error;
+  }
+}
+
+const SCHEDULE_FIELDS = [
+  ...['schedule', 'timezone', 'starts_at', 'expires_at', 'parent_job', 'after', 'after_any'],
+  ...['calendars', 'on_closed', 'clock_change', 'jitter', 'max_runs', 'blackout'],
+];
+
+/**
+ * Returns the next scheduled times, even if unrelated fields are invalid. `name` identifies an existing job, whose
+ * intervals count from its creation.
+ */
+function useTiming(document: Document, check: CheckResult, name: string | undefined): Check | undefined {
+  const hasSchedule = SCHEDULE_FIELDS.some((field) => document[field]);
+  const own = Object.fromEntries(SCHEDULE_FIELDS.map((field) => [field, document[field]]));
+  const minimalJob = { ...own, name: name ?? 'new', command: 'true', targets: 1 };
+  const other = useCheck(check.refusal !== undefined && hasSchedule ? minimalJob : null);
+  return check.answer ?? other.answer;
+}
+
+interface JsonCardProps {
+  readonly text: string;
+  readonly isReadOnly: boolean;
+  readonly onText: (text: string) => void;
+  /** The parse error, if any. */
+  readonly problem: string | undefined;
+  readonly faults: readonly FieldError[];
+  readonly warnings: readonly string[];
+}
+
+/** The JSON editor, with the errors and warnings that the form does not show. */
+function JsonCard({ text, isReadOnly, onText, problem, faults, warnings }: JsonCardProps) {
+  return (
+    <section className="card json">
+      <div className="row">
+        <h2>JSON</h2>
+        <small>the full definition, in API format</small>
+      </div>
+      <textarea
+        aria-label="The job as JSON"
+        spellCheck={false}
+        readOnly={isReadOnly}
+        value={text}
+        rows={Math.max(16, text.split('\n').length + 1)}
+        onChange={({ target }) => onText(target.value)}
+      />
+      <div role="status">
+        {problem !== undefined && <p className="fault">{problem}</p>}
+        {faults.map((fault) => (
+          <FieldErrorText key={fault.field + fault.message} fault={fault} name={fault.field} />
+        ))}
+        {warnings.map((warning) => (
+          <p key={warning} className="warning">
+            {warning}
+          </p>
+        ))}
+      </div>
+      <details>
+        <summary>Field reference</summary>
+        <dl>
+          {DOCUMENT_FIELDS.map((field) => (
+            <div key={field.json}>
+              <dt>
+                <code>{field.json}</code>
+              </dt>
+              <dd>{descriptionOf(field)}</dd>
+            </div>
+          ))}
+        </dl>
+      </details>
+    </section>
+  );
 }

@@ -4,24 +4,26 @@ import { Link, Redirect } from 'wouter';
 import type { Job, Preview, ScoreLine } from '../../src/api/job-schemas.ts';
 import type { Execution, ListedRun } from '../../src/api/runs/schemas.ts';
 import { documentTriggers } from '../../src/jobs/dependencies.ts';
+import { kindOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { isPaused, isTime } from '../api/api-types.ts';
 import { ApiError, encodeSegment, query } from '../api/client.ts';
 import { FAST_POLL_MS, type Page, useApi } from '../api/queries.ts';
-import { PageHeader } from '../components/card.tsx';
+import { ROOT } from '../api/root.ts';
+import { Card, PageHeader } from '../components/card.tsx';
+import { Shape } from '../components/status-icon.tsx';
+import { definitionOf, writeDraft } from '../format/job-document.ts';
+import { statusOfRun } from '../format/status.ts';
 import { capitalize, endOfPause, pairsOf, skippedTimes } from '../format/text.ts';
-import { formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
+import { duration, formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
 import { DependenciesCard } from '../jobs/dependencies-card.tsx';
-import { Durations } from '../jobs/durations.tsx';
 import { JobActions } from '../jobs/job-actions.tsx';
 import { EXEC_JOB } from '../jobs/job-list.ts';
-import { JobSummary } from '../jobs/job-summary.tsx';
 import { NoSuchJob } from '../jobs/no-jobs.tsx';
 import { quarantineText, ReleaseButton } from '../jobs/quarantine.tsx';
-import { History } from '../jobs/run-history.tsx';
+import { History, WhyNow } from '../jobs/run-history.tsx';
 import { Versions } from '../jobs/versions.tsx';
-import { WhyNow } from '../jobs/why-now.tsx';
-import { spanFor } from '../timeline/span.ts';
-import { TimelineCard } from '../timeline/timeline-card.tsx';
+import { useWidth } from '../timeline/timeline.tsx';
+import { spanFor, TimelineCard } from '../timeline/timeline-card.tsx';
 
 const HOUR_MS = 3_600_000;
 const MEANING_MAX = 160;
@@ -160,4 +162,94 @@ function Labels({ job }: { readonly job: Job }) {
       {job.by && <span>changed by {job.by}</span>}
     </p>
   );
+}
+
+const COUNT = 40;
+const HEIGHT = 110;
+
+/** A scatter plot of recent run durations. */
+function Durations({ runs }: { readonly runs: readonly ListedRun[] }) {
+  const [box, width] = useWidth();
+  const points = runs
+    .slice(0, COUNT)
+    .reverse()
+    .flatMap((run) => (run.took_ms === null ? [] : [{ run, tookMs: run.took_ms }]));
+  if (points.length < 2) return null;
+  const sorted = points.map(({ tookMs }) => tookMs).sort((left, right) => left - right);
+  const [median, most] = [sorted[Math.floor(sorted.length / 2)] ?? 0, Math.max(1, sorted.at(-1) ?? 1)];
+  const y = (ms: number) => HEIGHT - 10 - (ms / most) * (HEIGHT - 24);
+  return (
+    <Card title="Duration" note={`median ${duration(median)}`}>
+      <div ref={box}>
+        <svg
+          width={width}
+          height={HEIGHT}
+          role="img"
+          aria-label={`From ${duration(sorted[0] ?? 0)} to ${duration(most)}, median ${duration(median)}`}
+        >
+          <path className="grid" d={`M0 ${HEIGHT - 2}H${width}M0 ${y(median)}H${width}`} />
+          {points.map(({ run, tookMs }, at) => (
+            <g key={run.id}>
+              <title>{duration(tookMs)}</title>
+              <Shape
+                kind={statusOfRun(run.state)}
+                x={6 + (at * (width - 12)) / (points.length - 1)}
+                y={y(tookMs)}
+                r={3.6}
+              />
+            </g>
+          ))}
+        </svg>
+      </div>
+    </Card>
+  );
+}
+
+/** Summarises what a job runs and how, and shows its full definition. */
+function JobSummary({ job }: { readonly job: Job }) {
+  const { executor, executor_config: config } = job;
+  return (
+    <Card title="Summary">
+      <pre className="command">{taskOf(executor, config ?? {})}</pre>
+      <p className="soft">{rules(job).join(' ')}</p>
+      {job.webhook !== undefined && (
+        <p className="soft">
+          Webhook URL: <code>{new URL(job.webhook.replace(/^\//, ''), ROOT).href}</code>.
+        </p>
+      )}
+      <details>
+        <summary>Full definition</summary>
+        <pre className="definition">{writeDraft(definitionOf(job))}</pre>
+      </details>
+    </Card>
+  );
+}
+
+/** Joins the executor's required options, as in `GET https://example.org/`. */
+function taskOf(executor: string, config: Readonly<Record<string, unknown>>): string {
+  const { options = {}, task = '' } = kindOf(executor) ?? {};
+  const needed = Object.keys(options).filter((name) => name !== task && options[name]?.isNeeded === true);
+  const words = [...needed, task].map((name) => config[name]).filter((word) => word !== undefined);
+  return words.length === 0 ? executor : words.map(String).join(' ');
+}
+
+const CONCURRENCY_TEXTS: Readonly<Record<string, string>> = {
+  forbid: 'A scheduled run is skipped if the previous run is still active.',
+  queue: 'A scheduled run is queued until the previous run finishes.',
+  'queue-all': 'All runs execute one at a time, including manual and event-triggered runs.',
+  replace: 'A new run cancels the previous run if it is still active.',
+};
+
+function rules(job: Job): readonly string[] {
+  const { retries, timeout, executor_config: config, concurrency, targets, owner } = job;
+  const timeouts = [timeout, config?.['timeout']].filter(Boolean);
+  return [
+    retries === 0 ? 'No retries.' : `Up to ${retries + 1} attempts.`,
+    ...(timeouts.length === 0 ? [] : [`Times out after ${timeouts.join(' or ')}.`]),
+    CONCURRENCY_TEXTS[String(concurrency)] ?? 'Runs may overlap.',
+    ...(typeof targets === 'number'
+      ? [`Runs on ${targets} ${targets === 1 ? 'node' : 'nodes'}.`]
+      : [targets === 'all' ? 'Runs on all matching nodes.' : 'Runs on the cluster’s default number of nodes.']),
+    ...(owner === '' ? [] : [`Owner: ${owner}.`]),
+  ];
 }

@@ -6,19 +6,20 @@ import { describeTriggers } from '../../src/jobs/dependencies.ts';
 import { PARENT_STATUS_SUFFIXES } from '../../src/jobs/runs/describe-outcome.ts';
 import { isPaused, isTime } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
+import { Allowed } from '../api/permissions.ts';
 import { FAST_POLL_MS, useApi } from '../api/queries.ts';
-import { Allowed } from '../components/allowed.tsx';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { useUrlState } from '../components/url-state.ts';
+import type { Status } from '../format/status.ts';
 import { count, queuedText } from '../format/text.ts';
-import { formatTime, fromNow, untilNext, useDebounced, useNow, useZone } from '../format/time.ts';
+import { formatTime, formatTimeWithZone, fromNow, untilNext, useDebounced, useNow, useZone } from '../format/time.ts';
 import { BulkActions } from '../jobs/bulk-actions.tsx';
 import { EXEC_JOB, useJobs } from '../jobs/job-list.ts';
 import { NewJob, NoJobs } from '../jobs/no-jobs.tsx';
 import { useHasLeader } from '../monitoring/health.ts';
-import { Strip } from '../timeline/outcome-strip.tsx';
+import { type Marker, markersOf } from '../timeline/markers.ts';
 
 const PER_PAGE = 50;
 const STRIP = 30;
@@ -249,5 +250,33 @@ function Row(props: {
         )}
       </td>
     </tr>
+  );
+}
+
+const COUNT = 30;
+const HEIGHTS: Readonly<Record<Status, number>> = { ok: 10, late: 14, run: 10, bad: 18, missed: 18, skip: 3, next: 3 };
+
+/** A job's recent outcomes as narrow bars, which differ in height as well as colour. */
+function Strip({ line, zone }: { readonly line: ScoreLine; readonly zone: string }) {
+  const notes = markersOf({ ...line, next: [] }, Date.now()).slice(-COUNT);
+  if (notes.length === 0) return null;
+  const counts = new Map<string, number>();
+  for (const { text } of notes) counts.set(text.replace(/,.*/, ''), (counts.get(text.replace(/,.*/, '')) ?? 0) + 1);
+  const label = [...counts].map(([word, count]) => `${count} ${word}`).join(', ');
+  return (
+    <svg className="strip" width={COUNT * 5} height={20} role="img" aria-label={label}>
+      {notes.map((note, at) => (
+        <Bar key={note.atMs} note={note} x={at * 5} zone={zone} />
+      ))}
+    </svg>
+  );
+}
+
+function Bar({ note, x, zone }: { readonly note: Marker; readonly x: number; readonly zone: string }) {
+  const height = HEIGHTS[note.kind];
+  return (
+    <rect className={note.kind} x={x} y={19 - height} width={3.5} height={height} rx={1.2}>
+      <title>{`${formatTimeWithZone(note.atMs, zone)} ${note.text}`}</title>
+    </rect>
   );
 }

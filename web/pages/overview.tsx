@@ -10,16 +10,14 @@ import { useApi, useStaleness, useWrites } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { showToast } from '../components/toast.ts';
 import { count, endOfPause } from '../format/text.ts';
-import { useZone } from '../format/time.ts';
+import { instantOf, localOf, useZone } from '../format/time.ts';
 import { EXEC_JOB, useJobs } from '../jobs/job-list.ts';
 import { NewJob, NoJobs } from '../jobs/no-jobs.tsx';
 import { PauseDialog } from '../jobs/pause-dialog.tsx';
 import { AttentionCard, lateJobs } from '../monitoring/attention-card.tsx';
-import { formatSince, hasRecovered, useFailures, useSince } from '../monitoring/failures.ts';
+import { formatSince, hasRecovered, isSpan, SINCE, useFailures, useSince } from '../monitoring/failures.ts';
 import { describeCluster, headline } from '../monitoring/health.ts';
-import { useWaiting } from '../monitoring/queued-runs.ts';
-import { RunningCard } from '../monitoring/running-card.tsx';
-import { SinceChoice } from '../monitoring/since-choice.tsx';
+import { RunningCard, useWaiting } from '../monitoring/running-card.tsx';
 import { StartsCard } from '../timeline/starts.tsx';
 import { TimelineCard, useTimelineRows } from '../timeline/timeline-card.tsx';
 
@@ -142,5 +140,47 @@ function Actions({ isPaused: isHeld }: { readonly isPaused: boolean }) {
         />
       )}
     </>
+  );
+}
+
+const DAY_MS = 86_400_000;
+/** The option that shows the custom time input. */
+const CUSTOM = 'own';
+
+interface SinceChoiceProps {
+  readonly since: string;
+  readonly zone: string;
+  readonly onChange: (since: string) => void;
+}
+
+/** Selects the period for which failures are listed: a preset or a custom start time. */
+function SinceChoice({ since, zone, onChange }: SinceChoiceProps) {
+  const isCustom = !isSpan(since);
+  return (
+    <span className="since">
+      <select
+        aria-label="Period"
+        value={isCustom ? CUSTOM : since}
+        onChange={({ target: { value } }) => onChange(value === CUSTOM ? String(Date.now() - DAY_MS) : value)}
+      >
+        {SINCE.map(([value, text]) => (
+          <option key={value} value={value}>
+            since {text}
+          </option>
+        ))}
+        <option value={CUSTOM}>since …</option>
+      </select>
+      {isCustom && (
+        <input
+          type="datetime-local"
+          aria-label={`Start time, ${zone}`}
+          value={localOf(Number(since), zone)}
+          onChange={({ target: { value } }) => {
+            const atMs = instantOf(value, zone);
+            if (!Number.isNaN(atMs)) onChange(String(atMs));
+          }}
+        />
+      )}
+    </span>
   );
 }

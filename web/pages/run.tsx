@@ -1,5 +1,5 @@
 /** The run page: timeline, attempts and output. */
-import { Fragment } from 'react';
+import { type CSSProperties, Fragment } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Job, Why } from '../../src/api/job-schemas.ts';
 import type { Execution, WholeRun } from '../../src/api/runs/schemas.ts';
@@ -19,11 +19,11 @@ import { StatusLabel } from '../components/status-icon.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import { labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../format/status.ts';
 import { capitalize } from '../format/text.ts';
-import { formatTime, formatTimeWithZone, useZone } from '../format/time.ts';
+import { formatTime, formatTimeWithZone, useNow, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 import { useLogs } from '../runs/logs.ts';
 import { Output } from '../runs/output.tsx';
-import { Steps } from '../runs/steps.tsx';
+import { stepsOf } from '../runs/run-steps.ts';
 
 /** Limits the per-node remarks of a run on many nodes. */
 const REMARKS_MAX = 5;
@@ -195,5 +195,52 @@ function Actions({ run }: { readonly run: WholeRun }) {
       )}
       <ErrorMessage error={writes.error} />
     </>
+  );
+}
+
+interface StepsProps {
+  readonly run: WholeRun;
+  readonly zone: string;
+  readonly shown: string | undefined;
+  readonly onShow: (execution: string) => void;
+}
+
+/** A run may have thousands of executions. */
+const SHOWN_MAX = 50;
+
+/** A waterfall chart of a run's waits and attempts. */
+function Steps({ run, zone, shown, onShow }: StepsProps) {
+  const { executions } = run;
+  const nowMs = useNow(run.finished_at === null ? 250 : 60_000);
+  const steps = stepsOf(run, executions.slice(0, SHOWN_MAX), nowMs, zone);
+  const startMs = Math.min(...steps.map(({ fromMs }) => fromMs));
+  const allMs = Math.max(1, ...steps.map(({ toMs }) => toMs - startMs));
+  return (
+    <ol className="steps">
+      {steps.map((step) => (
+        <li key={step.name + (step.execution ?? step.before ?? '')}>
+          {step.execution === undefined || executions.length === 1 ? (
+            <span>{step.name}</span>
+          ) : (
+            <button type="button" aria-pressed={shown === step.execution} onClick={() => onShow(step.execution ?? '')}>
+              {step.name}
+            </button>
+          )}
+          <span
+            className="axis"
+            style={
+              { '--from': (step.fromMs - startMs) / allMs, '--to': (step.toMs - startMs) / allMs } as CSSProperties
+            }
+          >
+            <i className={step.kind} />
+            <small>
+              {step.took}
+              {step.how !== undefined && <span>, {step.how}</span>}
+            </small>
+          </span>
+        </li>
+      ))}
+      {executions.length > SHOWN_MAX && <li className="soft">and {executions.length - SHOWN_MAX} more</li>}
+    </ol>
   );
 }

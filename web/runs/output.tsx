@@ -1,13 +1,13 @@
 /** The output viewer. The list is virtualised, so that megabytes of output scroll smoothly. */
 import { useVirtualizer } from '@tanstack/react-virtual';
-import { useEffect, useMemo, useRef, useState } from 'react';
+import { type CSSProperties, useEffect, useMemo, useRef, useState } from 'react';
 import type { Execution } from '../../src/api/runs/schemas.ts';
 import { encodeSegment, fetchResponse, query } from '../api/client.ts';
 import { showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
 import { count } from '../format/text.ts';
-import { LogLine } from './log-line.tsx';
-import type { OutputSnapshot } from './output-buffer.ts';
+import { segmentsOf, type TextStyle } from './ansi.ts';
+import type { OutputLine, OutputSnapshot } from './output-buffer.ts';
 
 const LINE_PX = 21;
 /** Within this distance of the bottom, the view counts as scrolled to the end. */
@@ -161,4 +161,52 @@ async function download({ run, node_name: node }: Execution): Promise<void> {
   } catch {
     showToast('The download failed. Try again.');
   }
+}
+
+const ERROR_PATTERN = /\b(error|errors|fatal|failed|failure|exception|panic|timed out|denied|exit status [1-9])/i;
+/** Longer lines are truncated to keep the page responsive. */
+const SHOWN_MAX = 20_000;
+
+interface LogLineProps {
+  readonly line: OutputLine;
+  readonly hasFailed: boolean;
+  readonly isLinked: boolean;
+  readonly onLink: (number: number) => void;
+}
+
+/** One line of output, with its ANSI colours. */
+function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
+  const { number, raw, text, look, missingBytes } = line;
+  if (missingBytes !== undefined)
+    return (
+      <span className="gap">
+        {missingBytes.toLocaleString('en')} bytes omitted. The job’s keep_output sets how much output is retained.
+      </span>
+    );
+  const more = raw.length - SHOWN_MAX;
+  return (
+    <span className={`log-text${hasFailed && ERROR_PATTERN.test(text) ? ' wrong' : ''}${isLinked ? ' linked' : ''}`}>
+      <button type="button" tabIndex={-1} title="Link to this line" onClick={() => onLink(number)}>
+        {number}
+      </button>
+      <span>
+        {segmentsOf(raw.slice(0, SHOWN_MAX), look).pieces.map((piece, at) => (
+          // biome-ignore lint/suspicious/noArrayIndexKey: segments have no ID and no state.
+          <StyledSegment key={at} {...piece} />
+        ))}
+        {more > 0 && <i> … {more.toLocaleString('en')} more characters in the download</i>}
+      </span>
+    </span>
+  );
+}
+
+function StyledSegment({ text, look }: { readonly text: string; readonly look: TextStyle }) {
+  const { marks, color, background } = look;
+  if (marks.size === 0 && color === undefined && background === undefined) return text;
+  const style: CSSProperties = { ...(color && { color }), ...(background && { background }) };
+  return (
+    <span className={[...marks].join(' ')} style={style}>
+      {text}
+    </span>
+  );
 }

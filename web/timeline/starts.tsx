@@ -4,8 +4,8 @@ import { query } from '../api/client.ts';
 import { SLOW_POLL_MS, useApi } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
 import { duration, formatTime, formatTimeWithZone, useNow } from '../format/time.ts';
-import { queryRange, type SpanName, useSpan } from './span.ts';
 import { axisOf, useWidth } from './timeline.tsx';
+import { queryRange, type SpanName, useSpan } from './timeline-card.tsx';
 
 const HEIGHT = 92;
 /** Bars on each side of now. Narrow screens get fewer, so that they remain visible. */

@@ -1,4 +1,4 @@
-import { findEmailAddresses } from '../../jobs/fields/recipients.ts';
+import { findEmailAddresses } from '../../jobs/fields/notify.ts';
 import { VARIABLE_NAME } from '../../jobs/values/variables.ts';
 import type { Variable } from './crontab-lines.ts';
 

@@ -12,7 +12,7 @@ import { LeaderlessFailover } from '../../cluster/nats/leaderless-failover.ts';
 import type { NatsConnection } from '../../cluster/nats/nats-connection.ts';
 import { openNatsDiscovery } from '../../cluster/nats/nats-discovery.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
-import { PeerBoots } from '../../cluster/transport/peer-boots.ts';
+import { PeerBoots } from '../../cluster/transport/replay-guard.ts';
 import { type NatsAccess, openWorkConnection } from '../../node/nats-connections.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import type { Disk } from '../../store/disk.ts';

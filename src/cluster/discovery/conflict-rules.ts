@@ -4,9 +4,8 @@
  */
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Identity } from '../identity.ts';
-import type { Stage } from './announcement.ts';
+import { isSuccessor, type Stage } from './announcement.ts';
 import type { Peer } from './peers.ts';
-import { isSuccessor } from './successor.ts';
 
 /** The local incarnation, as other nodes see it. */
 export interface LocalIncarnation {

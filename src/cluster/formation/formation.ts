@@ -11,11 +11,11 @@
 import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError, unreachable } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
+import { isSuccessor } from '../discovery/announcement.ts';
 import { openBootHistory } from '../discovery/boot-history.ts';
 import { checkStart } from '../discovery/conflict-rules.ts';
 import type { Discovery } from '../discovery/discovery.ts';
 import { Presence } from '../discovery/presence.ts';
-import { isSuccessor } from '../discovery/successor.ts';
 import { FORMER_MAX, type Identity, type IdentityFiles, joinCluster, saveIdentity, savePromise } from '../identity.ts';
 import {
   bootstrappingServers,

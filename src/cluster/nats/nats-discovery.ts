@@ -6,7 +6,7 @@ import {
   encodeDiscoveryMessage,
   type LocalParticipant,
 } from '../discovery/discovery.ts';
-import { createRejectionReporter, type RejectedFramesOptions } from '../transport/rejected-frames.ts';
+import { createRejectionReporter, type RejectedFramesOptions } from '../transport/frame-codec.ts';
 import type { NatsConnection } from './nats-connection.ts';
 import { Subjects } from './nats-transport.ts';
 

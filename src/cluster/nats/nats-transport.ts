@@ -7,9 +7,8 @@ import { createInbox, type Msg } from 'nats';
 import { lruSet } from '../../base/lru-map.ts';
 import type { Participant } from '../discovery/discovery.ts';
 import { type Addressee, NULL_ID, type Thread } from '../transport/envelope.ts';
-import { FrameCodec } from '../transport/frame-codec.ts';
-import { PeerBoots } from '../transport/peer-boots.ts';
-import { createRejectionReporter, type RejectedFramesOptions } from '../transport/rejected-frames.ts';
+import { createRejectionReporter, FrameCodec, type RejectedFramesOptions } from '../transport/frame-codec.ts';
+import { PeerBoots } from '../transport/replay-guard.ts';
 import type { Arrival, Channel, Transport } from '../transport/transport.ts';
 import type { NatsConnection } from './nats-connection.ts';
 

@@ -2,7 +2,6 @@
 
 import { HAPPENINGS, type Happening } from '../happening.ts';
 import { count, duration, type FieldType, names, objectOf, orNumericString, words } from '../values/field-types.ts';
-import { parseRecipients } from './recipients.ts';
 
 export interface Notify {
   /** Default: problems and recoveries. */
@@ -38,3 +37,21 @@ export const notify: FieldType<Notify> = {
   write: ({ slowerThanMs, ...rest }) =>
     parts.write({ ...rest, ...(slowerThanMs === undefined ? {} : { slower_than: slowerThanMs }) }),
 };
+
+/** `ops; Ann <ann@example.org>, "Doe, Jane" <jane@example.org>` yields `ops` and the two bare addresses. */
+export function parseRecipients(text: string): readonly string[] {
+  return withoutQuoted(text)
+    .split(/[,;]/)
+    .flatMap((part) => {
+      const addresses = findEmailAddresses(part);
+      return addresses.length > 0 || part.trim() === '' ? addresses : [part.trim()];
+    });
+}
+
+export function findEmailAddresses(text: string): readonly string[] {
+  return withoutQuoted(text).match(/[^\s<>,;:"()]+@[^\s<>,;:"()]+/g) ?? [];
+}
+
+function withoutQuoted(text: string): string {
+  return text.replace(/"[^"]*"/g, ' ');
+}

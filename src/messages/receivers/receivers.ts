@@ -1,12 +1,49 @@
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
 import { text } from '../../jobs/options/option.ts';
-import { REQUEST_OPTIONS } from '../../jobs/options/templates.ts';
-import { renderEvent } from '../render.ts';
+import { REQUEST_OPTIONS, urlTemplate } from '../../jobs/options/templates.ts';
+import { type RenderedNotification, renderEvent } from '../render.ts';
 import { PROBLEM_EVENTS } from '../subscriptions.ts';
 import { signedPost } from '../webhook-signature.ts';
 import { CRONITOR, HEALTHCHECKS } from './heartbeat-monitors.ts';
 import { type ReceiverKind, receiverKind } from './receiver.ts';
-import { SLACK } from './slack.ts';
+
+/** Slack splits longer messages, even inside a code block. Discord rejects them. */
+const CHARACTERS_MAX = { slack: 4_000, discord: 2_000 };
+
+const SLACK = receiverKind({
+  does: 'posts to Slack, or to a Slack-compatible service such as Mattermost, Rocket.Chat or Discord (`/slack`)',
+  readers: 'people',
+  happenings: PROBLEM_EVENTS,
+  options: { url: urlTemplate({ meaning: 'the URL of the incoming webhook' }) },
+  async send({ url }, rendered, { post }, signal) {
+    const address = url(rendered.variables);
+    const charactersMax = CHARACTERS_MAX[/(^|\.)discord(app)?\.com$/.test(address.hostname) ? 'discord' : 'slack'];
+    const body = JSON.stringify({ text: slackText(rendered, charactersMax) });
+    await post({ method: 'POST', url: address, headers: [['Content-Type', 'application/json']], body }, signal);
+  },
+});
+
+function slackText({ title, facts, output, variables }: RenderedNotification, charactersMax: number): string {
+  const lines = facts.map(([name, value]) => `${name}: ${asText(value)}`);
+  const head = [`*<${variables.Link}|${asText(title)}>*`, ...lines].join('\n');
+  if (output === '') return head;
+  const [open, close] = ['\n```\n', '\n```'];
+  // A fence inside the output would end the block.
+  const shown = escapeMarkup(output.replaceAll('```', "'''"));
+  const excess = head.length + open.length + shown.length + close.length - charactersMax;
+  // Truncation may have split an entity such as `&amp;`.
+  const end = excess > 0 ? shown.slice(excess).replace(/^[a-z]{0,3};/, '') : shown;
+  return `${head}${open}${end}${close}`;
+}
+
+/** Escapes markup and defuses mentions such as `@all`. */
+function asText(text: string): string {
+  return escapeMarkup(text).replace(/@(?=all|channel|here|everyone)/gi, '@\u200b');
+}
+
+function escapeMarkup(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+}
 
 const NATS_EVENT = receiverKind({
   does: 'publishes the event as JSON on `carillon.<cluster>.events.job.<happening>`',

@@ -1,7 +1,8 @@
 /** Parses one field of a cron expression into numbers and relative days (such as the last day of the month). */
+
+import { crc32Of, mix32 } from '../../../base/hash.ts';
 import { WEEKDAYS } from '../time/civil-date.ts';
 import type { RelativeDay } from './cron.ts';
-import { dkronHashedValue, hashedValue } from './hashed-values.ts';
 
 export interface CronField {
   readonly name: string;
@@ -199,3 +200,27 @@ export function distinctDays(days: readonly RelativeDay[]): readonly RelativeDay
   }
   return ordered;
 }
+
+// Values derived from the job name keep jobs with the same schedule from all starting at once. These hashes must never
+// change: the times of stored jobs depend on them.
+
+/** For Jenkins' `H` and cron's `0~59` (random in cron). Returns 0 to `count` - 1. The seconds field has index 0. */
+export function hashedValue(name: string, fieldIndex: number, count: number): number {
+  return mix32(crc32Of(`${fieldIndex} ${name}`)) % count;
+}
+
+/** For Dkron's `~`: based on the sum of the name's code points. */
+function dkronHashedValue(name: string, fieldIndex: number): number {
+  const sum = [...name].reduce((total, character) => total + (character.codePointAt(0) ?? 0), 0);
+  const [count, first] = DKRON_RANGES[fieldIndex] ?? [60, 0];
+  return first + (sum % count);
+}
+
+const DKRON_RANGES: readonly (readonly [count: number, first: number])[] = [
+  [60, 0],
+  [60, 0],
+  [24, 0],
+  [28, 1],
+  [12, 1],
+  [7, 0],
+];

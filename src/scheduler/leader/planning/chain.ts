@@ -1,6 +1,6 @@
 /** Plans the next links of a job's cursor chain on the leader. `apply` never evaluates schedules itself. */
 
-import { dailyCronAt } from '../../../jobs/fields/deadlines.ts';
+import { dailyCronAt } from '../../../jobs/fields/run-fields.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
 import {
@@ -11,7 +11,7 @@ import {
   type PlannedFire,
   planFires,
 } from '../../../jobs/schedule/catch-up.ts';
-import { hashedValue } from '../../../jobs/schedule/cron/hashed-values.ts';
+import { hashedValue } from '../../../jobs/schedule/cron/parse-field.ts';
 import { dayStartOf, nextInstant } from '../../../jobs/schedule/next.ts';
 import { parseSchedule } from '../../../jobs/schedule/schedule.ts';
 import { statusRow } from '../../state/core/apply-context.ts';
