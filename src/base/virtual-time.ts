@@ -4,7 +4,6 @@ import { Heap } from './heap.ts';
 /** Cancelled timers stay in the heap until they exceed both this number and the live timers. Then it is compacted. */
 const CANCELLED_MAX = 1024;
 
-/** Allows a group of timers to be cancelled at once. */
 export interface TimerOwner {
   isDropped: boolean;
 }

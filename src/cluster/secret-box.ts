@@ -37,7 +37,6 @@ export class SecretBox {
     }
   }
 
-  /** Whether the value was encrypted with the first key. */
   isCurrent(sealed: string): boolean {
     return this.#first.id.equals(idIn(Buffer.from(sealed, 'base64')));
   }
@@ -53,7 +52,6 @@ export class SecretBox {
 }
 
 interface Derived {
-  /** Identifies the key that encrypted a value. */
   readonly id: Buffer;
   readonly seal: Buffer;
   readonly fingerprint: Buffer;

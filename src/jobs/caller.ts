@@ -12,7 +12,6 @@ export interface Caller {
   readonly name?: string;
   /** The client's NATS account, if NATS reports it. */
   readonly account?: string;
-  /** The remote address of the connection. */
   readonly address?: string;
   /** Unverified client address forwarded by the proxy at `address`. */
   readonly behind?: string;

@@ -44,13 +44,11 @@ export interface Finish {
   readonly retryInMs?: RetryHint;
   /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
   readonly outputTail: string;
-  /** The total size of the output. */
   readonly outputBytes: number;
   /** The number of trailing bytes sent to the output store; 0 if `outputTail` is the whole output. */
   readonly storedBytes: number;
 }
 
-/** Default values for an execution whose details are unknown. */
 export const UNKNOWN_FINISH = {
   reason: '',
   startedAtMs: null,

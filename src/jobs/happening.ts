@@ -1,4 +1,3 @@
-/** The event types that a job's notifications can report. */
 export const HAPPENINGS = {
   started: 'a run started',
   succeeded: 'a run succeeded',

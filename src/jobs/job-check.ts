@@ -28,7 +28,6 @@ import { shortDuration } from './values/field-types.ts';
 import { formatSize } from './values/size.ts';
 
 export interface JobCheckContext extends TimingContext {
-  /** The executors available in this cluster. */
   readonly executors: readonly string[];
   /** Custom executors whose manifests are known. Default: none. */
   readonly programs?: ReadonlyMap<string, ExecutorKind>;

@@ -24,7 +24,6 @@ const COMMAND = field({
 });
 
 const { name, schedule, ...others } = JOB_FIELDS;
-/** All fields of a job document, in display order. */
 export const DOCUMENT_FIELDS = [
   name,
   schedule,
@@ -46,7 +45,6 @@ type All<Union> = (Union extends unknown ? (one: Union) => void : never) extends
   ? Each
   : never;
 
-/** A job in its JSON representation. */
 export type JobDocument = All<Written<Fields[keyof Fields]>>;
 
 export const JOB_DEFAULTS = Object.fromEntries(

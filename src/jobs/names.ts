@@ -64,6 +64,5 @@ const RANGES = [
   '3et+wyn x+3dp 3+4gd 3+5rk g+h9 1wj+f1 15v+3t6 6+6jt',
 ].join(' ');
 
-/** The syntax of token names and secret names. */
 export const RECORD_NAME_PATTERN = '[A-Za-z0-9][A-Za-z0-9_.-]{0,62}';
 export const RECORD_NAME_SYNTAX = 'letters, digits, _, - and . after a letter or digit; at most 63';

@@ -13,15 +13,11 @@ export interface JobTriggers {
   readonly isScheduled: boolean;
   /** The jobs that trigger this one when they finish, or that its scheduled runs wait for. */
   readonly parents: readonly string[];
-  /** The outcome required of each parent. */
   readonly ends: readonly ParentOutcome[];
-  /** Whether any one parent is enough, rather than all. */
   readonly isOneEnough: boolean;
   /** Empty if the job has no webhook. */
   readonly webhookSecret: string;
-  /** NATS subjects whose messages trigger the job. */
   readonly subjects: readonly string[];
-  /** Whether the job runs on a node when that node's machine boots. */
   readonly isOnBoot: boolean;
 }
 type ScheduleAndParents = Omit<JobTriggers, 'webhookSecret' | 'subjects' | 'isOnBoot'>;

@@ -26,7 +26,6 @@ export interface JobNotification {
     readonly owner: string;
     readonly ownerEmail: string;
     readonly labels: Readonly<Record<string, string>>;
-    /** The time zone in which times are shown. */
     readonly zone: string;
     readonly nextMs: number | null;
     /** The job's `notify` field, if any. It applies in addition to the servers' rules. */
@@ -86,7 +85,6 @@ export interface OutputDue {
   readonly scheduledAtMs: number | null;
   /** Starts at 1. */
   readonly attempt: number;
-  /** The node's name. */
   readonly node: string;
   readonly startedMs: number | null;
   readonly finishedMs: number;
@@ -100,13 +98,11 @@ export interface OutputDue {
   readonly processors: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
-/** What a notifier needs from its server. */
 export interface NotifierTools {
   /** Fetches an execution's full stored output from any server. Returns undefined if only the tail exists. */
   readonly outputOf: (execution: string) => Promise<Uint8Array | undefined>;
 }
 
-/** Why a notification did not reach a receiver. */
 export interface DeliveryFailure {
   /** Human-readable, and free of secrets. */
   readonly error: string;

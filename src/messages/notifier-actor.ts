@@ -16,7 +16,6 @@ export type NotifierAnswer =
 
 export type NotifierRef = ActorRef<NotifierMessage, NotifierAnswer>;
 
-/** A notifier that sends nothing. */
 export const NOOP_NOTIFIER: Notifier = {
   onSubscriptions: (listener) => listener([]),
   send: () => Promise.resolve([]),

@@ -1,12 +1,9 @@
-/** Sanitises user-supplied text and job output for notifications. */
-
 /** ANSI escape sequences, such as colours. A newline or tab before a bracket does not start one. */
 const ANSI_ESCAPE = /(?![\n\r\t])\p{Cc}\[[0-9;?]*[ -/]*[@-~]/gu;
 const CONTROL = /(?![\n\t])\p{Cc}/gu;
 /** Text that a progress bar has overwritten with a carriage return. */
 const OVERWRITTEN = /^.*\r(?!$)/gm;
 
-/** Replaces line breaks and control characters with spaces. */
 export function oneLine(text: string): string {
   return text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ').trim();
 }

@@ -84,7 +84,6 @@ export function renderNotification(message: JobNotification, sender: RenderConte
   return { message, title, facts, output, variables };
 }
 
-/** Renders the plain-text body of an email. */
 export function renderPlainText({ title, facts, output, variables }: RenderedNotification): string {
   const width = Math.max(...facts.map(([name]) => name.length)) + 3;
   const lines = facts.map(([name, value]) => `${`${name}:`.padEnd(width)}${value}`);

@@ -19,7 +19,6 @@ export interface Rule {
   readonly to: readonly string[];
 }
 
-/** The properties of a receiver that routing needs. */
 export interface ReceiverDefaults {
   readonly readers: Audience;
   /** The default event types, for rules without `on`. */

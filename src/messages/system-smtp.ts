@@ -30,7 +30,6 @@ export interface Mail {
 
 export type SendMail = (server: MailServer, mail: Mail, signal: AbortSignal) => Promise<void>;
 
-/** The subset of nodemailer that is used here. */
 interface Nodemailer {
   createTransport(options: object): { sendMail(mail: object): Promise<unknown> };
 }

@@ -4,7 +4,6 @@ import type { Variables } from '../jobs/options/templates.ts';
 import { writeInstantIn } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 
-/** The sending server. */
 export interface Sender {
   readonly nodeName: string;
   /** Has no trailing slash. */

@@ -1,4 +1,3 @@
-/** Types and predicates derived from the API's response types. */
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
 import type { Job, ScoreLine } from '../../src/api/job-schemas.ts';
 import type { Failures, Run } from '../../src/api/runs/schemas.ts';

@@ -12,7 +12,6 @@ const RETRY_MS_MAX = 60_000;
 
 let isOpen = false;
 
-/** Whether the event stream is connected. */
 export function hasEvents(): boolean {
   return isOpen;
 }

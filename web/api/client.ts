@@ -5,7 +5,6 @@ import { isUnexpired, keyOf, markAnswered } from './idempotency-keys.ts';
 import { ROOT } from './root.ts';
 import { storedToken } from './token-store.ts';
 
-/** An error response from the server. */
 export class ApiError extends Error {
   readonly status: number;
   readonly faults: readonly FieldError[];

@@ -10,7 +10,6 @@ export interface Permissions {
   /** Undefined while loading. */
   readonly caller: Whoami | undefined;
   readonly may: (act: UiOperation) => boolean;
-  /** Whether the token is scoped to a subset of jobs. */
   readonly isLimited: boolean;
 }
 

@@ -115,8 +115,7 @@ export const client: QueryClient = new QueryClient({
 });
 
 export function startEvents(): void {
-  followEvents(reloadChanged,    () => void client.refetchQueries({ type: 'active' }),
-  );
+  followEvents(reloadChanged, () => void client.refetchQueries({ type: 'active' }));
   // The event stream may stay open while offline, and the next poll may be a long way off.
   addEventListener('offline', () => void client.invalidateQueries({ queryKey: [PROBE_PATH] }));
   // Do not leave one user's data for the next.
@@ -222,7 +221,6 @@ export interface WriteRequest<Body = unknown> {
   readonly untilDone?: (answer: Body) => Promise<void>;
 }
 
-/** The response to a request to run a job. */
 export interface Started {
   readonly run?: { readonly id: string };
 }

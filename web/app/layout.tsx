@@ -199,7 +199,6 @@ class ErrorBoundary extends Component<{ readonly children: ReactNode }, State> {
   }
 }
 
-/** The sign-in form. */
 function TokenForm({ refusal }: { readonly refusal: ApiError }) {
   const [text, setText] = useState('');
   const token = tokenIn(text);

@@ -53,7 +53,6 @@ export function EmptyState({ title, children }: { readonly title: string; readon
   );
 }
 
-/** Shows the error of a failed request, if any. */
 export function ErrorMessage({ error }: { readonly error: unknown }) {
   if (error === null || error === undefined) return null;
   const text = error instanceof ApiError ? error.message : 'The server did not respond. Try again in a moment.';

@@ -4,7 +4,6 @@ import { type ReactNode, useEffect, useRef } from 'react';
 interface DialogProps {
   readonly title: string;
   readonly yes: string;
-  /** Styles the action as destructive. */
   readonly isDestructive?: boolean;
   readonly isReady?: boolean;
   readonly onYes: () => void;

@@ -59,7 +59,6 @@ export function StatusIcon({ kind }: { readonly kind: Status }) {
   );
 }
 
-/** A status icon with its label. */
 export function StatusLabel({ kind, children }: { readonly kind: Status; readonly children?: ReactNode }) {
   return (
     <span className="state">

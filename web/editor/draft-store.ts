@@ -3,7 +3,6 @@
 import { parseExactly } from '../format/exact-json.ts';
 import type { Document } from '../format/job-document.ts';
 
-/** The version that an edit is based on. */
 export interface BaseVersion {
   readonly document: Document;
   /** The job's `modified_index`, or null if the job does not exist. */

@@ -42,7 +42,6 @@ const MAIN_FIELDS = [
 const SHELL_FIELDS = ['env', 'pipefail', 'processes', 'background'];
 const EXECUTOR_FIELDS = ['command', 'executor', 'executor_config'];
 
-/** Returns the remaining job fields, in reference order. */
 export function otherFields(document: Document): readonly Field[] {
   const placed = [...MAIN_FIELDS, ...EXECUTOR_FIELDS, ...(executorOf(document) === 'shell' ? SHELL_FIELDS : [])];
   return DOCUMENT_FIELDS.filter(({ json }) => !placed.includes(json));

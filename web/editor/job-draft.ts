@@ -8,7 +8,6 @@ import { type BaseVersion, dropDraft, loadDraft, type StoredDraft, storeDraft } 
 export interface JobDraft {
   readonly text: string;
   readonly draft: Draft;
-  /** The last successfully parsed document. */
   readonly document: Document;
   readonly base: BaseVersion;
   readonly isChanged: boolean;

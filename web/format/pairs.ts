@@ -17,7 +17,6 @@ export const BY_COMMA: PairsStyle = {
   ends: ',;\\n',
   allowed: 'name=value pairs separated by commas; quote values that contain a comma',
 };
-/** One pair per line, so values may contain commas. */
 export const BY_LINE: PairsStyle = { ends: '\\n', allowed: 'NAME=value, one per line' };
 
 export function readPairs(text: string, style: PairsStyle): PairsRead {

@@ -1,4 +1,3 @@
-/** Text formatting helpers. */
 import type { Job, Preview } from '../../src/api/job-schemas.ts';
 import { duration, formatTimeWithZone } from './time.ts';
 

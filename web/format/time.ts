@@ -13,7 +13,6 @@ export function useZone(ofJob?: string): string {
   return choice === 'job' && ofJob !== undefined && ofJob !== '' ? ofJob : LOCAL_ZONE;
 }
 
-/** Returns the current time and re-renders at the given interval. */
 export function useNow(everyMs = 1_000): number {
   const [nowMs, setNowMs] = useState(Date.now);
   useEffect(() => {
@@ -23,7 +22,6 @@ export function useNow(everyMs = 1_000): number {
   return nowMs;
 }
 
-/** Debounces a value. */
 export function useDebounced<Value>(value: Value, afterMs = 250): Value {
   const [settled, setSettled] = useState(value);
   useEffect(() => {
@@ -65,7 +63,6 @@ export function formatTime(at: string | number, zone: string, precision: Precisi
   return day === dayOf(Date.now(), zone) ? text : `${day}, ${text}`;
 }
 
-/** Whether the zone has the same UTC offset as the browser. */
 export function isLocalOffset(zone: string, atMs = Date.now()): boolean {
   return isSameOffset(atMs, zone, LOCAL_ZONE);
 }

@@ -84,7 +84,6 @@ export function pauseJob(fields: { readonly reason: string; readonly until: stri
   };
 }
 
-/** Returns the reason why the job's schedule is suspended, if it is. */
 export function suspensionOf(job: Job): string | undefined {
   if (job.disabled) return 'it is disabled';
   if (!isPaused(job)) return undefined;

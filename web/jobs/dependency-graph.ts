@@ -12,7 +12,6 @@ export interface GraphNode {
 
 export interface DependencyGraph {
   readonly names: readonly string[];
-  /** The number of known jobs that were omitted. */
   readonly more: number;
 }
 

@@ -7,7 +7,6 @@ import { useApi } from '../api/queries.ts';
 
 export const EXEC_JOB = '_exec';
 
-/** Returns the name to display. */
 export function displayNameOf(job: string): string {
   return job === EXEC_JOB ? 'carillon exec' : job;
 }

@@ -11,7 +11,6 @@ interface PauseDialogProps {
   readonly zone?: string;
   readonly onPause: (fields: { readonly reason: string; readonly until: string }) => void;
   readonly onNo: () => void;
-  /** The list of affected jobs. */
   readonly children?: ReactNode;
 }
 

@@ -41,7 +41,6 @@ export function AttentionCard(props: {
   /** The oldest run of each long-queued job. */
   readonly waiting: readonly ListedRun[];
   readonly cluster: Cluster | undefined;
-  /** The period selector. */
   readonly since: ReactNode;
 }) {
   const { since, error, ...shown } = props;
@@ -269,7 +268,6 @@ function AttentionItem(props: {
   readonly kind: 'bad' | 'missed' | 'late';
   readonly title: ReactNode;
   readonly why: string;
-  /** The last line of output. */
   readonly line?: string;
   readonly action: ReactNode;
   readonly children?: ReactNode;

@@ -50,7 +50,6 @@ export function countUnreachable({ servers }: Cluster): number {
   return servers.filter(({ alive }) => alive === false).length;
 }
 
-/** Returns the cluster problem that needs attention, if any. */
 export function clusterProblem(cluster: Cluster): { readonly title: string; readonly why: string } | undefined {
   const unreachable = cluster.servers.filter(({ alive }) => alive === false).map(({ name }) => name);
   if (cluster.leader === null)

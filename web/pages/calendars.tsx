@@ -107,7 +107,6 @@ interface CalendarEditorProps {
   readonly closed: readonly string[];
   readonly isReady: boolean;
   readonly onDone: () => void;
-  /** Additional buttons next to Save. */
   readonly children: ReactNode;
 }
 

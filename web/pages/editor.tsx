@@ -229,7 +229,6 @@ interface JsonCardProps {
   readonly text: string;
   readonly isReadOnly: boolean;
   readonly onText: (text: string) => void;
-  /** The parse error, if any. */
   readonly problem: string | undefined;
   readonly faults: readonly FieldError[];
   readonly warnings: readonly string[];

@@ -101,7 +101,6 @@ interface ScheduleSummaryProps {
   readonly delayed: ListedRun | undefined;
 }
 
-/** Describes the schedule and lists the next run times. */
 function ScheduleSummary({ job, preview, delayed }: ScheduleSummaryProps) {
   const zone = useZone(job.zone);
   if (preview === undefined) return <p>&nbsp;</p>;
@@ -205,7 +204,6 @@ function Durations({ runs }: { readonly runs: readonly ListedRun[] }) {
   );
 }
 
-/** Summarises what a job runs and how, and shows its full definition. */
 function JobSummary({ job }: { readonly job: Job }) {
   const { executor, executor_config: config } = job;
   return (

@@ -22,7 +22,6 @@ import { StartsCard } from '../timeline/starts.tsx';
 import { TimelineCard, useTimelineRows } from '../timeline/timeline-card.tsx';
 
 const LINES_MAX = 12;
-/** How often the jobs in the timeline are reselected. */
 const RESELECT_MS = 60_000;
 const SPAN = '1h';
 
@@ -144,7 +143,6 @@ function Actions({ isPaused: isHeld }: { readonly isPaused: boolean }) {
 }
 
 const DAY_MS = 86_400_000;
-/** The option that shows the custom time input. */
 const CUSTOM = 'own';
 
 interface SinceChoiceProps {

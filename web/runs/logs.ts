@@ -46,7 +46,6 @@ export function useLogs(run: string, node?: string): ReadonlyMap<string, OutputS
   return shown;
 }
 
-/** The position to resume from. */
 interface Cursor {
   readonly node: string | undefined;
   from: string;

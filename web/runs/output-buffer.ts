@@ -26,7 +26,6 @@ const LINE_MAX = 1_000_000;
 
 export class OutputBuffer {
   #lines: OutputLine[] = [];
-  /** The unterminated last line. */
   #partial = '';
   #style = PLAIN;
   #count = 0;

@@ -174,7 +174,6 @@ interface LogLineProps {
   readonly onLink: (number: number) => void;
 }
 
-/** One line of output, with its ANSI colours. */
 function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
   const { number, raw, text, look, missingBytes } = line;
   if (missingBytes !== undefined)

@@ -15,7 +15,6 @@ interface TimelineProps {
   readonly toMs: number;
   readonly nowMs: number;
   readonly zone: string;
-  /** Whether to label the rows with job names. */
   readonly isNamed?: boolean;
   /** Each job's next run time, or `PAUSED`, for rows with no upcoming marker in range. */
   readonly nexts?: ReadonlyMap<string, string>;

@@ -37,7 +37,6 @@ export const bool = (description?: string): Shape<boolean> => shape({ type: 'boo
 /** RFC 3339 in UTC. */
 export const time = (description?: string): Shape<string> =>
   shape({ type: 'string', format: 'date-time' }, description);
-/** Any JSON. */
 export const anything = (description?: string): Shape<unknown> => shape({}, description);
 
 export function word<const Word extends string>(words: readonly Word[], description?: string): Shape<Word> {
@@ -48,7 +47,6 @@ export function listOf<Value>({ schema }: Shape<Value>, description?: string): S
   return shape({ type: 'array', items: schema }, description);
 }
 
-/** An object with arbitrary keys. */
 export function mapOf<Value>({ schema }: Shape<Value>, description?: string): Shape<Readonly<Record<string, Value>>> {
   return shape({ type: 'object', additionalProperties: schema }, description);
 }
@@ -62,7 +60,6 @@ export function optional<Value>({ schema }: Shape<Value>): Shape<Value> & { read
   return { schema, isOptional: true };
 }
 
-/** Returns the same shape with a different description. */
 export function as<Value>({ schema }: Shape<Value>, description: string): Shape<Value> {
   return shape(schema, description);
 }

@@ -1,7 +1,6 @@
 import type { Clock } from '../clock.ts';
 import type { Log } from '../telemetry.ts';
 
-/** The interval between warnings. */
 export const SLOW_MS = 10_000;
 
 /**

@@ -1,6 +1,5 @@
 import { percentDecoded } from './percent-decode.ts';
 
-/** The addresses and credentials in a NATS URL. */
 export interface NatsUrl {
   /** `host:port` of each server. */
   readonly servers: readonly string[];

@@ -35,7 +35,6 @@ export async function untilNoNativeWork(): Promise<void> {
   }
 }
 
-/** Exits the process once pending native calls have finished. */
 export function exitWithCode(code: number): void {
   isExiting = true;
   void untilNoNativeWork().then(() => process.exit(code));

@@ -88,7 +88,6 @@ export class MaskStream {
     return this.#pass(Buffer.concat([this.#buffered, bytes]), false);
   }
 
-  /** Flushes the buffered bytes. */
   end(): Uint8Array {
     return this.#pass(this.#buffered, true);
   }

@@ -7,7 +7,6 @@ import type { Identity } from '../identity.ts';
 import { isSuccessor, type Stage } from './announcement.ts';
 import type { Peer } from './peers.ts';
 
-/** The local incarnation, as other nodes see it. */
 export interface LocalIncarnation {
   readonly identity: Identity;
   readonly isServer: boolean;

@@ -39,7 +39,6 @@ export interface Discovery {
   close(): Promise<void>;
 }
 
-/** The local node in its current boot. */
 export interface LocalParticipant extends Participant {
   readonly boot: number;
   /** The cluster key. If empty, only unsigned messages are accepted. */

@@ -38,7 +38,6 @@ export interface FormationView {
   readonly expect: number | null;
   /** Absent if no join addresses are configured. */
   readonly meeting?: JoinProbe;
-  /** The data directory, for use in messages. */
   readonly directory: string;
   /** Peers heard within `RECENT_PEER_MS`. */
   readonly peers: readonly Peer[];

@@ -58,7 +58,6 @@ export interface FormationOptions {
   readonly mint: () => string;
   /** Called repeatedly with what the node is waiting for. `isAlone`: no member of a cluster is reachable. */
   readonly onWaiting?: (reason: string, isAlone: boolean) => void;
-  /** Aborts the wait. */
   readonly signal: AbortSignal;
   /** Called once if the process must stop after start-up, because a newer incarnation runs or the disk failed. */
   readonly onMustStop: (error: unknown) => void;
@@ -273,7 +272,6 @@ function once(run: (error: unknown) => void): (error: unknown) => void {
   };
 }
 
-/** Measures how long a value has been unchanged. */
 class StabilityTimer {
   #key: string | undefined;
   #sinceMs = 0;
@@ -287,7 +285,6 @@ class StabilityTimer {
   }
 }
 
-/** Logs what the node is waiting for, at a limited rate. */
 class WaitLogger {
   readonly #log: Log;
   readonly #clock: Clock;

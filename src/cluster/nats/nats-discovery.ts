@@ -17,7 +17,6 @@ export interface NatsDiscoveryOptions extends RejectedFramesOptions {
   readonly connection: NatsConnection;
 }
 
-/** The discovery port over NATS. */
 export function openNatsDiscovery(options: NatsDiscoveryOptions): Discovery {
   const { speaker, clusterName, connection } = options;
   const subjects = new Subjects(clusterName);

@@ -177,7 +177,6 @@ export class Subjects {
     return channel === 'raft' ? `${this.#prefix}.raft.0.${to}` : `${this.#prefix}.${channel}.${to}`;
   }
 
-  /** The subject on which a node publishes its discovery messages. */
   discoverySubjectOf({ nodeId, name, isServer }: Participant): string {
     const discovery = `${this.#prefix}.alive`;
     return isServer ? discovery : `${discovery}.${name}.${nodeId}`;

@@ -35,7 +35,6 @@ export class SendWindow {
     this.#marked = 0;
   }
 
-  /** Call for each new connection. */
   reset(): void {
     this.#marked = 0;
     this.#unmarked = 0;

@@ -16,7 +16,6 @@ import type { Channel } from './transport.ts';
  */
 export interface Envelope {
   readonly channel: Channel;
-  /** The sending thread. */
   readonly thread: Thread;
   /** Raft group, 0 to 65,535. */
   readonly group: number;
@@ -72,7 +71,6 @@ export type Decoded =
 /** The null ID. Node and cluster IDs are 16 bytes, written as 32 lower-case hex characters. */
 export const NULL_ID = '0'.repeat(32);
 
-/** Size of the header and trailer. */
 export const ENVELOPE_BYTES = 68 + 20;
 
 export function isId(text: string): boolean {

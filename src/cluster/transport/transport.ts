@@ -29,7 +29,6 @@ export interface Transport {
   recordBoot(nodeId: string, boot: number): void;
   /** Sends to every subscribed node of the cluster, including the sender. */
   broadcast(channel: 'leader', body: Uint8Array): void;
-  /** Sets the one listener for all channels. */
   onArrival(listener: (arrival: Arrival) => void): void;
   /**
    * Sets the one listener for hints that a node is no longer subscribed and has probably died. Hints follow only frames

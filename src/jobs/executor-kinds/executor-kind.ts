@@ -20,7 +20,6 @@ export interface ExecutorKind<Table extends OptionTable = OptionTable> {
   readonly hasMemoryLimit: boolean;
   /** Additional npm packages that must be installed on the node. */
   readonly needs?: readonly string[];
-  /** The executor for which this one is an alias. */
   readonly sameAs?: string;
   /** Validation that involves several options. */
   readonly check?: (values: never, reader: OptionReader) => void;

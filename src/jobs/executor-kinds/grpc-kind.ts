@@ -11,7 +11,6 @@ export interface GrpcTarget {
   readonly method: string;
 }
 
-/** Indexed by status code. */
 export const GRPC_CODES: readonly string[] = [
   ...['OK', 'CANCELLED', 'UNKNOWN', 'INVALID_ARGUMENT', 'DEADLINE_EXCEEDED', 'NOT_FOUND', 'ALREADY_EXISTS'],
   ...['PERMISSION_DENIED', 'RESOURCE_EXHAUSTED', 'FAILED_PRECONDITION', 'ABORTED', 'OUT_OF_RANGE', 'UNIMPLEMENTED'],
@@ -24,7 +23,6 @@ const METADATA =
 const CONNECTION_HEADERS =
   /^(connection|content-length|http2-settings|keep-alive|proxy-connection|transfer-encoding|upgrade)$/i;
 
-/** A placeholder for when validation fails. */
 const PLACEHOLDER_TARGET: GrpcTarget = { server: '', isTls: false, service: '', method: '' };
 
 export const GRPC = executorKind({

@@ -2,7 +2,6 @@ import { type NatsUrl, parseNatsUrl } from '../../base/net/nats-url.ts';
 import { choice, parsed, requiredOption, text } from '../options/option.ts';
 import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';
 
-/** A placeholder for when validation fails. */
 const PLACEHOLDER_URL: NatsUrl = { servers: [] };
 
 export const NATS = executorKind({

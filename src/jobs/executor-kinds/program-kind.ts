@@ -21,7 +21,6 @@ import { isJsonMap, type Json, type JsonMap } from '../values/field-types.ts';
 import type { ExecutorKind } from './executor-kind.ts';
 
 export interface ProgramManifest {
-  /** The program and its arguments. */
   readonly words: readonly [string, ...string[]];
   /** `user`, `user:group`, or '' for the node's own user. */
   readonly user: string;

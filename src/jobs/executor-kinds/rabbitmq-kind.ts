@@ -2,7 +2,6 @@ import { base64, booleanOption, count, type OptionValues, parsed, requiredOption
 import type { OptionReader } from '../options/option-reader.ts';
 import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';
 
-/** A placeholder for when validation fails. */
 const PLACEHOLDER_URL = new URL('amqp://localhost/');
 
 const options = {

@@ -1,4 +1,3 @@
-/** The definition of one job field. */
 import type { FieldType } from '../values/field-types.ts';
 
 export interface Field<Value, Default = Value, Name extends string = string, Written = unknown> {

@@ -44,7 +44,6 @@ export const succeedBy: FieldType<SucceedBy, string> = {
   write: (value) => (typeof value === 'string' ? value : durations.write(value)),
 };
 
-/** Returns a cron expression that fires daily at this time. */
 export function dailyCronAt(timeOfDay: string): string {
   const [hour, minute] = timeOfDay.split(':').map(Number);
   return `${minute} ${hour} * * *`;

@@ -52,7 +52,6 @@ function isSubject(text: string): boolean {
   return text.length <= LENGTH_MAX && /^[^\s.*>]+(\.([^\s.*>]+|\*))*(\.>)?$/.test(text.replace(/^[*>](?=\.|$)/, 'x'));
 }
 
-/** Whether any subject matches both patterns. */
 function subjectsOverlap(left: string, right: string): boolean {
   const [tokens, others] = [left.split('.'), right.split('.')];
   for (let index = 0; ; index += 1) {

@@ -129,7 +129,6 @@ function readPattern(reader: OptionReader): Pattern | null {
   return null;
 }
 
-/** A placeholder for when validation fails. */
 const PLACEHOLDER_URL = new URL('http://localhost/');
 const TOKEN = /^[A-Za-z0-9!#$%&'*+.^_`|~-]+$/;
 const METHOD_CHARACTERS_MAX = 20;

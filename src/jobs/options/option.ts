@@ -56,7 +56,6 @@ export function text(docs: OptionDocs): Option<string> {
   return { ...docs, type: 'string', read: (reader, name) => reader.text(name) };
 }
 
-/** Reports an error if the option is missing or blank. */
 export function requiredOption<Value>(option: Option<Value>): Option<Value> {
   return {
     ...option,

@@ -17,11 +17,9 @@ import { findMaskedPipeFailure, isShell, readShebang } from './shell-syntax.ts';
 import { splitWords } from './split-words.ts';
 
 export interface ShellOptions {
-  /** The program and its arguments. */
   readonly words: readonly [string, ...string[]];
   /** The interpreter from the command's shebang line, or null. Even with one, `words` passes the script to a shell. */
   readonly interpreter: readonly string[] | null;
-  /** The command fails if any stage of a pipeline fails. */
   readonly isPipefail: boolean;
   readonly environment: Variables;
   /** Empty for the node's working directory. */
@@ -29,7 +27,6 @@ export interface ShellOptions {
   readonly timeoutMs: number | null;
   /** For all its processes together. */
   readonly memoryBytesMax: number | null;
-  /** The maximum number of concurrent processes. */
   readonly processesMax: number;
   /** `user`, `user:group` or ''. */
   readonly user: string;

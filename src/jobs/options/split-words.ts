@@ -56,7 +56,6 @@ const WHITESPACE: ReadonlySet<string> = new Set([' ', '\t', '\n', '\r']);
 const OPERATORS: ReadonlySet<string> = new Set([';', '&', '|', '<', '>']);
 const ESCAPED_IN_QUOTES: ReadonlySet<string> = new Set(['"', '\\', '$', '`']);
 
-/** Quotes a word for a shell, if necessary. */
 export function shellQuote(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

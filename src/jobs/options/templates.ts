@@ -35,7 +35,6 @@ export function textTemplate(docs: OptionDocs): Option<Renderer | null> {
 }
 
 export interface Body {
-  /** The media type. */
   readonly type: string;
   readonly write: Renderer;
 }
@@ -71,7 +70,6 @@ export function urlTemplate(docs: OptionDocs): Option<(variables: Variables) => 
 const FORM = /^\s*[\w-]+=/;
 const TEMPLATE = 'a template';
 const ADDRESS = 'an address that begins with http:// or https://; variables are allowed after the host';
-/** A placeholder for when validation fails. */
 const PLACEHOLDER_URL = new URL('http://localhost/');
 
 /** The value is null if the option is unset. `parse` reports errors by throwing `invalid`. */

@@ -24,7 +24,6 @@ export interface LimitChange {
   readonly rate?: Rate | null;
 }
 
-/** Units by limit name. */
 export type Units = NonNullable<Job['limits']>;
 
 /** Deleted limits block nothing. `attempts` is the number of nodes that the run starts on, or 0 if not known yet. */

@@ -34,7 +34,6 @@ export function hasExecutor(node: HasExecutors, { executor, name }: Pick<Job, 'e
   return executorsOf(node).includes(executor === 'worker' ? workerExecutorName(name) : executor);
 }
 
-/** The executor name that a worker advertises for a job. */
 export function workerExecutorName(job: string): string {
   return `worker ${job}`;
 }

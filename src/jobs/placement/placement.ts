@@ -98,7 +98,6 @@ export function wantedTargets(
   return typeof targets === 'number' ? Math.min(count, targets) : count;
 }
 
-/** Whether the job runs on every matching node. */
 export function runsOnAllNodes(
   { tags, targets }: Pick<Job, 'tags' | 'targets'>,
   defaultTargets: number | 'all',
@@ -144,7 +143,6 @@ function selectorProblem(values: readonly string[], isNot: boolean): string | nu
 export type Placement =
   /** One distinct node per target, those with the most free slots first. */
   | { readonly type: 'placed'; readonly nodes: readonly string[] }
-  /** No live node matches. */
   | { readonly type: 'no-target' }
   /** Enough nodes match, but too few have a free slot. */
   | { readonly type: 'no-slot' }

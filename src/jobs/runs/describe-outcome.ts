@@ -21,7 +21,6 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   shed: 'too many runs were waiting already, or the disks were nearly full',
 };
 
-/** What a pending run can be waiting for. */
 export const BLOCKERS = [
   ...(['paused', 'disabled', 'blackout', 'quarantined', 'parents', 'overlap'] as const),
   ...(['limit', 'rate', 'executor', 'node', 'slot'] as const),

@@ -7,7 +7,6 @@ export const ENQUEUE_DELAY_MS_MAX = 10 * 366 * 86_400_000;
 export interface EnqueueOptions {
   /** The start time. Default: immediately. */
   readonly atMs?: number;
-  /** The delay from when the run is accepted. */
   readonly delayMs?: number;
   /** Deduplication key: a job has at most one active run with this key. */
   readonly key?: string;
@@ -28,7 +27,6 @@ export interface EnqueueOptions {
 export const ON_SAME_KEY = ['keep', 'update', 'postpone', 'replace'] as const;
 export type OnSameKey = (typeof ON_SAME_KEY)[number];
 
-/** Fills in the job's defaults for the options that the request omits. */
 export function withEnqueueDefaults(
   { delayMs, key, priority }: { readonly delayMs: number | null; readonly key: string; readonly priority: number },
   requested: EnqueueOptions = {},

@@ -8,7 +8,6 @@ export interface WorkProgress {
 
 const TEXT_CHARACTERS_MAX = 200;
 
-/** Sanitises the values that a program or function reported. */
 export function progressOf(percent: unknown, text?: unknown): WorkProgress {
   const share = typeof percent === 'number' && Number.isFinite(percent) ? Math.round(percent) : null;
   return {

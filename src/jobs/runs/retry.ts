@@ -91,9 +91,7 @@ export const RETRY_HINT_SYNTAX = 'false, or a duration such as 5m';
 
 /** The job field `retry`: which outcomes are retried, with what backoff, and on which node. */
 export interface RetryPolicy {
-  /** The delay before the first retry. */
   readonly delayMs: number;
-  /** The multiplier for each further delay. */
   readonly factor: number;
   readonly maxDelayMs: number;
   readonly on: readonly ('failed' | 'timed-out' | 'lost')[];

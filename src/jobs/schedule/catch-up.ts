@@ -36,7 +36,6 @@ export function catchUpWarnings(job: Job): readonly string[] {
 
 export type CatchUp = Pick<Job, 'catchUp' | 'catchUpWithinMs'>;
 
-/** A schedule together with the context needed to compute its times. */
 export interface ScheduleInContext {
   readonly schedule: Schedule;
   readonly context: ScheduleContext;

@@ -13,7 +13,6 @@ export interface PreviewedTime {
   readonly clockChange: string | null;
 }
 
-/** Scheduled times that fall into a DST gap. */
 export interface SkippedByDst {
   /** The instant of the transition. */
   readonly atMs: number;

@@ -116,7 +116,6 @@ export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext
   return { faults: errors, schedule, zone };
 }
 
-/** Returns warnings about the schedule of a valid job. */
 export function timingWarnings(job: TimedJob, timing: Timing, context: TimingContext): readonly string[] {
   const { schedule } = timing;
   const isOver = !triggersOf(job).isScheduled && job.expiresAtMs !== null && job.expiresAtMs < context.nowMs;

@@ -17,7 +17,6 @@ export interface ScheduleSettings {
   readonly exceptions?: ScheduleExceptions;
 }
 
-/** Rules that move or skip scheduled times. */
 export interface ScheduleExceptions {
   /** The version of each calendar that closes times for the job, by calendar name. */
   readonly calendars?: Readonly<Record<string, number>>;
@@ -34,7 +33,6 @@ export function scheduleSettingsOf({ zone, zoneVersion, anchorMs, exceptions }: 
   return { zone, zoneVersion, anchorMs, ...(exceptions === undefined ? {} : { exceptions }) };
 }
 
-/** Everything that determines when a job is due. */
 export interface ScheduledJob extends ScheduleSettings {
   readonly job: Pick<Job, 'name' | 'schedule' | 'disabled' | 'startsAtMs' | 'expiresAtMs'> & TriggerFields;
 }

@@ -62,10 +62,8 @@ function withCrontabAdvice(text: string, parsed: ParsedSchedule): ParsedSchedule
   return mistake === undefined ? parsed : invalid(text, mistake.allowed, mistake.message);
 }
 
-/** The context shared by all lines of a schedule. */
 interface ParseContext {
   readonly whole: string;
-  /** The job name. */
   readonly name: string;
   readonly zone: string | null;
 }

@@ -7,7 +7,6 @@ import { isJsonMap, type Json } from '../values/field-types.ts';
 import { readVariables, writeVariables } from '../values/variables.ts';
 import { mentionsSecrets } from './references.ts';
 
-/** Called for each secret that is found. */
 export type OnSecretFound = (path: string, secret: string) => void;
 
 /** Replaces secrets with `***`. `path` ends with the option name, as in `executor_config.url`. */

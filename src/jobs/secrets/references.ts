@@ -16,7 +16,6 @@ import { isObjectText, readVariables, writeVariables } from '../values/variables
 /** Per job. This many secrets of maximum size still fit into the message that dispatches an attempt. */
 export const SECRETS_MAX = 32;
 
-/** Returns the value of a secret. */
 export type SecretResolver = (name: string) => string;
 
 /** A quick pre-check: without the text `secret:`, there are no references to resolve and no escapes to remove. */

@@ -165,7 +165,6 @@ export function splitKeywords(given: Json): readonly string[] {
 interface ListRules {
   readonly type: string;
   readonly placeholder: string;
-  /** Splits a string into items. */
   readonly split: (text: string) => readonly string[];
   readonly allowed: string;
   /** Rejects an empty list. By default, an empty list means that the field is unset. */
@@ -335,7 +334,6 @@ export function objectOf<
   };
 }
 
-/** Reports a value of the wrong JSON type. */
 function wrongType(errors: ValidationError[], field: string, value: Json, allowed: string): undefined {
   return addError(errors, field, value, allowed, `is ${describeJsonType(value)}`);
 }

@@ -144,7 +144,6 @@ export function readInputs(
   return Object.fromEntries(values);
 }
 
-/** Returns the names of the inputs that have no default. */
 export function requiredInputs(known: Inputs | null): readonly string[] {
   return Object.entries(known ?? {}).flatMap(([name, own]) => (own.default === undefined ? [name] : []));
 }

@@ -6,14 +6,12 @@ import type { Tools } from '../receivers/receiver.ts';
 
 export interface Result {
   readonly execution: OutputDue;
-  /** The full stored output. */
   readonly output: string;
   readonly variables: Variables;
 }
 
 export interface ProcessorTools extends Pick<Tools, 'post' | 'now' | 'secret'> {
   readonly log: Log;
-  /** The server's environment variables. */
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 

@@ -18,7 +18,6 @@ export interface Tools {
   readonly now: () => number;
   /** The signing key for receivers without their own; '' for none. */
   readonly secret: string;
-  /** The cluster name. */
   readonly cluster: string;
 }
 

@@ -6,7 +6,6 @@
 import { dayNumberOf, daysInMonth, weekdayOf } from '../time/civil-date.ts';
 import { type BitSet60, bitsBelow } from './bits.ts';
 
-/** A parsed cron expression, in local time. */
 export interface Cron {
   /** Canonical form: six fields (seven with years), with lists merged and names and `?` resolved. */
   readonly text: string;

@@ -161,7 +161,6 @@ function fieldError(field: CronField, message: string): FieldError {
   };
 }
 
-/** Truncates user input for use in an error message. */
 export function truncateInput(text: string, length = 40): string {
   return text.length <= length ? text : `${text.slice(0, length)}…`;
 }

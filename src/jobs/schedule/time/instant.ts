@@ -38,7 +38,6 @@ export function readInstant(text: string): number | null | undefined {
   return readInstantIn(text, UTC);
 }
 
-/** The current time and the user's time zone. */
 export interface WallClock {
   readonly nowMs: number;
   readonly zone: ZoneTable;
