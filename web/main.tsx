@@ -20,7 +20,6 @@ import { createRoot } from 'react-dom/client';
 import { Route, Router, Switch } from 'wouter';
 import { client, startEvents } from './api/queries.ts';
 import { fromDkron } from './app/dkron-links.ts';
-import { ignoreSecondClicks } from './app/double-click-guard.ts';
 import { Layout } from './app/layout.tsx';
 import { EmptyState } from './components/card.tsx';
 import { CalendarsPage } from './pages/calendars.tsx';
@@ -33,6 +32,28 @@ import { OverviewPage } from './pages/overview.tsx';
 import { RunPage } from './pages/run.tsx';
 import { RunsPage } from './pages/runs.tsx';
 import { UpcomingPage } from './pages/upcoming.tsx';
+
+/**
+ * Ignores the second click of a double click if its target has changed. Otherwise a double click on "Run now" would
+ * press "Stop" on the page that the first click opened.
+ */
+let first: { readonly target: Element; readonly text: string } | undefined;
+
+function ignoreSecondClicks(): void {
+  document.addEventListener('click', filterClick, { capture: true });
+}
+
+function filterClick(event: MouseEvent): void {
+  const target = event.target instanceof Element ? event.target.closest('button, a') : null;
+  // `detail` is 0 for keyboard activation and 1 for a first click.
+  if (event.detail < 2) {
+    first = target === null ? undefined : { target, text: target.textContent };
+    return;
+  }
+  if (target === null || (target === first?.target && target.textContent === first.text)) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
 
 const base = new URL(document.baseURI).pathname.replace(/\/$/, '');
 const redirect = fromDkron(location.hash);

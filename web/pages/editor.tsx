@@ -1,12 +1,13 @@
 /** The job editor: a form and its JSON side by side, validated by the server as the user types. */
-import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { keepPreviousData, useMutation, useQuery } from '@tanstack/react-query';
 import { type FormEvent, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
-import type { Check } from '../../src/api/job-schemas.ts';
+import type { Check, Job } from '../../src/api/job-schemas.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
-import { ApiError, encodeSegment, type FieldError, fetchJson } from '../api/client.ts';
+import { ApiError, encodeSegment, type FieldError, fetchJson, fetchResponse } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
+import { client } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { showToast } from '../components/toast.ts';
 import { Conflict } from '../editor/conflict.tsx';
@@ -15,8 +16,8 @@ import { FieldErrorText, FormContext } from '../editor/fields.tsx';
 import { descriptionOf, isShown } from '../editor/form-fields.ts';
 import { type JobDraft, useJobDraft } from '../editor/job-draft.ts';
 import { JobForm } from '../editor/job-form.tsx';
-import { isNewJob, readJob, useSaveJob } from '../editor/save-job.ts';
-import { type Document, valueAt } from '../format/job-document.ts';
+import { parseExactly } from '../format/exact-json.ts';
+import { type Document, definitionOf, valueAt, writeDraft } from '../format/job-document.ts';
 import { useDebounced } from '../format/time.ts';
 import { NoSuchJob } from '../jobs/no-jobs.tsx';
 
@@ -276,4 +277,49 @@ function JsonCard({ text, isReadOnly, onText, problem, faults, warnings }: JsonC
       </details>
     </section>
   );
+}
+
+interface Saving {
+  readonly document: Document;
+  readonly base: BaseVersion;
+}
+
+/** Resolves to the saved job or, on a conflict, to the stored version, whose index is null if the job was deleted. */
+function useSaveJob() {
+  return useMutation({
+    mutationFn: async ({ document, base }: Saving) => {
+      const headers = conditionOf(document, base);
+      try {
+        return {
+          type: 'saved',
+          ...(await fetchJson<Job>('/v1/jobs', { method: 'POST', body: writeDraft(document), headers })),
+        } as const;
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.status !== 412) throw error;
+        return { type: 'changed', stored: await readJob(String(document['name'])) } as const;
+      }
+    },
+    onSettled: () => void client.invalidateQueries(),
+  });
+}
+
+/** Changing the name creates a new job. */
+function isNewJob(document: Document, { document: before, index }: BaseVersion): boolean {
+  return index === null || document['name'] !== before['name'];
+}
+
+function conditionOf(document: Document, base: BaseVersion): Readonly<Record<string, string>> {
+  return isNewJob(document, base) ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.index}"` };
+}
+
+/** Preserves the exact text of numbers. */
+async function readJob(name: string, signal?: AbortSignal): Promise<BaseVersion> {
+  try {
+    const response = await fetchResponse(`/v1/jobs/${encodeSegment(name)}`, signal === undefined ? {} : { signal });
+    const job = parseExactly(await response.text()) as Document;
+    return { document: definitionOf(job), index: Number(job['modified_index']) };
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return { document: {}, index: null };
+    throw error;
+  }
 }

@@ -5,7 +5,7 @@
  */
 import { fileURLToPath } from 'node:url';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
-import { formatOptionErrors } from '../../jobs/options/option-reader.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import type { Task } from '../executor.ts';
 import { callParts, FunctionExecutor } from '../functions/function-executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';

@@ -1,8 +1,8 @@
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { CONNECT_ATTEMPT_MS, trustedFile } from '../../base/net/system-outgoing.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { type FunctionOptions, readFunctionOptions } from '../../jobs/options/function-options.ts';
-import { formatOptionErrors } from '../../jobs/options/option-reader.ts';
 import type { Task } from '../executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';
 import { environmentForChildren } from '../hosts/system-environment.ts';

@@ -1,7 +1,7 @@
 import type { ProgramManifest, ProgramValues } from '../../jobs/executor-kinds/program-kind.ts';
 import { readByTable } from '../../jobs/executor-kinds/read-options.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
-import { formatOptionErrors } from '../../jobs/options/option-reader.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';

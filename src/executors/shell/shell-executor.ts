@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import type { Log } from '../../base/telemetry.ts';
 import { KEEP_OUTPUT_MAX } from '../../jobs/fields/run-fields.ts';
-import { formatOptionErrors } from '../../jobs/options/option-reader.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { readShellOptions } from '../../jobs/options/shell-options.ts';
 import type { Ending, OutputPart, OutputRange, ResumedRun, Task } from '../executor.ts';
 import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';

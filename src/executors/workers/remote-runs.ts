@@ -1,8 +1,8 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
+import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { readWorkerOptions } from '../../jobs/options/function-options.ts';
-import { formatOptionErrors } from '../../jobs/options/option-reader.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
 import { keepRawResult, NO_RESULT } from '../result-limits.ts';

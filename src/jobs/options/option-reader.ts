@@ -3,7 +3,6 @@
  * reader, so they always agree. It also reads the options of output processors and notification channels.
  */
 import type { ValidationError } from '../../base/errors.ts';
-import { Mask } from '../../base/text/mask.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { parseDuration } from '../schedule/time/duration.ts';
 import type { Json } from '../values/field-types.ts';
@@ -145,20 +144,3 @@ export function parseTimeLimit(text: string): number | null | undefined {
 
 export const DURATION_SYNTAX = 'a duration such as 90s or 1h30m, or 0s for no limit';
 export const SIZE_SYNTAX = 'a size, such as 512MB (B, KB, MB, GB, TB)';
-
-/** Formats invalid options for a run's output, one per line, with the `masked` values hidden. */
-export function formatOptionErrors(
-  executor: string,
-  errors: readonly ValidationError[],
-  masked: readonly string[] = [],
-): string {
-  const mask = new Mask(masked);
-  const lines = errors.map(({ field, value, allowed, message }) => {
-    const text = value === null ? '' : ` ${mask.json(JSON.stringify(value))}`;
-    const shown = text.length > VALUE_CHARACTERS_MAX ? `${text.slice(0, VALUE_CHARACTERS_MAX)}…` : text;
-    return mask.text(`${executor}: ${field}${shown}: ${message}; allowed: ${allowed}\n`);
-  });
-  return lines.join('');
-}
-
-const VALUE_CHARACTERS_MAX = 100;

@@ -2,7 +2,9 @@
  * Describes a schedule in plain English: `0-59/15 9,10 * * 1-5` is "every 15 minutes from 09:00 to 10:45, from Monday
  * to Friday". The description is built from the parsed schedule, so it shows users how their text was understood.
  */
+
 import { unreachable } from '../../base/errors.ts';
+import { hasBit, hasBit60 } from './cron/bits.ts';
 import type { Cron, RelativeDay } from './cron/cron.ts';
 import type { Schedule } from './schedule.ts';
 import { writeInstant } from './time/instant.ts';
@@ -38,7 +40,7 @@ const LISTED_MAX = 6;
 
 /** `isAllDay` is set if the text already implies that the times span the whole day. */
 function describeTimes(line: Cron): { readonly text: string; readonly isAllDay: boolean } {
-  const hours = members(24, (hour) => isBit(line.hours, hour));
+  const hours = members(24, (hour) => hasBit(line.hours, hour));
   const minutes = members(60, (minute) => hasBit60(line.minutes, minute));
   const seconds = members(60, (second) => hasBit60(line.seconds, second));
   const inHour = minutes.flatMap((minute) => seconds.map((second) => minute * 60 + second));
@@ -98,10 +100,10 @@ function describeHours(hours: readonly number[], inHour: readonly number[]): str
 }
 
 function describeDays(line: Cron): string {
-  const days = members(32, (day) => day > 0 && isBit(line.daysOfMonth, day - 1));
+  const days = members(32, (day) => day > 0 && hasBit(line.daysOfMonth, day - 1));
   // Here the week starts on Monday.
-  const weekdays = members(7, (day) => isBit(line.weekdays, (day + 1) % 7));
-  const months = members(13, (month) => month > 0 && isBit(line.months, month));
+  const weekdays = members(7, (day) => hasBit(line.weekdays, (day + 1) % 7));
+  const months = members(13, (month) => month > 0 && hasBit(line.months, month));
   const inMonths = months.length === 12 ? '' : ` ${named(months, MONTHS, 'in')}`;
   const inYears = line.years === null ? '' : `, only in ${list(spansOf(line.years).map(numbers))}`;
   const when = `${inMonths}${inYears}`;
@@ -191,12 +193,4 @@ function list(phrases: readonly string[]): string {
 
 function members(limit: number, isMember: (value: number) => boolean): readonly number[] {
   return Array.from({ length: limit }, (_, value) => value).filter(isMember);
-}
-
-function isBit(bits: number, position: number): boolean {
-  return ((bits >>> position) & 1) === 1;
-}
-
-function hasBit60(set: Cron['seconds'], value: number): boolean {
-  return value < 30 ? isBit(set.low, value) : isBit(set.high, value - 30);
 }

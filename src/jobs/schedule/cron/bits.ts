@@ -1,5 +1,9 @@
 /** Bit sets of small numbers: bit n is set if n (0 to 30) is a member. */
 
+export function hasBit(bits: number, position: number): boolean {
+  return ((bits >>> position) & 1) === 1;
+}
+
 /** Returns the smallest member at or above `from`, or -1. */
 export function nextBit(bits: number, from: number): number {
   if (from > 30) return -1;
@@ -29,6 +33,10 @@ export interface BitSet60 {
   readonly low: number;
   /** Members 30 to 59: bit n represents 30 + n. */
   readonly high: number;
+}
+
+export function hasBit60(set: BitSet60, value: number): boolean {
+  return value < 30 ? hasBit(set.low, value) : hasBit(set.high, value - 30);
 }
 
 export function nextBit60(set: BitSet60, from: number): number {

@@ -1,6 +1,8 @@
 /** Cross-checks our cron parser: the cron-parser package must read the normalised expression the same way. */
+
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
 import { messageOf, type ValidationError } from '../../../base/errors.ts';
+import { hasBit, hasBit60 } from './bits.ts';
 import type { Cron } from './cron.ts';
 
 /**
@@ -36,14 +38,14 @@ function differingFields(line: Cron, read: CronExpression['fields']): string[] {
   const { second, minute, hour, dayOfMonth, month, dayOfWeek } = read;
   if (!isSame(second.values, (value) => hasBit60(line.seconds, value), 0, 59)) differing.push('second');
   if (!isSame(minute.values, (value) => hasBit60(line.minutes, value), 0, 59)) differing.push('minute');
-  if (!isSame(hour.values, (value) => bit(line.hours, value), 0, 23)) differing.push('hour');
-  if (!isSame(month.values, (value) => bit(line.months, value), 1, 12)) differing.push('month');
+  if (!isSame(hour.values, (value) => hasBit(line.hours, value), 0, 23)) differing.push('hour');
+  if (!isSame(month.values, (value) => hasBit(line.months, value), 1, 12)) differing.push('month');
   // For a single month, cron-parser omits the days that the month does not have.
   const longest = month.values.length === 1 ? (LONGEST[(month.values[0] as number) - 1] as number) : 31;
-  if (!isSame(dayOfMonth.values, (value) => bit(line.daysOfMonth, value - 1), 1, longest))
+  if (!isSame(dayOfMonth.values, (value) => hasBit(line.daysOfMonth, value - 1), 1, longest))
     differing.push('day of month');
   const weekdays = dayOfWeek.values.map((value) => Number(value) % 7);
-  if (!isSame(weekdays, (value) => bit(line.weekdays, value), 0, 6)) differing.push('day of week');
+  if (!isSame(weekdays, (value) => hasBit(line.weekdays, value), 0, 6)) differing.push('day of week');
   const eitherDay = !dayOfMonth.isWildcard && !dayOfWeek.isWildcard;
   if (eitherDay !== line.eitherDay) differing.push('how the two day fields combine');
   return differing;
@@ -61,14 +63,6 @@ function isSame(
     if (values.includes(value) !== isMember(value)) return false;
   }
   return true;
-}
-
-function bit(bits: number, position: number): boolean {
-  return ((bits >>> position) & 1) === 1;
-}
-
-function hasBit60(set: Cron['seconds'], value: number): boolean {
-  return value < 30 ? bit(set.low, value) : bit(set.high, value - 30);
 }
 
 function disagreement(line: Cron, message: string): ValidationError {
