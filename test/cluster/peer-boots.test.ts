@@ -7,7 +7,7 @@ test('the highest boot of a peer counts; earlier ones are refused', () => {
 
   assert.equal(boots.of('a'), 0);
   assert.deepEqual(
-    [3, 3, 2, 5, 4, 5].map((boot) => boots.hear('a', boot)),
+    [3, 3, 2, 5, 4, 5].map((boot) => boots.record('a', boot)),
     [true, true, false, true, false, true],
   );
   assert.equal(boots.of('a'), 5);
@@ -16,10 +16,10 @@ test('the highest boot of a peer counts; earlier ones are refused', () => {
 
 test('ten thousand peers are remembered; one more, and the oldest is forgotten', () => {
   const boots = new PeerBoots();
-  for (let peer = 0; peer < 10_000; peer += 1) boots.hear(`peer ${peer}`, 1);
-  boots.hear('peer 0', 2);
+  for (let peer = 0; peer < 10_000; peer += 1) boots.record(`peer ${peer}`, 1);
+  boots.record('peer 0', 2);
 
-  boots.hear('one more', 1);
+  boots.record('one more', 1);
 
   assert.deepEqual(
     ['peer 0', 'peer 1', 'peer 2', 'one more'].map((peer) => boots.of(peer)),

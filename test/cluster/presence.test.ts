@@ -312,9 +312,9 @@ test('peers are remembered up to a bound; the one that was silent longest goes',
   });
 
   for (let number = 0; number <= PEERS_MAX; number += 1) {
-    if (number === 10) peers.hear(peer(0, { stage: 'running' }));
-    peers.hear(peer(number, { stage: 'running' }));
-    peers.hear(peer(number + 100_000, {}));
+    if (number === 10) peers.record(peer(0, { stage: 'running' }));
+    peers.record(peer(number, { stage: 'running' }));
+    peers.record(peer(number + 100_000, {}));
   }
 
   assert.equal(peers.get(idOf(1)), undefined);
@@ -331,11 +331,11 @@ test('a life that starts hides none that runs, and an older one comes too late',
     isProven,
     here: { ...HERE, life: idOf(boot), stage },
   });
-  peers.hear(peer(2, 'running', true));
+  peers.record(peer(2, 'running', true));
 
-  peers.hear(peer(3, 'starting'));
-  peers.hear(peer(1, 'running'));
-  peers.hear(peer(2, 'running'));
+  peers.record(peer(3, 'starting'));
+  peers.record(peer(1, 'running'));
+  peers.record(peer(2, 'running'));
 
   assert.deepEqual(
     peers.heardWithin(0, 0).map(({ boot, isProven }) => [boot, isProven]),
@@ -345,6 +345,6 @@ test('a life that starts hides none that runs, and an older one comes too late',
     peers.incarnationsWithin(0, 0).map(({ boot }) => boot),
     [2, 3],
   );
-  peers.hear(peer(3, 'running'));
+  peers.record(peer(3, 'running'));
   assert.equal(peers.get(OTHER)?.boot, 3);
 });

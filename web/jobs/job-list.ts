@@ -28,5 +28,5 @@ export function useJobs(fields: Parameters<typeof query>[0], everyMs?: number) {
     /** `total` counts all pages and is undefined while loading. `lines` also counts the internal job. */
     return { jobs, total: data && data.total - (hasExec ? 1 : 0), lines: data?.total ?? 0, hasExec, nexts };
   }, [data]);
-  return { ...found, error, atMs, question: data?.path };
+  return { ...found, error, atMs, queryKey: data?.path };
 }

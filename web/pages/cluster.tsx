@@ -106,16 +106,16 @@ export function ClusterPage() {
 }
 
 function ThisServer() {
-  const { node, figureOf } = useMetrics();
-  const days = figureOf('carillon_http_certificate_days');
-  const free = figureOf('carillon_disk_free_bytes');
-  const writes = figureOf('carillon_raft_fsync_seconds_count') ?? 0;
-  const spent = figureOf('carillon_raft_fsync_seconds_sum') ?? 0;
+  const { node, metricOf } = useMetrics();
+  const days = metricOf('carillon_http_certificate_days');
+  const free = metricOf('carillon_disk_free_bytes');
+  const writes = metricOf('carillon_raft_fsync_seconds_count') ?? 0;
+  const spent = metricOf('carillon_raft_fsync_seconds_sum') ?? 0;
   const rows = [
     ['Free disk space', free === undefined ? undefined : bytes(free)],
     ['Mean fsync time', writes === 0 ? undefined : duration((spent / writes) * 1_000)],
-    ['Memory', bytes(figureOf('process_resident_memory_bytes') ?? 0)],
-    ['Queued runs', figureOf('carillon_pending_runs')],
+    ['Memory', bytes(metricOf('process_resident_memory_bytes') ?? 0)],
+    ['Queued runs', metricOf('carillon_pending_runs')],
     ['Certificate', days === undefined ? undefined : days < 0 ? 'expired' : `${count(Math.floor(days), 'day')} left`],
   ] as const;
   return (
@@ -187,11 +187,11 @@ function useMetrics() {
       return { node: response.headers.get('X-Whom'), text: await response.text() };
     },
   });
-  const figureOf = (name: string): number | undefined => {
+  const metricOf = (name: string): number | undefined => {
     const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(data?.text ?? '')?.[1];
     return found === undefined ? undefined : Number(found);
   };
-  return { node: data?.node ?? null, figureOf };
+  return { node: data?.node ?? null, metricOf };
 }
 
 const SHOWN_MAX = 10;

@@ -67,7 +67,7 @@ export function JobsPage() {
   const hasLeader = useHasLeader();
   const [{ jobs, seen }, hold] = useFrozenOnHover(
     { jobs: found.jobs, seen: { atMs: found.atMs, hasLeader } },
-    found.question,
+    found.queryKey,
   );
   const names = jobs.map(({ name }) => name);
   const score = useApi<readonly ScoreLine[]>(

@@ -40,7 +40,7 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
     write('line', '');
     write('execution', id);
   };
-  const execution = run && (run.executions.find((one) => one.id === shown) ?? tellingOf(run));
+  const execution = run && (run.executions.find((one) => one.id === shown) ?? mainAttemptOf(run));
   const printed = useLogs(id, run && run.executions.length > TOGETHER_MAX ? execution?.node_name : undefined);
   if (found.error instanceof ApiError && found.error.status === 404) {
     return (
@@ -119,13 +119,13 @@ function Explanation({ job, time, zone }: { readonly job: string; readonly time:
 }
 
 /** Returns the attempt that best explains the run's outcome. */
-function tellingOf({ executions }: WholeRun): Execution | undefined {
+function mainAttemptOf({ executions }: WholeRun): Execution | undefined {
   return decisiveAttempt(executions, ({ outcome }) => outcome) ?? executions.at(-1);
 }
 
 function describe(run: WholeRun, zone: string): string {
   const { state, reason, why, cause, by } = run;
-  const last = tellingOf(run);
+  const last = mainAttemptOf(run);
   const how = cause === 'hand' ? `Started ${by === undefined ? 'via API' : `by ${by}`}.` : '';
   if (state === 'pending' || state === 'delayed') return `${waitReasonOf(run, zone)}. ${how}`;
   if (last === undefined)

@@ -16,7 +16,7 @@ export interface TextStyle {
 
 export interface Segment {
   readonly text: string;
-  readonly look: TextStyle;
+  readonly style: TextStyle;
 }
 
 export const PLAIN: TextStyle = { marks: new Set() };
@@ -31,18 +31,18 @@ export function segmentsOf(
   start: TextStyle,
 ): { readonly pieces: readonly Segment[]; readonly end: TextStyle } {
   const pieces: Segment[] = [];
-  let [look, from] = [start, 0];
+  let [style, from] = [start, 0];
   const add = (to: number) => {
     const text = line.slice(from, to).replace(CONTROL, '');
-    if (text !== '') pieces.push({ text, look });
+    if (text !== '') pieces.push({ text, style });
   };
   for (const match of line.matchAll(SEQUENCE)) {
     add(match.index);
     from = match.index + match[0].length;
-    if (match[2] === 'm') look = applySgr(look, match[1] ?? '');
+    if (match[2] === 'm') style = applySgr(style, match[1] ?? '');
   }
   add(line.length);
-  return { pieces, end: look };
+  return { pieces, end: style };
 }
 
 const ON: Readonly<Record<number, string>> = { 1: 'bold', 2: 'dim', 3: 'italic', 4: 'under', 7: 'turned', 9: 'struck' };

@@ -8,7 +8,7 @@ export interface OutputLine {
   /** Without escape sequences, for searching. */
   readonly text: string;
   /** The style carried over from the previous line. */
-  readonly look: TextStyle;
+  readonly style: TextStyle;
   /** Set if the line is a placeholder for output that the server did not keep. */
   readonly missingBytes?: number;
 }
@@ -42,7 +42,7 @@ export class OutputBuffer {
 
   miss(bytes: number): void {
     if (this.#partial !== '') this.#endLine();
-    this.#lines.push({ number: 0, raw: '', text: '', look: PLAIN, missingBytes: bytes });
+    this.#lines.push({ number: 0, raw: '', text: '', style: PLAIN, missingBytes: bytes });
   }
 
   /** Returns a snapshot that later output does not change. */
@@ -65,7 +65,7 @@ export class OutputBuffer {
   }
 
   #lineOf(raw: string): OutputLine {
-    return { number: this.#count + 1, raw, text: plainText(raw), look: this.#style };
+    return { number: this.#count + 1, raw, text: plainText(raw), style: this.#style };
   }
 
   /** Drops a tenth of the limit at a time, so that trimming is rare. */

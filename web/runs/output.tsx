@@ -175,7 +175,7 @@ interface LogLineProps {
 }
 
 function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
-  const { number, raw, text, look, missingBytes } = line;
+  const { number, raw, text, style, missingBytes } = line;
   if (missingBytes !== undefined)
     return (
       <span className="gap">
@@ -189,7 +189,7 @@ function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
         {number}
       </button>
       <span>
-        {segmentsOf(raw.slice(0, SHOWN_MAX), look).pieces.map((piece, at) => (
+        {segmentsOf(raw.slice(0, SHOWN_MAX), style).pieces.map((piece, at) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: segments have no ID and no state.
           <StyledSegment key={at} {...piece} />
         ))}
@@ -199,12 +199,12 @@ function LogLine({ line, hasFailed, isLinked, onLink }: LogLineProps) {
   );
 }
 
-function StyledSegment({ text, look }: { readonly text: string; readonly look: TextStyle }) {
-  const { marks, color, background } = look;
+function StyledSegment({ text, style }: { readonly text: string; readonly style: TextStyle }) {
+  const { marks, color, background } = style;
   if (marks.size === 0 && color === undefined && background === undefined) return text;
-  const style: CSSProperties = { ...(color && { color }), ...(background && { background }) };
+  const colors: CSSProperties = { ...(color && { color }), ...(background && { background }) };
   return (
-    <span className={[...marks].join(' ')} style={style}>
+    <span className={[...marks].join(' ')} style={colors}>
       {text}
     </span>
   );

@@ -114,7 +114,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
       onWaiting,
       onMustStop: (error) => onStopProcess(error, 'presence'),
       // Only for incarnations past start-up, so that a rejected duplicate cannot fence off the running node.
-      onPeerBoot: (nodeId, boot) => void boots.hear(nodeId, boot),
+      onPeerBoot: (nodeId, boot) => void boots.record(nodeId, boot),
     });
     endMoving();
     joined?.close();

@@ -29,7 +29,7 @@ export class BootHistory {
   }
 
   /** Call only for running servers: a starting one may still be rejected. */
-  hear(nodeId: string, boot: number): void {
+  record(nodeId: string, boot: number): void {
     if (boot <= this.of(nodeId)) return;
     this.#boots.delete(nodeId);
     this.#boots.set(nodeId, boot);

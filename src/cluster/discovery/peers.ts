@@ -32,7 +32,7 @@ export class Peers {
   readonly #starting = new Map<string, Peer>();
 
   /** Records an announcement and returns the updated peer. */
-  hear(heard: Peer): Peer {
+  record(heard: Peer): Peer {
     const { nodeId, boot, here, heardMs } = heard;
     if (here.stage === 'starting') {
       remember(this.#starting, here.life, heard, STARTING_MAX);

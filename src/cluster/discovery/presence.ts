@@ -41,7 +41,7 @@ export interface PresenceOptions {
   /** Called once if this incarnation has been replaced and must stop. */
   readonly onMustStop: (error: CodedError) => void;
   /** Servers only. Without it, peers' boots are forgotten at a restart. */
-  readonly heardBoots?: BootHistory;
+  readonly bootHistory?: BootHistory;
   /**
    * Called when a peer is heard past the starting stage, so that frames can be addressed to that boot. A starting peer
    * may be a copy that is about to be rejected, and trusting its boot would lock out the real node.
@@ -240,10 +240,10 @@ export class Presence {
     const peer: Peer = { nodeId: from, boot: fromBoot, here, heardMs: nowMs, isProven: answer !== undefined };
     // Answer before recording the peer: the answer must contain the boot that was known before this message.
     if (this.#mustAnswer(peer)) this.#answerSoon(peer, nowMs);
-    const known = this.peers.hear(peer);
+    const known = this.peers.record(peer);
     if (here.stage !== 'starting') this.#options.onPeerBoot?.(from, fromBoot);
     const isPeerServer = here.isServer && here.clusterUuid !== null && here.clusterUuid === this.#identity.clusterUuid;
-    if (isPeerServer && here.stage === 'running') this.#options.heardBoots?.hear(from, fromBoot);
+    if (isPeerServer && here.stage === 'running') this.#options.bootHistory?.record(from, fromBoot);
     if (this.#stage === 'running') this.#checkConflict(known);
   }
 
@@ -266,7 +266,7 @@ export class Presence {
 
   #bootOf(nodeId: string): number {
     const { boot = 0, laterBoot = 0 } = this.peers.get(nodeId) ?? {};
-    const heard = Math.max(boot, laterBoot, this.#options.heardBoots?.of(nodeId) ?? 0);
+    const heard = Math.max(boot, laterBoot, this.#options.bootHistory?.of(nodeId) ?? 0);
     const isOwn = nodeId === this.#identity.nodeId && this.#stage !== 'starting';
     return isOwn ? Math.max(heard, this.#identity.boot) : heard;
   }

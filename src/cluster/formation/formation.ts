@@ -78,7 +78,7 @@ export interface Formed {
 export async function formOrJoin(options: FormationOptions): Promise<Formed> {
   const { isServer, files } = options;
   const onMustStop = once(options.onMustStop);
-  const remembered = isServer ? { heardBoots: await openBootHistory(files, onMustStop) } : {};
+  const remembered = isServer ? { bootHistory: await openBootHistory(files, onMustStop) } : {};
   const presence = new Presence({ ...options, ...remembered, life: options.mint(), onMustStop });
   // A new cluster must announce from the start that it has no jobs, or a starting server with jobs would yield to it.
   if (options.identity.clusterUuid === null) presence.hadJobs = () => false;

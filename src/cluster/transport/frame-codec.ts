@@ -44,7 +44,7 @@ export class FrameCodec {
   }
 
   recordBoot(nodeId: string, boot: number): void {
-    this.#options.boots.hear(nodeId, boot);
+    this.#options.boots.record(nodeId, boot);
   }
 
   open(frame: Uint8Array, channel: Channel): Opened {
@@ -53,7 +53,7 @@ export class FrameCodec {
     if (decoded.type === 'refused') return decoded;
     const { group, from, fromBoot, body } = decoded.envelope;
     if (group !== GROUP) return { type: 'refused', reason: 'addressee' };
-    if (!boots.hear(from, fromBoot)) return { type: 'refused', reason: 'boot' };
+    if (!boots.record(from, fromBoot)) return { type: 'refused', reason: 'boot' };
     // Check this last, so that a frame rejected for another reason is not recorded as seen.
     if (!this.#seen.take(decoded.envelope, clock.monotonic())) return { type: 'refused', reason: 'replay' };
     return { type: 'arrival', arrival: { channel, from, fromBoot, body } };

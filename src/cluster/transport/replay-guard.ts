@@ -134,7 +134,7 @@ export class PeerBoots {
   }
 
   /** Records a boot. Returns false if a later one is already known. */
-  hear(nodeId: string, boot: number): boolean {
+  record(nodeId: string, boot: number): boolean {
     const known = this.of(nodeId);
     if (boot <= known) return boot === known;
     lruSet(this.#boots, nodeId, boot, PEERS_MAX);

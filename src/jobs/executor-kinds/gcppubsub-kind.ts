@@ -23,7 +23,7 @@ export const GCPPUBSUB = executorKind({
   options,
   check({ data, attributes }: OptionValues<typeof options>, reader: OptionReader) {
     if (data === '' && Object.keys(attributes).length === 0)
-      reader.fault('data', 'base64; or attributes', 'a message needs data or attributes');
+      reader.addError('data', 'base64; or attributes', 'a message needs data or attributes');
     const entries = Object.entries(attributes);
     const isOver = entries.some(([name, value]) => bytesOf(name) > 256 || bytesOf(value) > 1_024);
     if (isOver || entries.length > 100)

@@ -58,7 +58,7 @@ export const KAFKA = executorKind({
   check({ saslUsername, saslPassword, saslMechanism }: OptionValues<typeof options>, reader: OptionReader) {
     const hasCredentials = saslUsername !== '' && saslPassword !== '';
     if (hasCredentials && saslMechanism === null)
-      reader.fault('saslMechanism', MECHANISMS_ALLOWED, 'saslUsername needs it');
+      reader.addError('saslMechanism', MECHANISMS_ALLOWED, 'saslUsername needs it');
     // Only a warning, because Dkron also accepts one without the other.
     if (!hasCredentials && saslUsername + saslPassword !== '')
       reader.warn('saslUsername and saslPassword have no effect without each other');

@@ -42,9 +42,9 @@ export const KUBERNETES = executorKind({
   check({ image, manifest }: OptionValues<typeof options>, reader: OptionReader) {
     if (image.trim() === '' && manifest.trim() === '') reader.needed('image');
     else if (image !== '' && manifest !== '')
-      reader.fault('image', 'either image or manifest', 'cannot be used together with manifest');
+      reader.addError('image', 'either image or manifest', 'cannot be used together with manifest');
     const kind = kindIn(manifest);
-    if (kind !== undefined && !KINDS.has(kind)) reader.fault('manifest', 'a Job or a CronJob', `is a ${kind}`);
+    if (kind !== undefined && !KINDS.has(kind)) reader.addError('manifest', 'a Job or a CronJob', `is a ${kind}`);
   },
 });
 

@@ -58,7 +58,7 @@ export const RABBITMQ = executorKind({
     const bodies = (['message.body', 'message.base64Body', 'message.base64'] as const).filter(
       (name) => values[name] !== '',
     );
-    for (const name of bodies.slice(1)) reader.fault(name, `none if there is ${bodies[0]}`, 'is a second message');
+    for (const name of bodies.slice(1)) reader.addError(name, `none if there is ${bodies[0]}`, 'is a second message');
     if (values['queue.create'] && values['queue.exclusive'])
       reader.warn('queue.exclusive: nobody receives the message, since the queue goes with the connection of the run');
   },

@@ -28,8 +28,8 @@ const parts = objectOf({
 
 export const notify: FieldType<Notify> = {
   ...parts,
-  read(value, field, faults) {
-    const read = parts.read(value, field, faults);
+  read(value, field, errors) {
+    const read = parts.read(value, field, errors);
     if (read === undefined) return undefined;
     const { slower_than: slowerThanMs, ...rest } = read;
     return { ...rest, ...(slowerThanMs === undefined ? {} : { slowerThanMs }) };

@@ -29,11 +29,11 @@ export const succeedBy: FieldType<SucceedBy, string> = {
   type: 'duration or time of day',
   shape: shapes.text(),
   placeholder: '<time>',
-  read(value, field, faults) {
-    if (typeof value !== 'string' || !value.includes(':')) return durations.read(value, field, faults);
+  read(value, field, errors) {
+    if (typeof value !== 'string' || !value.includes(':')) return durations.read(value, field, errors);
     const [, hour, minute] = TIME_OF_DAY.exec(value.trim()) ?? [];
     if (hour !== undefined && minute !== undefined) return `${hour.padStart(2, '0')}:${minute}`;
-    faults.push({
+    errors.push({
       field,
       value,
       allowed: 'a duration such as 2h, or a time of day such as 06:30',

@@ -40,7 +40,7 @@ export function readInput(reader: OptionReader): string {
   const sizeBytes = Buffer.byteLength(text, 'utf8');
   if (sizeBytes > INPUT_BYTES_MAX) {
     // Report the size instead of the value, which would make the response just as large.
-    reader.fault('input', `at most ${INPUT_BYTES_MAX} bytes of JSON`, 'is too large', `(${sizeBytes} bytes)`);
+    reader.addError('input', `at most ${INPUT_BYTES_MAX} bytes of JSON`, 'is too large', `(${sizeBytes} bytes)`);
   }
   return text;
 }

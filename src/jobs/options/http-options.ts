@@ -125,7 +125,7 @@ function readPattern(reader: OptionReader): Pattern | null {
   if (text === '') return null;
   const read = parsePattern(text);
   if (read.type === 'pattern') return read.pattern;
-  reader.fault('expectBody', PATTERN_SYNTAX, read.message);
+  reader.addError('expectBody', PATTERN_SYNTAX, read.message);
   return null;
 }
 

@@ -60,7 +60,7 @@ export class OptionReader {
     const text = this.text(key);
     const value = this.#config[key];
     if (text.trim() !== '' || (value !== undefined && typeof value !== 'string')) return text;
-    this.fault(key, 'a non-empty string', `the ${this.#owner.name} needs it`);
+    this.addError(key, 'a non-empty string', `the ${this.#owner.name} needs it`);
     return text;
   }
 
@@ -74,7 +74,7 @@ export class OptionReader {
     const text = this.text(key).trim();
     if (text === '') return null;
     const value = parse(text);
-    if (value === undefined) this.fault(key, allowed, message);
+    if (value === undefined) this.addError(key, allowed, message);
     return value ?? null;
   }
 
@@ -86,7 +86,7 @@ export class OptionReader {
   }
 
   /** `shown` replaces a value that is too large to echo back. */
-  fault(key: string, allowed: string, message: string, shown?: string): void {
+  addError(key: string, allowed: string, message: string, shown?: string): void {
     const value = shown ?? this.#config[key] ?? null;
     this.#errors.push({ field: `${this.#owner.field}.${key}`, value, allowed, message });
   }
@@ -100,7 +100,7 @@ export class OptionReader {
     const notText = Object.entries(this.#config).filter(
       ([key, value]) => typeof value !== 'string' && !this.#json.has(key),
     );
-    for (const [key] of notText) this.fault(key, 'a string', 'is not a string');
+    for (const [key] of notText) this.addError(key, 'a string', 'is not a string');
     const keys = Object.keys(this.#config).filter((key) => !this.#readKeys.has(key));
     const unused = [...this.#readKeys].filter((key) => !Object.hasOwn(this.#config, key));
     if (this.#errors.length === 0)

@@ -70,7 +70,7 @@ function readCommand(reader: OptionReader, isPipefail: boolean): Command {
   const isForShell = reader.parsed('shell', parseGoBool, BOOLEAN_SYNTAX) ?? false;
   if (line.trim() === '') return NO_COMMAND;
   if (line.includes('\0')) {
-    reader.fault('command', 'a text without NUL characters', 'contains a NUL character');
+    reader.addError('command', 'a text without NUL characters', 'contains a NUL character');
     return NO_COMMAND;
   }
   const interpreter = readShebang(line);
@@ -88,8 +88,8 @@ function readCommand(reader: OptionReader, isPipefail: boolean): Command {
 function readWords(reader: OptionReader, line: string, isPipefail: boolean): ShellOptions['words'] {
   const split = splitWords(line);
   const [program = '', ...rest] = split?.words ?? [];
-  if (split === undefined) reader.fault('command', CLOSED, 'a quote or backslash is left open');
-  else if (program === '') reader.fault('command', 'a line that begins with a program', 'names no program');
+  if (split === undefined) reader.addError('command', CLOSED, 'a quote or backslash is left open');
+  else if (program === '') reader.addError('command', 'a line that begins with a program', 'names no program');
   else if (split.operator !== null) {
     reader.warn(
       `command ends before its '${split.operator}', as in Dkron, since no shell reads it: quote it, or set shell to "true"`,
@@ -110,13 +110,13 @@ function checkLength(reader: OptionReader, option: string, argument: string): vo
   const bytes = Buffer.byteLength(argument);
   if (bytes <= ARGUMENT_BYTES_MAX) return;
   const allowed = `at most ${ARGUMENT_BYTES_MAX} bytes, the limit of the Linux kernel: put a long script into a file on the nodes, or into payload`;
-  reader.fault(option, allowed, `has ${bytes} bytes in one piece`, `${argument.slice(0, PAIR_CHARACTERS_MAX)}…`);
+  reader.addError(option, allowed, `has ${bytes} bytes in one piece`, `${argument.slice(0, PAIR_CHARACTERS_MAX)}…`);
 }
 
 function readEnvironment(reader: OptionReader): Variables {
   const read = readVariables(reader.text('env'));
   if (typeof read === 'string') {
-    reader.fault('env', ENVIRONMENT, `cannot read ${JSON.stringify(read.slice(0, PAIR_CHARACTERS_MAX))}`);
+    reader.addError('env', ENVIRONMENT, `cannot read ${JSON.stringify(read.slice(0, PAIR_CHARACTERS_MAX))}`);
     return {};
   }
   for (const [name, value] of Object.entries(read)) checkLength(reader, 'env', `${name}=${value}`);

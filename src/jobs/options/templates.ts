@@ -84,7 +84,7 @@ function template<Value>(docs: OptionDocs, allowed: string, parse: (text: string
         return parse(text);
       } catch (error) {
         if (!(error instanceof CodedError)) throw error;
-        reader.fault(name, allowed, error.message);
+        reader.addError(name, allowed, error.message);
         return null;
       }
     },
