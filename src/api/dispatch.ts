@@ -7,10 +7,10 @@
  *   NATS ─┘                    └─ turns errors into problem responses and records metrics
  */
 import { CodedError } from '../base/errors.ts';
+import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { stalenessHeaders, stalenessWarning } from '../jobs/staleness.ts';
-import { authorizeRequest, whileValid } from './access/authorize.ts';
+import { authorizeRequest, redactSecrets, whileValid } from './access/authorize.ts';
 import { ACCESS_HANDLERS } from './access/handlers.ts';
-import { redactSecrets } from './access/redact-secrets.ts';
 import { AUDIT_HANDLERS } from './audit/handlers.ts';
 import { BACKUP_HANDLERS } from './backup/handlers.ts';
 import { CALENDAR_HANDLERS } from './calendars/handlers.ts';
@@ -18,6 +18,7 @@ import { getEvents } from './cluster/change-stream.ts';
 import { CLUSTER_HANDLERS } from './cluster/handlers.ts';
 import { MEMBERSHIP_HANDLERS } from './cluster/membership-handlers.ts';
 import { DKRON_HANDLERS } from './dkron/handlers.ts';
+import { UNTIL_HEADER } from './http-constants.ts';
 import { ignoredWarnings } from './ignored-input.ts';
 import { explainTime } from './jobs/explain-time.ts';
 import { readFailures, readMissedTimes } from './jobs/failures.ts';
@@ -27,11 +28,13 @@ import { previewSchedule } from './jobs/preview-schedule.ts';
 import { checkDocument, putJob } from './jobs/put-job.ts';
 import { applyList, putList } from './jobs/put-list.ts';
 import { readStarts, readTimeline } from './jobs/timeline.ts';
+import { shorten } from './json.ts';
 import { NOTIFICATION_HANDLERS } from './notifications/handlers.ts';
 import { openApiDocument } from './openapi.ts';
 import { COMMON_QUERY, OPERATION_ENTRIES, type OperationName } from './operation-table.ts';
-import { problemOf } from './problem.ts';
+import { invalid, problem, problemOf } from './problem.ts';
 import { isConsistent } from './query.ts';
+import { instant } from './query-parsers.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -39,9 +42,9 @@ import {
   type ApiTransport,
   type Operation,
   requireFeatureLevel,
+  wallClockIn,
   withWarnings,
 } from './request.ts';
-import { rejectExpired } from './request-deadline.ts';
 import { BULK_RUN_HANDLERS } from './runs/bulk-handlers.ts';
 import { getLogs } from './runs/follow-run.ts';
 import { RUN_READ_HANDLERS } from './runs/read-handlers.ts';
@@ -170,4 +173,28 @@ async function readWithCatchUp(context: ApiContext, run: Operation['run'], reque
     if (!isNewest) throw error;
     return run(context, request);
   }
+}
+
+/**
+ * Returns a 408 response if the `Carillon-Until` deadline has passed, and throws if it is invalid. A disconnected NATS
+ * client may send buffered requests hours later, when the caller has given up and the request ID has expired.
+ */
+function rejectExpired(context: ApiContext, { until }: ApiRequest): ApiResponse | undefined {
+  if (until === undefined) return undefined;
+  const clock = wallClockIn(context);
+  const untilMs = instant.read(until.trim())?.(clock);
+  if (untilMs === undefined) {
+    const fault = { field: UNTIL_HEADER, value: shorten(until, 100), allowed: instant.allowed };
+    throw invalid('the headers', [{ ...fault, message: 'is not allowed' }]);
+  }
+  const { nowMs } = clock;
+  if (nowMs <= untilMs) return undefined;
+  const times = `its deadline was ${writeInstant(untilMs)}, and the server time is ${writeInstant(nowMs)}`;
+  return problem(
+    'invalid',
+    `nothing was done because the request expired: ${times}. Send it again, or check for clock skew`,
+    {
+      status: 408,
+    },
+  );
 }

@@ -2,4 +2,5 @@
 
 /** The caller's self-reported identity. */
 export const CALLER_HEADER = 'Carillon-Caller';
+export const UNTIL_HEADER = 'Carillon-Until';
 export const EVENTS_TYPE = 'text/event-stream';

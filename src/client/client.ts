@@ -1,8 +1,9 @@
 /** The client interface that both transports implement, and helpers that turn responses into values and errors. */
 import type { OperationName } from '../api/operation-table.ts';
+import type { WholeRun } from '../api/runs/schemas.ts';
 import { CodedError, type ErrorCode, type ErrorReason, messageOf, type ValidationError } from '../base/errors.ts';
+import { isFinished } from '../jobs/run.ts';
 import { readStaleness, type Staleness, stalenessWarning } from '../jobs/staleness.ts';
-import { redactUrl, withConnectionFlags } from './address-text.ts';
 
 /** The server address, and the option names that error messages suggest changing. */
 export interface Target {
@@ -250,3 +251,30 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ['EHOSTUNREACH', 'no route to host'],
   ['EPROTO', 'it does not answer in TLS; try http:// in place of https://'],
 ]);
+
+export function redactUrl(url: string): string {
+  return url.replace(/\/\/[^@/]*@/g, '//');
+}
+
+/** Adds the user's connection flags to commands that a server suggests, except the offline `cluster token`. */
+function withConnectionFlags(text: string, where: string): string {
+  return text.replace(/\bcarillon (job|cluster) (?!token\b)[a-z]+/g, (command) => command + where);
+}
+
+/** Duration of one long poll, limited so that the next can reach another server. */
+export const LONG_POLL_MS = 20_000;
+
+/** Long-polls a run until it finishes or the timeout passes, and returns its last state. `text` is the raw response. */
+export async function pollUntilFinished(
+  { ask }: { readonly ask: SendRequest },
+  id: string,
+  timeoutMs: number,
+): Promise<{ readonly run: WholeRun; readonly text: string }> {
+  const untilMs = performance.now() + timeoutMs;
+  for (;;) {
+    const waitMs = Math.max(1, Math.min(LONG_POLL_MS, Math.ceil(untilMs - performance.now())));
+    const reply = await ask({ operation: 'run-get', id, query: { wait: `${waitMs}ms` } });
+    const run = parseReply(reply) as unknown as WholeRun;
+    if (isFinished(run.state) || performance.now() >= untilMs) return { run, text: reply.text };
+  }
+}

@@ -5,7 +5,15 @@ import { OPERATIONS } from '../api/operation-table.ts';
 import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
-import { type Client, parseItems, RUN_TIMEOUT, type SendRequest, throwIfError, warningOf } from './client.ts';
+import {
+  type Client,
+  parseItems,
+  pollUntilFinished,
+  RUN_TIMEOUT,
+  type SendRequest,
+  throwIfError,
+  warningOf,
+} from './client.ts';
 import { everyItem, fetchList } from './pagination.ts';
 import { patient, RetryPolicy, resumableEvents } from './retry.ts';
 import {
@@ -18,7 +26,6 @@ import {
   type ListName,
   serializeCall,
 } from './typed-call.ts';
-import { pollUntilFinished } from './wait-for-run.ts';
 import { type Work, Worker, type WorkOptions } from './worker.ts';
 
 /** Most runs finish within the first request. */

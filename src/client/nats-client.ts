@@ -7,11 +7,10 @@ import {
   type NatsConnection,
   PermissionViolationError,
 } from 'nats';
-import { CALLER_HEADER } from '../api/http-constants.ts';
+import { CALLER_HEADER, UNTIL_HEADER } from '../api/http-constants.ts';
 import { type JsonOut, RawJson, writeJson } from '../api/json.ts';
 import type { OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
-import { UNTIL_HEADER } from '../api/request-deadline.ts';
 import { parseNatsAddress } from '../api/transports/nats-address.ts';
 import { EVENT_HEADER, NO_RESPONDERS } from '../api/transports/nats-events.ts';
 import { CodedError } from '../base/errors.ts';
@@ -19,7 +18,6 @@ import { membersOf } from '../base/json/json-parts.ts';
 import { dialNats } from '../cluster/nats/nats-dial.ts';
 import { DIAL_MS, type NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
-import { redactUrl } from './address-text.ts';
 import {
   CALL_TIMEOUT_MS,
   type Client,
@@ -28,12 +26,12 @@ import {
   type ClientOptions,
   type ClientReply,
   EVENTS_IDLE_MS,
+  redactUrl,
   reportStaleness,
   throwIfError,
   unanswered,
   unreachable,
 } from './client.ts';
-import { DEFAULT_CLUSTER, findCluster } from './nats-cluster.ts';
 import { LazyNatsConnection } from './nats-lazy-connection.ts';
 import { runAndWait, type SendOnce } from './nats-run.ts';
 
@@ -263,4 +261,36 @@ function once(act: () => void): () => void {
 function clusterRequiredError({ url, names }: ClientOptions, cluster: string): CodedError {
   const text = `nothing was done: changes require an explicit cluster name; found ${cluster} at ${redactUrl(url)}`;
   return new CodedError('invalid', `${text}: set ${names.cluster} to ${cluster}`);
+}
+
+/** Timeout for the first response. The NATS library then waits 300 ms after each one. */
+const DISCOVERY_MS = 2_000;
+/** The default cluster, that of `carillon dev`. It is also used if NATS does not permit service discovery. */
+export const DEFAULT_CLUSTER = 'dev';
+
+/**
+ * Returns the only cluster that responds, or `dev` if it is one of several. Rejects with the NATS error if there are no
+ * responders, and with `invalid` if there are several clusters and none is `dev`.
+ */
+export async function findCluster(connection: NatsConnection, { url, names, note }: ClientOptions): Promise<string> {
+  const found = new Set<string>();
+  // Every Carillon server registers as a NATS micro service under this name and lists its subjects.
+  const answers = await connection.requestMany('$SRV.INFO.carillon', '', { strategy: 'stall', maxWait: DISCOVERY_MS });
+  try {
+    for await (const answer of answers) {
+      const [, cluster] = /"carillon\.([^"]+)\.api\./.exec(answer.string()) ?? [];
+      if (cluster !== undefined) found.add(cluster);
+    }
+  } catch (cause) {
+    if (cause instanceof Error && cause.name === 'NoRespondersError') throw cause;
+  }
+  const [first = DEFAULT_CLUSTER, ...others] = [...found].sort();
+  if (others.length === 0) return first;
+  const all = [first, ...others].join(', ');
+  if (found.has(DEFAULT_CLUSTER)) {
+    note?.(`using cluster ${DEFAULT_CLUSTER} (found ${all}); set ${names.cluster} to choose another`);
+    return DEFAULT_CLUSTER;
+  }
+  const text = `several clusters answer at ${redactUrl(url)}: set ${names.cluster} to one of ${all}`;
+  throw new CodedError('invalid', text);
 }

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobChanges, writeDocument } from '../../src/api/jobs/job-diff.ts';
-import { type AuditFilter, listAudit } from '../../src/api/reads/list-audit.ts';
-import { readVersions } from '../../src/api/reads/read-versions.ts';
+import { type AuditFilter, listAudit, readVersions } from '../../src/api/reads/list-audit.ts';
 import { writeInstant } from '../../src/jobs/schedule/time/instant.ts';
 import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL, NOON_MS } from '../scheduler/machine.ts';
 import { at, setup } from './http-transport.ts';

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JobEntries } from '../../src/api/reads/job-entry.ts';
-import { listNewestRuns } from '../../src/api/reads/list-newest-runs.ts';
-import { listRuns, type RunFilter, type RunsPage } from '../../src/api/reads/list-runs.ts';
+import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from '../../src/api/reads/list-runs.ts';
 import { readRunsQuery, writeRunCursor } from '../../src/api/runs/read-handlers.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';

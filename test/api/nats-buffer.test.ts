@@ -6,11 +6,11 @@ import type { Failed } from '../../src/api/backend/backend.ts';
 import {
   type BufferLimits,
   MessageBuffer,
+  REPORT_MS,
   RETRY_MS,
   SHUTDOWN_MS,
   UNAVAILABLE_MS,
 } from '../../src/api/transports/nats-buffer.ts';
-import { REPORT_MS } from '../../src/api/transports/nats-drops.ts';
 import { type Labels, type LogFields, noMetrics, silentLog } from '../../src/base/telemetry.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { DEFAULT_LIMITS } from '../../src/raft/core/state.ts';

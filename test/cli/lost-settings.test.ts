@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lostSettings } from '../../src/cli/commands/job/lost-settings.ts';
+import { lostSettings } from '../../src/cli/commands/job/put.ts';
 
 const BLANK = { retries: 0, tags: null, env: null, concurrency: 'allow', schedule: '@daily' };
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lineNumberOf } from '../../src/cli/formats/line-numbers.ts';
-import { parseJobTexts } from '../../src/cli/formats/parse-jobs.ts';
+import { lineNumberOf, parseJobTexts } from '../../src/cli/formats/parse-jobs.ts';
 
 const read = (text: string, file = 'jobs.yaml') => parseJobTexts(text, { file, what: file });
 const valuesOf = async (text: string, file?: string) => (await read(text, file)).map(({ value }) => value);

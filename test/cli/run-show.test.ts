@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WholeRun } from '../../src/api/runs/schemas.ts';
-import { runText } from '../../src/cli/commands/run/show.ts';
+import { runText } from '../../src/cli/commands/run/list.ts';
 
 const NOW_MS = Date.UTC(2026, 11, 22, 9, 30);
 const ATTEMPT = { node_name: 'a1', attempt: 1, outcome: null, reason: '', result: null };

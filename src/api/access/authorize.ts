@@ -4,9 +4,12 @@
  *   token ─► operation's role ─► roles of its fields ─► context restricted to the token's scope ─► handler
  */
 
+import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
+import type { Json } from '../../jobs/job.ts';
 import { isAtLeast, type Role } from '../../jobs/role.ts';
-import { isJsonObject, parseJson } from '../json.ts';
+import { withoutPlainSecrets } from '../../jobs/secrets/plain-secrets.ts';
+import { isJsonObject, type JsonOut, parseJson, RawJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
 import { plain } from '../query-parsers.ts';
@@ -19,11 +22,18 @@ import {
   type Operation,
   type StreamEvent,
 } from '../request.ts';
-import { authenticateCaller, type CallerPermissions, unauthorizedError, withToken } from './authenticate.ts';
-import { checkedChunks, isValid, unlessRevoked } from './revocation.ts';
+import {
+  authenticateCaller,
+  type CallerPermissions,
+  hasExpired,
+  invalidatedTokenError,
+  unauthorizedError,
+  withToken,
+} from './authenticate.ts';
 import { describeScope } from './scope.ts';
 import { scopedBackend } from './scoped-backend.ts';
 import { authorizeIntent } from './scoped-writes.ts';
+import type { Token } from './token-cache.ts';
 
 export interface Authorized {
   readonly context: ApiContext;
@@ -134,4 +144,88 @@ export function whileValid(context: ApiContext, { rights }: ApiRequest, answer: 
     return { done: true, value: undefined };
   };
   return answer;
+}
+
+type Checking = Pick<ApiContext, 'access' | 'clock'>;
+
+/** No request waits longer, so a later expiry needs no timer. */
+const WAIT_MS_MAX = 86_400_000;
+
+/** Returns the result of `waiting`, or throws `unauthorized` as soon as the token is revoked or expires. */
+export async function unlessRevoked<Value>(context: Checking, token: Token, waiting: Promise<Value>): Promise<Value> {
+  const { access, clock } = context;
+  let timer: Timer | undefined;
+  let unwatch = (): void => {};
+  const ended = new Promise<never>((_resolve, reject) => {
+    const end = (): void => reject(unauthorized(context, token));
+    unwatch = access.tokens.watch(token.value.hash, end);
+    const leftMs = (token.value.expiresMs ?? Number.POSITIVE_INFINITY) - clock.now();
+    if (leftMs <= WAIT_MS_MAX) timer = clock.after(Math.max(0, leftMs), end);
+  });
+  try {
+    const value = await Promise.race([waiting, ended]);
+    // The result may arrive before the revocation notice.
+    if (await isValid(context, token)) return value;
+    throw unauthorized(context, token);
+  } finally {
+    unwatch();
+    timer?.cancel();
+  }
+}
+
+/** Fails the download at its next chunk, so that a partial file is not mistaken for a complete one. */
+async function* checkedChunks(
+  context: Checking,
+  token: Token,
+  file: AsyncGenerator<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of file) {
+    if (!(await isValid(context, token))) throw unauthorized(context, token);
+    yield chunk;
+  }
+}
+
+export async function isValid({ access, clock }: Checking, token: Token): Promise<boolean> {
+  return !hasExpired(token, clock.now()) && (await access.tokens.look(token.value.hash)) !== undefined;
+}
+
+function unauthorized({ clock }: Checking, token: Token): CodedError {
+  return invalidatedTokenError(token, clock.now());
+}
+
+/** Redacts plaintext secrets in jobs for clients below the operator role. */
+export function redactSecrets(rights: Pick<CallerPermissions, 'role'> | undefined, answer: ApiResponse): ApiResponse {
+  if (rights === undefined || isAtLeast(rights.role, 'operator') || answer.body === undefined) return answer;
+  return { ...answer, body: redactIn(answer.body) };
+}
+
+/** Job fields that can contain secrets, at any depth of a response. */
+const SENSITIVE_FIELDS: ReadonlySet<string> = new Set([
+  'command',
+  'executor_config',
+  'env',
+  'processors',
+  'webhook_secret',
+]);
+
+function redactIn(value: JsonOut): JsonOut {
+  if (Array.isArray(value)) return value.map(redactIn);
+  if (value === null || typeof value !== 'object' || value instanceof RawJson) return value;
+  const fields = Object.entries(value as Readonly<Record<string, JsonOut>>);
+  return Object.fromEntries(
+    fields.map(([name, own]) => [name, SENSITIVE_FIELDS.has(name) ? redactOptions(name, own) : redactIn(own)]),
+  );
+}
+
+function redactOptions(path: string, value: JsonOut): JsonOut {
+  if (value === null || typeof value !== 'object' || Array.isArray(value))
+    return withoutPlainSecrets(path, value as Json);
+  const options = Object.entries(value as Readonly<Record<string, JsonOut>>).map(([name, own]) => {
+    if (!(own instanceof RawJson)) return [name, withoutPlainSecrets(`${path}.${name}`, own as Json)];
+    const read = JSON.parse(own.text) as Json;
+    const hidden = withoutPlainSecrets(`${path}.${name}`, read);
+    // Keep the original JSON text unless something was redacted.
+    return [name, JSON.stringify(hidden) === JSON.stringify(read) ? own : hidden];
+  });
+  return Object.fromEntries(options);
 }

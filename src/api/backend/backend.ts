@@ -20,9 +20,8 @@ import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Check } from '../health-checks.ts';
 import type { ChangeListener } from '../reads/change-feed.ts';
-import type { FinishedCount } from '../reads/count-finished.ts';
-import type { StartsRange } from '../reads/count-starts.ts';
-import type { AuditFilter, AuditPage } from '../reads/list-audit.ts';
+import type { FinishedCount, StartsRange } from '../reads/count-starts.ts';
+import type { AuditFilter, AuditPage, VersionView } from '../reads/list-audit.ts';
 import type { ExecutionOrder } from '../reads/list-executions.ts';
 import type { FailureFilter, FailuresPage } from '../reads/list-failures.ts';
 import type { JobFilter, Page } from '../reads/list-jobs.ts';
@@ -30,7 +29,6 @@ import type { NotificationFilter, NotificationsPage } from '../reads/list-notifi
 import type { RunFilter, RunsPage } from '../reads/list-runs.ts';
 import type { MissedRange, MissedTimes } from '../reads/missed-times.ts';
 import type { FireRange } from '../reads/read-fires.ts';
-import type { VersionView } from '../reads/read-versions.ts';
 import type { ScheduledTime } from '../reads/scheduled-time.ts';
 
 export type Failed = {

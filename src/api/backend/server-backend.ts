@@ -21,22 +21,25 @@ import type { JobRow, MetaRow, NameRow, NodeRow, RunRow } from '../../scheduler/
 import type { RunView } from '../../scheduler/state/model/views.ts';
 import type { Progress } from '../../scheduler/storage/state-actor.ts';
 import type { ChangeFeed, ChangeListener, JobNames } from '../reads/change-feed.ts';
-import { countFinished } from '../reads/count-finished.ts';
-import { countStarts, type StartsRange } from '../reads/count-starts.ts';
+import { countFinished, countStarts, type StartsRange } from '../reads/count-starts.ts';
 import type { DiskReader } from '../reads/disk-reader.ts';
 import { JobIndex } from '../reads/job-index.ts';
 import { nextTryMs, runsOfJob } from '../reads/job-runs.ts';
-import { type AuditFilter, listAudit } from '../reads/list-audit.ts';
-import { type ExecutionOrder, LIST_MAX, listExecutions, readExecution } from '../reads/list-executions.ts';
+import { type AuditFilter, listAudit, readVersions } from '../reads/list-audit.ts';
+import {
+  type ExecutionOrder,
+  LIST_MAX,
+  listBusy,
+  listExecutions,
+  listNodes,
+  readExecution,
+} from '../reads/list-executions.ts';
 import { type FailureFilter, listFailures } from '../reads/list-failures.ts';
 import { type JobFilter, listJobs, SparseNameIndex } from '../reads/list-jobs.ts';
-import { listNewestRuns } from '../reads/list-newest-runs.ts';
-import { listBusy, listNodes } from '../reads/list-nodes.ts';
 import { listNotifications, type NotificationFilter } from '../reads/list-notifications.ts';
-import { listRuns, type RunFilter } from '../reads/list-runs.ts';
+import { listNewestRuns, listRuns, type RunFilter } from '../reads/list-runs.ts';
 import { type MissedRange, readMissed } from '../reads/missed-times.ts';
 import { type FireRange, readFires, unplannedRuns } from '../reads/read-fires.ts';
-import { readVersions } from '../reads/read-versions.ts';
 import { readScheduledTime } from '../reads/scheduled-time.ts';
 import { WaitingRuns } from '../reads/waiting-runs.ts';
 import { readJob } from './await-stored.ts';

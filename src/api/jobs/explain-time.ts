@@ -23,7 +23,7 @@ import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
 import type { ScheduledTime } from '../reads/scheduled-time.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
-import { fetchLiveStatus } from '../runs/live-status.ts';
+import { fetchLiveStatus } from '../runs/read-output.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { inParentheses, stepsOf } from '../runs/run-steps.ts';
 import { isOpen } from '../view-json.ts';

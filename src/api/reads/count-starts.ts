@@ -4,8 +4,7 @@
  */
 import { pause } from '../../base/system-clock.ts';
 import { pausedThroughMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
-import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
-import { lastRunMs } from '../../jobs/schedule/catch-up.ts';
+import { lastRunMs, type ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, nextInstant } from '../../jobs/schedule/next.ts';
 import type { ScheduledJob } from '../../jobs/schedule/schedule-settings.ts';
 import { timelinePeriods } from '../../jobs/schedule/timeline.ts';
@@ -16,6 +15,7 @@ import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { JobEntry } from './job-entry.ts';
 import type { JobScope } from './list-jobs.ts';
+import { endedRuns, jobMatcher } from './list-runs.ts';
 
 export interface StartsRange extends JobScope {
   readonly fromMs: number;
@@ -154,4 +154,35 @@ function add(
     if (nextMs === null || nextMs > untilMs) return;
     step = Math.floor((nextMs - fromMs) / stepMs) - 1;
   }
+}
+
+export interface FinishedCount {
+  readonly succeeded: number;
+  readonly failed: number;
+}
+
+/** Only this many of the newest runs are counted. */
+const FINISHED_RUNS_MAX = 1_000_000;
+
+/** Counts finished runs per time step, using the index of runs by finish time. */
+export async function countFinished(
+  reader: DiskReader,
+  { fromMs, stepMs, steps, fits }: StartsRange,
+): Promise<readonly FinishedCount[]> {
+  const counts = Array.from({ length: steps }, () => ({ succeeded: 0, failed: 0 }));
+  const isOfWantedJob = jobMatcher(reader, { metadata: {}, text: '', fits });
+  let runs = 0;
+  for await (const { place, state } of endedRuns(reader, {
+    after: null,
+    sinceMs: fromMs,
+    untilMs: null,
+    states: null,
+  })) {
+    const count = isOfWantedJob(place.run) ? counts[Math.floor((Number(place.at) - fromMs) / stepMs)] : undefined;
+    if (count !== undefined && state === 'succeeded') count.succeeded += 1;
+    else if (count !== undefined && (state === 'failed' || state === 'partially-failed')) count.failed += 1;
+    runs += 1;
+    if (runs === FINISHED_RUNS_MAX) break;
+  }
+  return counts;
 }

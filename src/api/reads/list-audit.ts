@@ -1,13 +1,21 @@
 /** Reads the audit log, newest first, by merging its three lists: changes, manual runs and denied requests. */
 import { pause } from '../../base/system-clock.ts';
 import { formatCaller } from '../../jobs/caller.ts';
-import { AUDIT_LISTS, type AuditList, type AuditRow } from '../../scheduler/state/model/audit-rows.ts';
+import { fullJob, type Job } from '../../jobs/job.ts';
+import { lastChangeOf } from '../../scheduler/state/audit/job-versions.ts';
+import {
+  AUDIT_LISTS,
+  type AuditList,
+  type AuditRow,
+  type ChangeStamp,
+  type VersionRow,
+  type VersionsRow,
+} from '../../scheduler/state/model/audit-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow, MetaRow, NameRow } from '../../scheduler/state/model/rows.ts';
 import { DEFAULT_KEEP_AUDIT_MS } from '../../scheduler/state/model/settings.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { readVersions, type VersionView } from './read-versions.ts';
 
 /** For each list, the exclusive upper bound of the row numbers still to read. */
 export type AuditCursor = Readonly<Record<AuditList, number>>;
@@ -141,4 +149,30 @@ function viewOf(
   const position = versions.findIndex(({ index }) => index === row.index);
   const [after, before] = position < 0 ? [] : versions.slice(position, position + 2);
   return after === undefined || before === undefined ? view : { ...view, versions: [before, after] };
+}
+
+/** `index` is the log index that created the version, which clients use as its number. */
+export interface VersionView extends ChangeStamp {
+  readonly job: Job;
+  readonly isCurrent: boolean;
+  /** Set if this version ended with the job's deletion. */
+  readonly deleted?: ChangeStamp;
+}
+
+/**
+ * Reads the current and retained earlier versions of a job. Newest first. Empty unless the job exists or was recently
+ * deleted.
+ */
+export function readVersions(reader: Pick<DiskReader, 'get'>, name: string): readonly VersionView[] {
+  const uid = reader.get<NameRow>(keys.name(name))?.uid;
+  const row = uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));
+  const current = row === undefined ? [] : [{ ...lastChangeOf(row), job: row.job, isCurrent: true }];
+  const { first, next } = reader.get<VersionsRow>(keys.versions(name)) ?? { first: 0, next: 0 };
+  const earlier = Array.from({ length: next - first }, (_, place) => next - 1 - place).flatMap((number) => {
+    const version = reader.get<VersionRow>(keys.version(name, number));
+    if (version === undefined) return [];
+    const { type: _type, job, ...made } = version;
+    return [{ ...made, job: fullJob(job), isCurrent: false }];
+  });
+  return [...current, ...earlier];
 }

@@ -1,11 +1,12 @@
-/** Lists a page of a job's executions. Full views are built only for the page, not for everything that is sorted. */
+/** Lists executions and the nodes that run them. Full views are built only for a page, not for all that is sorted. */
 
 import { pause } from '../../base/system-clock.ts';
 import { parseExecutionId, parseRunId } from '../../jobs/ids.ts';
+import { executorsOf } from '../../jobs/placement/node-executors.ts';
 import { executionView, type RowSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, RunRow } from '../../scheduler/state/model/rows.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { ExecutionRow, NodeRow, OpenRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { ExecutionView, NodeView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { Order, Page } from './list-jobs.ts';
 
@@ -108,4 +109,35 @@ export function readExecution(reader: DiskReader, id: string): ExecutionView | u
   const run = reader.get<RunRow>(keys.run(ref.uid, key));
   const row = reader.get<ExecutionRow>(keys.execution(ref.uid, key, parts.ordinal, parts.attempt));
   return run && row && executionView(run, row);
+}
+
+export async function listNodes(reader: DiskReader, leader: string | null): Promise<NodeView[]> {
+  const used = new Map<string, number>();
+  await reader.each<OpenRow>('open/', 'open0', ({ node }) => {
+    used.set(node, (used.get(node) ?? 0) + 1);
+  });
+  const nodes: NodeView[] = [];
+  await reader.each<NodeRow>('node/', 'node0', (row) => {
+    const { node, name, boot, isServer, session, tags, slots, version, address, isOpen, hasLeft, drainedBy } = row;
+    nodes.push({
+      ...{ node, name, boot, isServer, session, tags, slots, version, address, hasLeft },
+      ...(drainedBy === undefined ? {} : { drainedBy }),
+      slotsUsed: used.get(node) ?? 0,
+      executors: executorsOf(row),
+      isAlive: isOpen,
+      isDrained: row.isDrained === true,
+      isLeader: node === leader,
+    });
+  });
+  return nodes.sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** Active executions, in order of assignment. */
+export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
+  const executions: ExecutionView[] = [];
+  await reader.each<OpenRow>('open/', 'open0', (_row, key) => {
+    const view = readExecution(reader, key.slice('open/'.length));
+    if (view !== undefined) executions.push(view);
+  });
+  return executions.sort((left, right) => left.assignedMs - right.assignedMs);
 }

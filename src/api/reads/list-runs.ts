@@ -16,8 +16,9 @@ import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
 import type { DiskReader } from './disk-reader.ts';
+import type { JobEntry } from './job-entry.ts';
 import { finishedRuns, nextTryMs } from './job-runs.ts';
-import { hasMetadata, hasText, type JobScope } from './list-jobs.ts';
+import { hasMetadata, hasText, type JobScope, selectPage } from './list-jobs.ts';
 import { RUN_LISTS, type RunCursor } from './run-cursor.ts';
 
 export interface RunFilter extends JobScope {
@@ -252,4 +253,55 @@ async function withNextTry(reader: DiskReader, { item, isIdle }: ReadRun): Promi
 function matches({ item: { run, nodes } }: ReadRun, { states, node, key }: RunFilter): boolean {
   const hasKey = key === undefined || (run.key !== undefined && unescapeKey(run.key) === key);
   return (states === null || states.includes(run.state)) && (node === null || nodes.includes(node)) && hasKey;
+}
+
+/** Jobs examined per response, most recently active first. */
+const NEWEST_JOBS_MAX = 2_000;
+/** Run rows read per response. A job may have many runs and no matching one. */
+const NEWEST_ROWS_MAX = 100_000;
+
+/**
+ * Lists the newest matching run of each job, so that a frequent job does not hide the others. Undefined if the filter
+ * names an unknown job. There is no paging, since every run changes the order.
+ */
+export async function listNewestRuns(
+  reader: DiskReader,
+  jobs: Iterable<JobEntry>,
+  filter: RunFilter,
+  rowsMax = NEWEST_ROWS_MAX,
+): Promise<RunsPage | undefined> {
+  const { text, metadata, limit } = filter;
+  const chosen = await selectPage(jobs, {
+    fits: (job) =>
+      (filter.job === null || job.name === filter.job) &&
+      hasText(job, text) &&
+      hasMetadata(job, metadata) &&
+      filter.fits?.(job) !== false,
+    compare: (left, right) => lastMsOf(right) - lastMsOf(left) || (left.name < right.name ? -1 : 1),
+    start: 0,
+    end: NEWEST_JOBS_MAX,
+  });
+  if (filter.job !== null && chosen.total === 0) return undefined;
+  const items: ListedRun[] = [];
+  let [jobCount, rows] = [0, 0];
+  for (const { name } of chosen.items) {
+    if (items.length === limit || rows >= rowsMax) break;
+    const page = await listRuns(reader, { ...filter, job: name, limit: 1 });
+    jobCount += 1;
+    rows += page?.rows ?? 0;
+    items.push(...(page?.items ?? []));
+  }
+  return { items: items.sort(byTime), next: null, isCut: chosen.total > jobCount };
+}
+
+/** The job's last activity, according to the job index. */
+function lastMsOf({ newest, lastSuccessMs, lastErrorMs }: JobEntry): number {
+  return Math.max(newest?.hasRun === true ? newest.lastMs : 0, lastSuccessMs ?? 0, lastErrorMs ?? 0);
+}
+
+/** Active runs first, as in the list of all runs. */
+function byTime({ run: left }: ListedRun, { run: right }: ListedRun): number {
+  const [one, other] = [left.finishedMs, right.finishedMs];
+  if (one === null || other === null) return Number(one !== null) - Number(other !== null);
+  return other - one;
 }

@@ -34,8 +34,7 @@ import {
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { RUN_OPERATIONS } from './definitions.ts';
-import { rawEnqueueOptions, readEnqueueOptions } from './enqueue-options.ts';
-import { parseOverrides } from './overrides.ts';
+import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
 import { readRunsQuery, writeRunCursor } from './read-handlers.ts';
 import { forbidSecretReferences } from './start-handlers.ts';
 

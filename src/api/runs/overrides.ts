@@ -1,4 +1,4 @@
-/** Parses and validates per-run overrides of a job: command, environment, payload, inputs, tags and node. */
+/** Parses and validates a run's enqueue options and overrides: command, environment, payload, inputs, tags and node. */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';
@@ -14,6 +14,9 @@ import {
   type SuppliedOverrides,
   withRunOverrides,
 } from '../../jobs/run.ts';
+import type { EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
+import { storedKey } from '../../jobs/runs/repeat-key.ts';
+import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
 import { asVariables, type InputValues, readInputs, withRunInputs } from '../../jobs/values/inputs.ts';
 import { WRITTEN_INPUT, withInput } from '../../jobs/values/raw-input.ts';
@@ -26,8 +29,10 @@ import {
   writeVariables,
 } from '../../jobs/values/variables.ts';
 import { isJsonObject, parseJson, shortenValue } from '../json.ts';
+import { ENQUEUE_PARAMS } from '../operation-definition.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
+import { invalidField, readFields, readFutureTime } from '../query.ts';
 import { type ApiContext, type ApiRequest, requireFeatureLevel } from '../request.ts';
 
 type RequestFields = Readonly<Record<string, Json>>;
@@ -191,4 +196,42 @@ function readTags(tags: Json, fail: Fail, faults: ValidationError[]): Job['tags'
   if (parsed.type === 'fault') faults.push(parsed.fault);
   else faults.push(...Object.entries(parsed.conditions).flatMap(([tag, value]) => validateSelector(tag, value) ?? []));
   return requested;
+}
+
+/** Returns the non-empty options unparsed, for the body hash: a time of day would resolve differently on a retry. */
+export function rawEnqueueOptions(wanted: RequestFields): RequestFields {
+  const isTerm = ([name, value]: readonly [string, Json]) =>
+    Object.hasOwn(ENQUEUE_PARAMS, name) && value !== null && value !== '';
+  return Object.fromEntries(Object.entries(wanted).filter(isTerm));
+}
+
+export function readEnqueueOptions(
+  wanted: RequestFields,
+  clock: WallClock,
+  { key: ownKey }: Pick<Job, 'key'>,
+): EnqueueOptions {
+  const {
+    at,
+    delay: delayMs,
+    key,
+    key_for: keyForMs,
+    on_same_key: onSameKey,
+    concurrency_key: concurrencyKey,
+    priority,
+  } = readFields(ENQUEUE_PARAMS, wanted);
+  if (at !== undefined && delayMs !== undefined)
+    throw invalidField('delay', wanted['delay'], 'at or delay', 'cannot be used together with at');
+  const needsKey = keyForMs === undefined ? 'on_same_key' : 'key_for';
+  if ((key ?? ownKey) === '' && (keyForMs !== undefined || onSameKey !== undefined))
+    throw invalidField(needsKey, wanted[needsKey], 'this field together with key', 'requires a key');
+  return {
+    // A time that has just passed starts immediately, to allow for clock skew.
+    ...(at === undefined ? {} : { atMs: readFutureTime('at', at, clock, CATCH_UP_WINDOW_MS) }),
+    ...(delayMs === undefined ? {} : { delayMs }),
+    ...(key === undefined ? {} : { key: storedKey(key) }),
+    ...(keyForMs === undefined ? {} : { keyForMs }),
+    ...(onSameKey === undefined ? {} : { onSameKey }),
+    ...(concurrencyKey === undefined ? {} : { concurrencyKey }),
+    ...(priority === undefined ? {} : { priority }),
+  };
 }

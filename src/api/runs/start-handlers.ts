@@ -22,12 +22,13 @@ import {
   whileWaiting,
 } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
-import { rawEnqueueOptions, readEnqueueOptions } from './enqueue-options.ts';
 import {
   hasForeignBody,
   parseOverrides,
   payloadText,
+  rawEnqueueOptions,
   readBackfillTime,
+  readEnqueueOptions,
   readRequestedOverrides,
   requireOverrideSupport,
 } from './overrides.ts';
@@ -100,7 +101,7 @@ function stopRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse>
 
 /**
  * Submits the intent and, by default, waits for the run unless it is delayed. A client disconnect does not cancel the
- * run. For `written`, see `enqueue-options.ts`.
+ * run. For `written`, see `rawEnqueueOptions`.
  */
 async function awaitRun(
   context: ApiContext,

@@ -5,11 +5,11 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { bearerToken } from '../access/token-format.ts';
 import { dispatchRequest } from '../dispatch.ts';
+import { UNTIL_HEADER } from '../http-constants.ts';
 import { ignoredWarnings } from '../ignored-input.ts';
 import { jobPath } from '../job-json.ts';
 import { OPERATION_ENTRIES } from '../operation-table.ts';
 import { type ApiContext, type ApiRequest, type HookHeaders, type Operation, warningHeader } from '../request.ts';
-import { UNTIL_HEADER } from '../request-deadline.ts';
 import { EXEC_JOB } from '../runs/start-handlers.ts';
 import {
   createBaseServer,

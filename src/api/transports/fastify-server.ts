@@ -2,17 +2,18 @@
 import { once } from 'node:events';
 import type { Server as HttpsServer } from 'node:https';
 import { Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import type { FastifyInstance } from 'fastify';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { CodedError } from '../../base/errors.ts';
+import { http } from '../../base/net/system-http.ts';
 import type { AuthPolicy, CallerPermissions } from '../access/authenticate.ts';
 import { bearerToken, hashOfToken } from '../access/token-format.ts';
 import { EVENTS_TYPE } from '../http-constants.ts';
 import { BODY_BYTES_MAX, JOB_LIMIT_HINT, writeJson, writePrettyJson } from '../json.ts';
 import { PROBLEM_TYPE, problem, problemOf, unknownRouteMessage } from '../problem.ts';
 import { type ApiResponse, isPresent, type Query } from '../request.ts';
-import { handleClientError } from './fastify-client-error.ts';
 import { enableHttps, HANDSHAKE_MS, refusePlainHttp, type ServerCertificate } from './fastify-https.ts';
-import { listen } from './fastify-listen.ts';
 import { HEADER_BYTES_MAX, limitHeader } from './header-limit.ts';
 import { createGuard, crossOriginReason, isLoopbackHost, originHeaders } from './http-guard.ts';
 import { OPEN_PATHS, type ProbeContext } from './http-status-routes.ts';
@@ -270,3 +271,70 @@ function errorResponse(error: unknown, context: ProbeContext): ApiResponse {
 }
 
 export const JSON_TYPE = 'application/json; charset=utf-8';
+
+/** Handles errors that occur before a request is parsed: writes a raw response and closes the connection. */
+function handleClientError(error: Error & { code?: string }, socket: Socket): void {
+  if (error.code === 'ECONNRESET' || !socket.writable) {
+    socket.destroy();
+    return;
+  }
+  const [status, detail] = BROKEN.get(error.code ?? '') ?? [400, 'the request is not HTTP/1.1'];
+  const text = writeJson(problem('invalid', detail, { status }).body);
+  const head = `HTTP/1.1 ${status} ${status === 408 ? 'Request Timeout' : 'Bad Request'}`;
+  const lines = [
+    head,
+    'Connection: close',
+    `Content-Type: ${PROBLEM_TYPE}`,
+    `Content-Length: ${Buffer.byteLength(text)}`,
+  ];
+  socket.end(`${lines.join('\r\n')}\r\n\r\n${text}`);
+  // Otherwise a client that never closes its end would hold the connection forever.
+  socket.setTimeout(LINGER_MS, () => socket.destroy());
+}
+
+const LINGER_MS = 2_000;
+
+const BROKEN: ReadonlyMap<string, readonly [number, string]> = new Map([
+  ['HPE_HEADER_OVERFLOW', [431, `the request headers exceed ${http.maxHeaderSize} bytes`]],
+  ['ERR_HTTP_REQUEST_TIMEOUT', [408, 'the request took too long to arrive']],
+]);
+
+/** Starts listening and returns the actual URL. Translates socket errors into advice for the operator. */
+export async function listen(
+  instance: FastifyInstance,
+  address: { readonly host: string; readonly port: number },
+): Promise<string> {
+  const { host, port } = address;
+  try {
+    // For `localhost`, Fastify would open a second server on `::1` that ignores our limits and shutdown.
+    return await instance.listen({
+      host: host === 'localhost' ? '127.0.0.1' : host === '::' ? allAddresses() : host,
+      port,
+    });
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    const place = `${host}:${port}`;
+    switch (code) {
+      case 'EADDRINUSE':
+        throw new CodedError('address-in-use', `${place} is in use by another program: choose another --http-addr`, {
+          cause,
+        });
+      case 'EACCES':
+        throw new CodedError('settings', `permission denied to listen on ${place}: choose a port above 1023`, {
+          cause,
+        });
+      case 'EADDRNOTAVAIL':
+      case 'ENOTFOUND':
+      case 'EAI_AGAIN':
+        throw new CodedError('settings', `${place} is not an address of this machine: check --http-addr`, { cause });
+      default:
+        throw cause;
+    }
+  }
+}
+
+/** The dual-stack wildcard, or the IPv4 one on a machine without IPv6. */
+function allAddresses(): string {
+  const hasIpv6 = Object.values(networkInterfaces()).some((some) => some?.some(({ family }) => family === 'IPv6'));
+  return hasIpv6 ? '::' : '0.0.0.0';
+}

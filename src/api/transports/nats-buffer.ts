@@ -6,7 +6,7 @@
  *                   ▲───── backpressure, no leader ──┘
  */
 
-import { pauseOn } from '../../base/clock.ts';
+import { pauseOn, type Timer } from '../../base/clock.ts';
 import { CodedError, type ErrorCode, messageOf, noSuch } from '../../base/errors.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RUN_OVERRIDES_BYTES_MAX } from '../../jobs/run.ts';
@@ -15,7 +15,6 @@ import { overlapMessage } from '../../scheduler/state/runs/apply-enqueue.ts';
 import { problem, problemOf } from '../problem.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
 import { acceptedEvent, type EventOutcome, type JobEvent, startByEvents } from '../runs/start-by-event.ts';
-import { type DropReason, Drops } from './nats-drops.ts';
 
 export interface JobMessage extends JobEvent {
   readonly subject: string;
@@ -215,4 +214,61 @@ function reasonOf(error: unknown, job: Job | undefined, { body }: JobMessage): D
   if (code === 'invalid') return 'invalid';
   if (code === 'not-found' && job?.disabled === true) return 'disabled';
   return job !== undefined && messageOf(error) === overlapMessage(job) ? 'overlap' : 'refused';
+}
+
+const DROP_REASONS = [
+  'buffer-full',
+  'too-large',
+  'invalid',
+  'refused',
+  'unavailable',
+  'shutdown',
+  'overlap',
+  'disabled',
+] as const;
+export type DropReason = (typeof DROP_REASONS)[number];
+
+type DropsContext = Pick<ApiContext, 'clock' | 'log' | 'metrics'>;
+
+const DROPS_METRIC = 'carillon_nats_messages_dropped_total';
+/** Drops come in bursts, so the log gets one line per job and reason in this period. */
+export const REPORT_MS = 10_000;
+
+interface Tally {
+  readonly job: string;
+  readonly reason: DropReason;
+  /** From the first dropped message, as is `error`. */
+  readonly subject: string;
+  readonly error: string;
+  count: number;
+}
+
+/** Counts and logs the messages on job subjects that started no run. */
+export class Drops {
+  readonly #context: DropsContext;
+  readonly #tallies = new Map<string, Tally>();
+  #timer: Timer | undefined;
+
+  constructor(context: DropsContext) {
+    this.#context = context;
+    // Initialise to 0 so that `increase()` sees the first drop.
+    for (const reason of DROP_REASONS) context.metrics.count(DROPS_METRIC, { reason }, 0);
+  }
+
+  add(drop: Omit<Tally, 'count'>): void {
+    const { job, reason } = drop;
+    this.#context.metrics.count(DROPS_METRIC, { reason });
+    const key = `${reason} ${job}`;
+    const tally = this.#tallies.get(key) ?? { ...drop, count: 0 };
+    tally.count += 1;
+    this.#tallies.set(key, tally);
+    this.#timer ??= this.#context.clock.after(REPORT_MS, () => this.report());
+  }
+
+  report(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const tally of this.#tallies.values()) this.#context.log.warn('NATS messages were dropped', { ...tally });
+    this.#tallies.clear();
+  }
 }

@@ -4,7 +4,7 @@
  * ID. The library stops the whole service when any subscription is denied, so it is restarted periodically: NATS does
  * not announce permission changes.
  */
-import { type ServiceMsg, Svcm } from '@nats-io/services';
+import { type Service, type ServiceMsg, type ServiceStats, Svcm } from '@nats-io/services';
 import { type NatsConnection, PermissionViolationError, type Status } from 'nats';
 import type { Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -15,9 +15,8 @@ import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
 import { BusyServers } from '../../cluster/nats/reconnect-backoff.ts';
 import { dispatchRequest } from '../dispatch.ts';
 import { notReadyYet } from '../problem.ts';
-import type { ApiContext, Operation } from '../request.ts';
+import type { ApiContext, ApiResponse, Operation } from '../request.ts';
 import { type Dispatch, NatsRequests, type TransportContext } from './nats-requests.ts';
-import { EndpointStats } from './nats-stats.ts';
 import { JobSubjects } from './nats-subjects.ts';
 
 interface NatsServiceOptions extends TransportOptions {
@@ -273,4 +272,52 @@ function endpointOf(subject: string): string {
  */
 function withoutClosedPromise(connection: NatsConnection): NatsConnection {
   return Object.create(connection, { closed: { value: () => new Promise(() => {}) } });
+}
+
+interface Sum {
+  errors: number;
+  lastError: string | undefined;
+  answers: number;
+  tookMs: number;
+}
+
+/**
+ * Statistics for `nats micro stats`. The library counts a request as successful as soon as its handler returns, but
+ * ours respond later, so errors and durations are tracked here.
+ */
+class EndpointStats {
+  readonly #sums = new Map<string, Sum>();
+
+  /** A problem response counts as an error. */
+  add(endpoint: string, { isProblem = false, status, body }: ApiResponse, tookMs: number): void {
+    const sum = this.#sums.get(endpoint) ?? { errors: 0, lastError: undefined, answers: 0, tookMs: 0 };
+    this.#sums.set(endpoint, sum);
+    sum.answers += 1;
+    sum.tookMs += tookMs;
+    if (!isProblem) return;
+    sum.errors += 1;
+    sum.lastError = `${status}:${(body as { readonly detail?: string }).detail ?? ''}`;
+  }
+
+  /** Makes the service report these statistics. */
+  serve(service: Service): void {
+    const own = service.stats.bind(service);
+    service.stats = async () => this.#complete(await own());
+  }
+
+  #complete(stats: ServiceStats): ServiceStats {
+    const endpoints = stats.endpoints?.map((endpoint) => {
+      const sum = this.#sums.get(endpoint.name);
+      if (sum === undefined) return endpoint;
+      const nanoseconds = Math.round(sum.tookMs * 1e6);
+      return {
+        ...endpoint,
+        num_errors: sum.errors,
+        ...(sum.lastError === undefined ? {} : { last_error: sum.lastError }),
+        processing_time: nanoseconds,
+        average_processing_time: Math.round(nanoseconds / sum.answers),
+      };
+    });
+    return { ...stats, ...(endpoints === undefined ? {} : { endpoints }) };
+  }
 }

@@ -1,6 +1,6 @@
 /** Start-up banners of `server` and `agent`: addresses, and the commands to run next. */
 import { isLoopbackHost } from '../../api/transports/http-guard.ts';
-import { redactUrl } from '../../client/address-text.ts';
+import { redactUrl } from '../../client/client.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { URL_DEFAULT } from '../commands/common/server-address.ts';
 import { JOIN_PORT } from '../settings/parsers.ts';

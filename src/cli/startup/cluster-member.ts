@@ -1,6 +1,7 @@
 /** Start-up shared by `server` and `agent`: opens the data directory, connects to NATS, and joins the cluster. */
 import { resolve } from 'node:path';
 import type { KnownServer } from '../../api/backend/backend.ts';
+import type { Check } from '../../api/health-checks.ts';
 import { CodedError } from '../../base/errors.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
@@ -19,7 +20,6 @@ import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import { JoinedServers } from './nats/join-servers.ts';
-import { NatsHealth } from './nats/nats-health.ts';
 import type { NatsPeers } from './nats/nats-peers.ts';
 import { mint, type StopProcess } from './node-parts.ts';
 import type { Secrets } from './secrets.ts';
@@ -208,3 +208,36 @@ export function presenceCheck({ presence }: Pick<Member, 'presence'>) {
 }
 
 const STOPPED = new CodedError('stopped', 'a signal came before the cluster was found');
+
+/** Nodes send every few seconds, so an ongoing problem recurs within this time. */
+const REFUSED_MS = 15_000;
+
+/** The NATS health check: reports failed connections and recently rejected frames. */
+class NatsHealth {
+  /** Keyed by the connection's purpose. */
+  readonly #problems = new Map<string, string>();
+  #refused: { readonly why: string; readonly atMs: number } | null = null;
+
+  /** A null `problem` means reconnected. */
+  onProblem(purpose: string, problem: string | null): void {
+    if (problem === null) this.#problems.delete(purpose);
+    else this.#problems.set(purpose, problem);
+  }
+
+  /** Returns why the connection is down, or undefined if it is up. */
+  problemOf(purpose: string): string | undefined {
+    return this.#problems.get(purpose);
+  }
+
+  /** `nowMs` is monotonic. */
+  onRefused(why: string, nowMs: number): void {
+    this.#refused = { why, atMs: nowMs };
+  }
+
+  check(nowMs: number): Check {
+    const problems = [...this.#problems].map(([purpose, problem]) => `${purpose}: ${problem}`);
+    if (problems.length > 0) return { name: 'nats', isOk: false, detail: problems.join('; ') };
+    const isRefusing = this.#refused !== null && nowMs - this.#refused.atMs < REFUSED_MS;
+    return { name: 'nats', isOk: true, detail: isRefusing ? `frames are refused: ${this.#refused?.why}` : '' };
+  }
+}

@@ -1,5 +1,6 @@
 import type { HealthView } from '../../api/backend/backend.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
+import { whyNoLeader } from '../../api/backend/state-checks.ts';
 import { API } from '../../api/dispatch.ts';
 import { createHttpTransport } from '../../api/transports/fastify-http.ts';
 import type { HttpTransport } from '../../api/transports/fastify-server.ts';
@@ -20,7 +21,6 @@ import type { ServerSettings } from '../settings/read-settings.ts';
 import { heardName, heardNodes, joinAsMember, type Member, presenceCheck, waitingServers } from './cluster-member.ts';
 import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { LoadedConfig } from './config-reload.ts';
-import { LeadershipLog } from './leadership-log.ts';
 import { ownHost } from './nats/join-servers.ts';
 import { startManagedNats } from './nats/managed-nats.ts';
 import { openPeers, ownPeerAddress, withPeerAddresses } from './nats/nats-peers.ts';
@@ -224,4 +224,40 @@ async function close(parts: {
   await node.stop();
   await member.close();
   log.info('server has stopped');
+}
+
+/** Longer than any successful election. */
+const FIRST_WARNING_MS = 5_000;
+const REPEAT_WARNING_MS = 60_000;
+
+/** Logs leader changes, and warns with the reason while there is no leader for a long time. */
+export class LeadershipLog {
+  readonly #log: Log;
+  #lastLogged = '';
+  /** When the leader was lost, and when to warn next. */
+  #gap: { readonly sinceMs: number; warnAtMs: number } | null = null;
+
+  constructor(log: Log) {
+    this.#log = log;
+  }
+
+  /** `nowMs` is monotonic. */
+  observe({ leader, term, checks }: Pick<HealthView, 'leader' | 'term' | 'checks'>, nowMs: number): void {
+    if (leader === null) return this.#onNoLeader(checks, nowMs);
+    this.#gap = null;
+    const leads = `${leader.node} ${term}`;
+    // In a new cluster, names become known slightly later than IDs.
+    if (leads === this.#lastLogged || leader.name === leader.node) return;
+    this.#lastLogged = leads;
+    this.#log.info(`${leader.name} leads`, { term });
+  }
+
+  #onNoLeader(checks: HealthView['checks'], nowMs: number): void {
+    this.#gap ??= { sinceMs: nowMs, warnAtMs: nowMs + FIRST_WARNING_MS };
+    if (nowMs < this.#gap.warnAtMs) return;
+    this.#gap.warnAtMs = nowMs + REPEAT_WARNING_MS;
+    const seconds = Math.round((nowMs - this.#gap.sinceMs) / 1_000);
+    const reason = whyNoLeader(checks)?.replace(/^no leader is known: /, '') ?? 'none is heard';
+    this.#log.warn(`this server knows no leader: ${reason}`, { seconds });
+  }
 }

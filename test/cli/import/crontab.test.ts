@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkJobs } from '../../../src/cli/import/check-jobs.ts';
+import { checkJobs } from '../../../src/cli/commands/import/run-import.ts';
 import { type CrontabOptions, importCrontab } from '../../../src/cli/import/crontab.ts';
 import { splitCommand } from '../../../src/cli/import/crontab-command.ts';
+import { hasUserColumn } from '../../../src/cli/import/crontab-lines.ts';
 import { nameOfCommand } from '../../../src/cli/import/job-names.ts';
-import { hasUserColumn } from '../../../src/cli/import/user-column.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { carillon } from '../cli.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkJobs } from '../../../src/cli/import/check-jobs.ts';
+import { checkJobs } from '../../../src/cli/commands/import/run-import.ts';
 import { importDkron } from '../../../src/cli/import/dkron.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkJobs } from '../../../src/cli/import/check-jobs.ts';
+import { checkJobs } from '../../../src/cli/commands/import/run-import.ts';
 import { importCronJobs } from '../../../src/cli/import/kubernetes.ts';
 import type { TaskExecutor } from '../../../src/cli/import/kubernetes-task.ts';
 import { readManifests } from '../../../src/cli/import/manifests.ts';

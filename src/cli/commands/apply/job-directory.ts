@@ -3,8 +3,7 @@ import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { unknownFields, unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
-import { type JobPosition, lineNumberOf } from '../../formats/line-numbers.ts';
-import { parseJobTexts } from '../../formats/parse-jobs.ts';
+import { type JobPosition, lineNumberOf, parseJobTexts } from '../../formats/parse-jobs.ts';
 import { type Document, readText } from '../common/session.ts';
 import { readDocument } from '../job/put-documents.ts';
 

@@ -5,8 +5,7 @@
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply } from '../../../client/client.ts';
-import { pollUntilFinished } from '../../../client/wait-for-run.ts';
+import { parseReply, pollUntilFinished } from '../../../client/client.ts';
 import type { Document, Session } from '../common/session.ts';
 import type { RunResponse } from '../run/finished-run.ts';
 import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-times.ts';

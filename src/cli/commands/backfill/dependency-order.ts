@@ -1,8 +1,7 @@
 /** Orders a backfill of several jobs so that parents run first, because backfill runs do not wait for them. */
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { isRequestError, parseItems, parseReply } from '../../../client/client.ts';
-import { pollUntilFinished } from '../../../client/wait-for-run.ts';
+import { isRequestError, parseItems, parseReply, pollUntilFinished } from '../../../client/client.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
 import { cellText, type Session } from '../common/session.ts';
 import { queryFor } from './backfill-runs.ts';

@@ -1,6 +1,6 @@
 /** Server addresses: the default, normalization, credentials, and how suggested commands repeat them. */
 import { percentDecoded } from '../../../base/net/percent-decode.ts';
-import { redactUrl } from '../../../client/address-text.ts';
+import { redactUrl } from '../../../client/client.ts';
 
 export const URL_DEFAULT = 'http://127.0.0.1:8080';
 

@@ -3,15 +3,15 @@ import { readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
-import { CodedError } from '../../../base/errors.ts';
+import { CodedError, messageOf, stackOf } from '../../../base/errors.ts';
 import { decodeText } from '../../../base/text/decode.ts';
-import { redactUrl } from '../../../client/address-text.ts';
 import {
   type Client,
   type ClientCall,
   type ClientReply,
   isRequestError,
   type OptionNames,
+  redactUrl,
   type SendRequest,
   throwIfError,
   warningOf,
@@ -21,7 +21,6 @@ import { RetryPolicy } from '../../../client/retry.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
-import { createReporter, type Reporter } from './reporter.ts';
 import { type Address, connectionFlags, URL_DEFAULT, withScheme } from './server-address.ts';
 import { withSuggestion } from './suggestions.ts';
 
@@ -272,4 +271,40 @@ function userName(): string {
     // A container may run as a UID that has no user name.
     return String(process.getuid?.() ?? 'somebody');
   }
+}
+
+export interface Reporter {
+  note(text: string): void;
+  warn(text: string): void;
+  fail(error: unknown): void;
+}
+
+/**
+ * Writes a client command's diagnostics to stderr. With `--json`, each line is an object: `{"code", "message"}` for
+ * errors, `{"warning"}` or `{"note"}`.
+ */
+export function createReporter(
+  isJson: boolean,
+  write: (text: string) => void = (text) => void process.stderr.write(text),
+): Reporter {
+  const writeLine = (value: Readonly<Record<string, string>>): void => write(`${JSON.stringify(value)}\n`);
+  if (isJson) {
+    return {
+      note: (note) => writeLine({ note }),
+      warn: (warning) => writeLine({ warning }),
+      fail: (error) =>
+        writeLine({ code: error instanceof CodedError ? error.code : 'internal', message: messageOf(error) }),
+    };
+  }
+  return {
+    note: (text) => write(`${text}\n`),
+    warn: (text) => write(`warning: ${text}\n`),
+    fail: (error) => write(`carillon: ${errorText(error)}\n`),
+  };
+}
+
+/** An error without a code is a bug, so print its stack. */
+function errorText(error: unknown): string {
+  if (error instanceof CodedError || !(error instanceof Error)) return messageOf(error);
+  return stackOf(error);
 }

@@ -6,8 +6,7 @@ import { CLIENT_FAILED } from '../../exit-codes.ts';
 import { namesFor } from '../../import/job-names.ts';
 import { TASK_EXECUTORS } from '../../import/kubernetes-task.ts';
 import { clientGroup, collect, fail, sessionAction } from '../common/session.ts';
-import { readDkronJobs } from './dkron-source.ts';
-import type { Source } from './run-import.ts';
+import { readDkronJobs, type Source } from './run-import.ts';
 
 export function importCommands(): Command {
   const group = clientGroup('import', 'convert jobs from cron, Dkron or Kubernetes to files for carillon apply');

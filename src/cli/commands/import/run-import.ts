@@ -1,21 +1,27 @@
 /** Runs an import: reads the source according to the flags, validates the jobs, and writes the files. */
+
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { CodedError } from '../../../base/errors.ts';
+import { readJobDocument } from '../../../api/jobs/job-document.ts';
+import { CodedError, messageOf } from '../../../base/errors.ts';
+import { parseJsonText, parseJsonTexts } from '../../../base/text/decode.ts';
+import { EXECUTORS } from '../../../jobs/executor-kinds/executor-kinds.ts';
+import type { Json } from '../../../jobs/job.ts';
+import type { JobCheckContext } from '../../../jobs/job-check.ts';
 import { createIntlZones } from '../../../jobs/schedule/time/intl-zones.ts';
+import type { Zones } from '../../../jobs/schedule/time/zone.ts';
 import { unknownZone, ZONE_SYNTAX } from '../../../jobs/schedule/time/zone-names.ts';
-import { checkJobs } from '../../import/check-jobs.ts';
 import { importCrontab } from '../../import/crontab.ts';
-import { readCrontabLines } from '../../import/crontab-lines.ts';
+import { hasUserColumn, readCrontabLines } from '../../import/crontab-lines.ts';
 import { importDkron } from '../../import/dkron.ts';
-import { documentOf, type Imported, type JobFields, type Note } from '../../import/import.ts';
+import { documentOf, type Imported, type ImportedJob, type JobFields, type Note } from '../../import/import.ts';
 import { importCronJobs } from '../../import/kubernetes.ts';
 import type { TaskExecutor } from '../../import/kubernetes-task.ts';
 import { readManifests } from '../../import/manifests.ts';
 import { matchPrevious } from '../../import/previous-jobs.ts';
-import { hasUserColumn } from '../../import/user-column.ts';
 import { loadJobs } from '../apply/job-directory.ts';
+import { extractBasicAuth, withScheme } from '../common/server-address.ts';
 import { readText } from '../common/session.ts';
-import { readDkronJobs } from './dkron-source.ts';
 import { type OutFlags, writeImported } from './write-files.ts';
 
 interface SourceFlags extends OutFlags {
@@ -145,4 +151,66 @@ function pairsOf(flag: string, pairs: readonly string[] | undefined): Readonly<R
       return [name, value];
     }),
   );
+}
+
+const DOWNLOAD_MS_MAX = 60_000;
+
+/** Reads Dkron jobs from a running server or from a saved `/v1/jobs` response. */
+export async function readDkronJobs(source: string): Promise<unknown> {
+  const isAddress = /^https?:/i.test(source) || (/^[\w.-]+:\d+\/?$/.test(source) && !existsSync(source));
+  if (isAddress) return parseJsonText(await download(source), 'the answer of Dkron');
+  const texts = parseJsonTexts(readText(source, 'job file'), `job file ${source}`);
+  return texts.flatMap(({ value }) => value);
+}
+
+/** Accepts the URL of the server, its API or its web UI. */
+async function download(source: string): Promise<string> {
+  const url = new URL(withScheme(source));
+  url.pathname = `${url.pathname.replace(/\/(?:v1|ui)(?:\/.*)?$/, '').replace(/\/+$/, '')}/v1/jobs`;
+  url.hash = '';
+  // Basic authentication, for a proxy in front of Dkron.
+  const headers = extractBasicAuth(url);
+  try {
+    const response = await fetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
+    if (response.ok) return await response.text();
+    throw new CodedError('invalid', `${url} responded with status ${response.status}: is it a Dkron server?`);
+  } catch (cause) {
+    if (cause instanceof CodedError) throw cause;
+    throw new CodedError('invalid', `no answer from ${url}: ${messageOf((cause as Error).cause ?? cause)}`, { cause });
+  }
+}
+
+/**
+ * Validates imported jobs as the server would, so that no file is written that the cluster would reject. Rejected jobs
+ * and warnings become notes. Warnings change over time, so they are not written to the files.
+ */
+export function checkJobs(
+  { jobs, notes, ...source }: Imported,
+  at: { readonly zones: Zones; readonly nowMs: number },
+): Imported {
+  const context: JobCheckContext = {
+    ...at,
+    defaultZone: 'UTC',
+    // Unknown executors may be custom ones on the nodes.
+    executors: [...new Set([...Object.keys(EXECUTORS), ...jobs.flatMap(({ document }) => executorOf(document))])],
+    nodes: null,
+    defaultTargets: 'all',
+  };
+  const good: ImportedJob[] = [];
+  const found: Note[] = [];
+  for (const job of jobs) {
+    try {
+      const { warnings } = readJobDocument(job.document as unknown as Json, context);
+      good.push(job);
+      for (const text of warnings) found.push({ place: job.place, job: job.document.name, text });
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      found.push({ place: job.place, text: error.message.replace(`job ${job.document.name}: `, ''), isLeftOut: true });
+    }
+  }
+  return { ...source, jobs: good, notes: [...notes, ...found] };
+}
+
+function executorOf({ executor }: JobFields): readonly string[] {
+  return typeof executor === 'string' && executor !== '' ? [executor] : [];
 }

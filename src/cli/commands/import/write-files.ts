@@ -6,7 +6,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
 import type { Imported, ImportedJob, Note } from '../../import/import.ts';
 import { LABEL, type PreviousJob } from '../../import/previous-jobs.ts';
-import { createReporter } from '../common/reporter.ts';
+import { createReporter } from '../common/session.ts';
 
 export interface OutFlags {
   readonly out?: string;

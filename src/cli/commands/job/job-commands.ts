@@ -9,7 +9,7 @@ export function jobCommands(typed?: string): Promise<Command> {
 }
 
 const put = async () => (await import('./put-command.ts')).addPut;
-const switches = async () => (await import('./enable.ts')).addEnableCommands;
+const switches = async () => (await import('./pause.ts')).addEnableCommands;
 const pauses = async () => (await import('./pause.ts')).addPauseCommands;
 const history = async () => (await import('./history.ts')).addHistoryCommands;
 const versions = async () => (await import('./versions.ts')).addVersions;
@@ -17,7 +17,7 @@ const versions = async () => (await import('./versions.ts')).addVersions;
 const LOADERS: CommandLoaders = {
   put,
   create: put,
-  get: async () => (await import('./get.ts')).addGet,
+  get: async () => (await import('./list.ts')).addGet,
   list: async () => (await import('./list.ts')).addListCommand,
   delete: async () => (await import('./delete.ts')).addDelete,
   enable: switches,
@@ -35,7 +35,7 @@ const LOADERS: CommandLoaders = {
   why: async () => (await import('./why.ts')).addWhy,
   versions,
   'restore-version': versions,
-  missed: async () => (await import('../backfill/missed.ts')).addMissed,
+  missed: async () => (await import('../backfill/missed-times.ts')).addMissed,
   backfill: async () => (await import('../backfill/backfill.ts')).addBackfill,
 };
 

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
-import { parseItems } from '../../../client/client.ts';
+import { parseExactly } from '../../../base/json/json-parts.ts';
+import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages } from '../../../client/pagination.ts';
 import { describeTriggers } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
@@ -12,6 +13,7 @@ import {
   type Document,
   definedFields,
   noteMore,
+  requestAction,
   type Session,
   sessionAction,
   wholeNumber,
@@ -126,3 +128,21 @@ function later(left: unknown, right: unknown): unknown {
   if (typeof right !== 'string') return left;
   return Date.parse(left) > Date.parse(right) ? left : right;
 }
+
+export function addGet(job: Command): void {
+  requestAction(
+    job.command('get').description('show a job').argument('<name>', 'job name'),
+    (_flags, name) => ({ operation: 'get', name }),
+    (reply) => {
+      const nowMs = Date.now();
+      const job = parseReply(reply, parseExactly);
+      const isPausedNow = isPaused(job['paused'], nowMs);
+      const rows = Object.entries(job)
+        .filter(([key, value]) => key !== 'id' && value !== null && value !== '' && !(isPausedNow && key === 'next'))
+        .map(([key, value]) => [key, TIME_FIELDS.has(key) ? relativeTime(value, nowMs, job['zone']) : cellText(value)]);
+      return table(['FIELD', 'VALUE'], rows, '');
+    },
+  );
+}
+
+const TIME_FIELDS = new Set(['next', 'last_success', 'last_error', 'starts_at', 'expires_at', 'created_at']);

@@ -1,10 +1,10 @@
-/** `carillon job pause` and `job resume`, by name, by label or for all jobs. */
+/** `carillon job pause`, `resume`, `enable`, `disable`, `toggle` and `unquarantine`. */
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages } from '../../../client/pagination.ts';
 import { metadataQuery } from '../common/name-values.ts';
-import { isPaused, pauseText } from '../common/pause-text.ts';
+import { isPaused, pausedSuffix, pauseText } from '../common/pause-text.ts';
 import {
   type ClientFlags,
   cellText,
@@ -140,3 +140,29 @@ async function activeRunsText(session: Session, name: string | undefined, label:
 }
 
 const RUNS_MAX = 10_000;
+
+export function addEnableCommands(job: Command): void {
+  addEnableCommand(job, 'enable', 'enable jobs, so that they run on schedule again');
+  addEnableCommand(job, 'disable', 'disable jobs, so that they no longer run on schedule');
+  addEnableCommand(job, 'toggle', 'disable enabled jobs and enable disabled ones');
+  requestAction(
+    job
+      .command('unquarantine')
+      .description('release jobs that were quarantined after an internal error')
+      .argument('<name...>', 'job names'),
+    (_flags, name) => ({ operation: 'unquarantine', name }),
+    (_reply, _session, name) => `job ${name} is released from quarantine\n`,
+  );
+}
+
+function addEnableCommand(job: Command, operation: 'enable' | 'disable' | 'toggle', description: string): void {
+  requestAction(
+    job.command(operation).description(description).argument('<name...>', 'job names'),
+    (_flags, name) => ({ operation, name }),
+    (reply, _session, name) => {
+      const job = parseReply(reply);
+      const pauseNote = pausedSuffix(job);
+      return `job ${name} is ${job['disabled'] === true ? 'disabled' : 'enabled'}${pauseNote && `, ${pauseNote}`}\n`;
+    },
+  );
+}

@@ -11,8 +11,7 @@ import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { parseSchedule } from '../../../jobs/schedule/schedule.ts';
 import { isJsonMap } from '../../../jobs/values/field-types.ts';
 import { parseJobTexts } from '../../formats/parse-jobs.ts';
-import { createReporter } from '../common/reporter.ts';
-import { type ClientFlags, type Document, readText } from '../common/session.ts';
+import { type ClientFlags, createReporter, type Document, readText } from '../common/session.ts';
 import { fieldsOf, type JobFlags, REMOVED } from './put-options.ts';
 
 type PutFlags = JobFlags & Pick<ClientFlags, 'json'>;

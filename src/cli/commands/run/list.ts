@@ -1,6 +1,9 @@
 import type { Command } from 'commander';
-import { parseItems } from '../../../client/client.ts';
+import type { Execution, WholeRun } from '../../../api/runs/schemas.ts';
+import { parseExactly } from '../../../base/json/json-parts.ts';
+import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';
+import { progressText } from '../../../jobs/runs/progress.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, pastTime, relativeTime, table } from '../common/output.ts';
 import {
@@ -15,6 +18,7 @@ import {
   wholeNumber,
 } from '../common/session.ts';
 import { didYouMean } from '../common/suggestions.ts';
+import { resultLine } from './finished-run.ts';
 import { nextTryText } from './waiting-notes.ts';
 
 export interface ListFlags extends ClientFlags {
@@ -110,4 +114,37 @@ function nodesText(nodes: readonly string[]): string {
   if (nodes.length === 0) return '-';
   const more = nodes.length > NAMES_MAX ? ` and ${nodes.length - NAMES_MAX} more` : '';
   return `${nodes.slice(0, NAMES_MAX).join(', ')}${more}`;
+}
+
+export function addRunShow(run: Command): void {
+  const show = run
+    .command('show')
+    .description('show a run with its attempts, progress and result')
+    .argument('<run>', 'run ID, as shown by carillon run list');
+  sessionAction(show, async (session, _flags, id = '') => {
+    const reply = await session.ask({ operation: 'run-get', id });
+    session.print(
+      session.isJson ? `${reply.text}\n` : runText(parseReply(reply, parseExactly) as unknown as WholeRun, Date.now()),
+    );
+    return 0;
+  });
+}
+
+export function runText(run: WholeRun, nowMs: number): string {
+  const { id, job, state, why = run.reason, executions } = run;
+  const rows = executions.map((execution) => [
+    execution.node_name,
+    cellText(execution.attempt),
+    relativeTime(execution.started_at, nowMs),
+    stateOf(execution),
+  ]);
+  const results = executions.flatMap(({ result }) => (result === null ? [] : [resultLine(result)]));
+  const attempts = rows.length === 0 ? '' : `\n${table(['NODE', 'ATTEMPT', 'BEGAN', 'STATE'], rows, '')}`;
+  const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
+  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${updated}${attempts}${results.join('')}`;
+}
+
+function stateOf({ outcome, reason, progress }: Execution): string {
+  if (outcome !== null) return reason === '' ? outcome : `${outcome}: ${reason}`;
+  return progress === undefined ? 'runs' : `runs, ${progressText(progress)}`;
 }

@@ -11,7 +11,7 @@ const stop = async () => (await import('./stop.ts')).addRunStop;
 
 const LOADERS: CommandLoaders = {
   list: async () => (await import('./list.ts')).addRunList,
-  show: async () => (await import('./show.ts')).addRunShow,
+  show: async () => (await import('./list.ts')).addRunShow,
   failures: async () => (await import('./failures.ts')).addRunFailures,
   wait: async () => (await import('./wait.ts')).addRunWait,
   again,

@@ -2,9 +2,8 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { isRequestError, parseReply, RUN_TIMEOUT } from '../../../client/client.ts';
+import { isRequestError, LONG_POLL_MS, parseReply, pollUntilFinished, RUN_TIMEOUT } from '../../../client/client.ts';
 import { patient } from '../../../client/retry.ts';
-import { LONG_POLL_MS, pollUntilFinished } from '../../../client/wait-for-run.ts';
 import { isFinished } from '../../../jobs/run.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
 import { exitCodeOfRun, INTERRUPTED, TERMINATED } from '../../exit-codes.ts';
