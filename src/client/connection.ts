@@ -123,10 +123,7 @@ export class Connection {
     return this.#follow('logs', { id: run, query: { follow: true, ...query } });
   }
 
-  /**
-   * Streams cluster changes indefinitely. The first event, and the first after a reconnect, means that anything may
-   * have changed.
-   */
+  /** Streams cluster changes forever. The first event, also after a reconnect, means anything may have changed. */
   events(query: CallOf<'events'>['query'] = {}): AsyncGenerator<AnswerOf<'events'>> {
     return this.#follow('events', { query });
   }

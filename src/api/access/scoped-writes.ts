@@ -1,7 +1,4 @@
-/**
- * Authorizes writes by scoped tokens. A job must be in scope both before and after the change, so that it cannot be
- * moved from one team's scope to another's.
- */
+/** Authorizes scoped writes. A job must be in scope before and after a change, so it cannot move between teams. */
 import { type CodedError, unreachable } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';

@@ -1,7 +1,4 @@
-/**
- * An in-memory cache of tokens by hash, so that requests need no disk read. It is loaded on first use and reloaded
- * after any record changes.
- */
+/** Caches tokens by hash to spare requests a disk read. Loaded on first use, and again after any record changes. */
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import type { Backend } from '../backend/backend.ts';
 

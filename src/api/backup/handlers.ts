@@ -1,7 +1,4 @@
-/**
- * Backup and restore handlers. A backup is streamed as it is generated. `carillon restore` sends a restore in
- * idempotent steps, each of which returns the progress so far.
- */
+/** Backups are streamed as they are generated. A restore arrives in idempotent steps that return the progress. */
 import { backupName } from '../../backup/backup-store.ts';
 import { packBackup } from '../../backup/pack-backup.ts';
 import { sha256Hex } from '../../base/hash.ts';

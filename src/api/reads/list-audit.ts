@@ -159,10 +159,7 @@ export interface VersionView extends ChangeStamp {
   readonly deleted?: ChangeStamp;
 }
 
-/**
- * Reads the current and retained earlier versions of a job. Newest first. Empty unless the job exists or was recently
- * deleted.
- */
+/** The current and retained versions of an existing or recently deleted job, newest first. */
 export function readVersions(reader: Pick<DiskReader, 'get'>, name: string): readonly VersionView[] {
   const uid = reader.get<NameRow>(keys.name(name))?.uid;
   const row = uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));

@@ -1,7 +1,4 @@
-/**
- * Bulk handlers: enqueue a batch of runs of one job, read a batch, and replay failed or missed runs that match a
- * filter.
- */
+/** Bulk handlers: enqueue or read a batch of one job's runs, and replay failed or missed runs by filter. */
 
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';

@@ -1,7 +1,4 @@
-/**
- * The HTTP transport: serves Dkron-compatible routes on Fastify, passes each request to `dispatch.ts`, and writes the
- * response. Fastify is not used outside this folder.
- */
+/** The HTTP transport: passes Dkron-compatible routes to `dispatch.ts`. Fastify is used only in this folder. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { bearerToken } from '../access/token-format.ts';
 import { dispatchRequest } from '../dispatch.ts';

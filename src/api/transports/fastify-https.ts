@@ -1,7 +1,4 @@
-/**
- * HTTPS support. Health probes may still use plain HTTP on the same port, since they carry no secrets; other
- * unencrypted requests are told to use https://.
- */
+/** HTTPS. Probes carry no secrets and may use plain HTTP on the same port; other requests are told to use https://. */
 import type { Server } from 'node:https';
 import { Socket } from 'node:net';
 import type { FastifyRequest } from 'fastify';

@@ -48,10 +48,7 @@ export interface HttpTransport {
   readonly instance: FastifyInstance;
   /** Returns the actual URL. Throws `address-in-use`, or `settings` for an address that is not local. */
   listen(address: { readonly host: string; readonly port: number }): Promise<string>;
-  /**
-   * Takes over the listening socket of `previous`, without refusing or resetting any connection. Do not close
-   * `previous` afterwards.
-   */
+  /** Takes over the socket of `previous` without refusing or resetting a connection. Do not close `previous` later. */
   takeOver(previous: HttpTransport, host: string): Promise<void>;
   /** Stops accepting requests, waits up to `graceMs` for those in flight, then closes their connections. */
   close(graceMs: number): Promise<void>;

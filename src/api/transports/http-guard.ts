@@ -1,7 +1,4 @@
-/**
- * HTTP access control: token authentication if configured, and otherwise protection against cross-origin requests.
- * Tokens are never echoed or logged.
- */
+/** Requires a token if configured, and otherwise blocks cross-origin requests. Tokens are never echoed or logged. */
 
 import type { Clock } from '../../base/clock.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';

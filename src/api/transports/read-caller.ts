@@ -1,7 +1,4 @@
-/**
- * Determines the caller's identity for the audit log. A name from a proxy or from NATS takes precedence over the
- * client's own `Carillon-Caller` header.
- */
+/** Identifies the caller for the audit log. A name from a proxy or from NATS overrides `Carillon-Caller`. */
 import { readableText } from '../../base/text/readable-text.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import { CALLER_HEADER } from '../http-constants.ts';

@@ -1,7 +1,4 @@
-/**
- * Simulated nodes for a rehearsal, on which work only takes time. They replace the dispatcher
- * (`dispatcher/dispatcher.ts`) and reuse its rules for failed nodes.
- */
+/** Simulated nodes, on which work only takes time. They replace the dispatcher and reuse its failed-node rules. */
 import { abandonedFinish } from '../../dispatcher/abandoned.ts';
 import { rowsOf } from '../../dispatcher/orders.ts';
 import { openNames } from '../../dispatcher/sessions.ts';

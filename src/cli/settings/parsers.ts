@@ -1,7 +1,4 @@
-/**
- * Parsers for setting values. Each returns undefined for invalid input. Surrounding whitespace is ignored unless it
- * could be significant, as in a path.
- */
+/** Setting parsers return undefined for invalid input, and trim whitespace unless it may matter, as in a path. */
 import { parseNatsAddress } from '../../api/transports/nats-address.ts';
 import { parseNatsUrl } from '../../base/net/nats-url.ts';
 import { isNodeName } from '../../jobs/ids.ts';

@@ -93,10 +93,7 @@ function nodeCommand(
     });
 }
 
-/**
- * Reports a start-up failure: as plain text on a terminal, for `dev` and for invalid settings, otherwise as a
- * structured log line.
- */
+/** Prints plain text on a terminal, for `dev` and for invalid settings, and otherwise a structured log line. */
 async function reportStartFailure(kind: NodeCommand, { code, message }: CodedError): Promise<void> {
   if (kind === 'dev' || code === 'settings' || isatty(STDERR))
     return void process.stderr.write(`carillon ${kind}: ${message}\n`);

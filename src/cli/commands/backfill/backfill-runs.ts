@@ -1,7 +1,4 @@
-/**
- * Finds the scheduled times to backfill, from the job's history or from its current schedule, and runs the job once for
- * each, oldest first.
- */
+/** Finds the times to backfill in the job's history or current schedule, and runs the job for each, oldest first. */
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';

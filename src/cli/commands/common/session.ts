@@ -251,10 +251,7 @@ export function wholeNumber(flag: string, text: string): number {
   return Number(text);
 }
 
-/**
- * `| head` and `| grep -q` close the pipe early. That is not an error: remaining output is discarded and the exit code
- * is unaffected.
- */
+/** `| head` and `| grep -q` close the pipe early. The remaining output is discarded; the exit code is unaffected. */
 function ignoreClosedPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EPIPE') throw error;
 }
@@ -279,10 +276,7 @@ export interface Reporter {
   fail(error: unknown): void;
 }
 
-/**
- * Writes a client command's diagnostics to stderr. With `--json`, each line is an object: `{"code", "message"}` for
- * errors, `{"warning"}` or `{"note"}`.
- */
+/** Writes to stderr. With `--json`, each line is `{"code", "message"}`, `{"warning"}` or `{"note"}`. */
 export function createReporter(
   isJson: boolean,
   write: (text: string) => void = (text) => void process.stderr.write(text),
