@@ -19,10 +19,7 @@ import {
 } from '../base/json/shape.ts';
 
 export function pageOf<Item>(items: Shape<Item>) {
-  return object({
-    items: listOf(items),
-    next: orNull(text('the `cursor` for the next page; null on the last page')),
-  });
+  return object({ items: listOf(items), next: orNull(text('the `cursor` for the next page; null on the last page')) });
 }
 
 export const PROBLEM = object(

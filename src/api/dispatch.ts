@@ -190,11 +190,6 @@ function rejectExpired(context: ApiContext, { until }: ApiRequest): ApiResponse 
   const { nowMs } = clock;
   if (nowMs <= untilMs) return undefined;
   const times = `its deadline was ${writeInstant(untilMs)}, and the server time is ${writeInstant(nowMs)}`;
-  return problem(
-    'invalid',
-    `nothing was done because the request expired: ${times}. Send it again, or check for clock skew`,
-    {
-      status: 408,
-    },
-  );
+  const detail = `nothing was done because the request expired: ${times}. Send it again, or check for clock skew`;
+  return problem('invalid', detail, { status: 408 });
 }

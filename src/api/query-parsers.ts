@@ -72,11 +72,7 @@ export function numberUpTo(high: number, low = 1): QueryParser<number> {
 }
 
 export function oneOf<Word extends string>(...words: readonly Word[]): QueryParser<Word> {
-  return {
-    allowed: words.join(', '),
-    read: (text) => wordIn(words, text),
-    schema: { type: 'string', enum: words },
-  };
+  return { allowed: words.join(', '), read: (text) => wordIn(words, text), schema: { type: 'string', enum: words } };
 }
 
 /** Case-insensitive. */

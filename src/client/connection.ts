@@ -15,7 +15,7 @@ import {
   warningOf,
 } from './client.ts';
 import { everyItem, fetchList } from './pagination.ts';
-import { patient, RetryPolicy, resumableEvents } from './retry.ts';
+import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
 import {
   type AnswerOf,
   type BodyOf,
@@ -151,11 +151,11 @@ export class Connection {
       if (warning !== undefined && shouldWarn) this.#warn(`${asked.operation}: ${warning}`);
       return reply;
     };
-    return patient(ask, this.#retryPolicy())(call);
+    return retrying(ask, this.#retryPolicy())(call);
   };
 
   async *#follow<Name extends 'logs' | 'events'>(operation: Name, call: CallOf<Name>): AsyncGenerator<AnswerOf<Name>> {
-    const streamOptions = { client: this.#client, patience: this.#retryPolicy(), retriesFirstEvent: true };
+    const streamOptions = { client: this.#client, retryPolicy: this.#retryPolicy(), retriesFirstEvent: true };
     // Skip keep-alives, which arrive as events over NATS.
     for await (const { text } of resumableEvents(streamOptions, serializeCall(operation, call)))
       if (!text.startsWith('{"type":"waiting"')) yield JSON.parse(text) as AnswerOf<Name>;

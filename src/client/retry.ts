@@ -30,7 +30,7 @@ export class RetryPolicy {
     this.#isAnswered = options.isAnswered === true;
   }
 
-  heard(): void {
+  onResponse(): void {
     this.#isAnswered = true;
     this.#outageSinceMs = undefined;
     this.#hasNotified = false;
@@ -58,16 +58,16 @@ function isPermanent(failure: unknown): boolean {
 }
 
 /** Wraps `ask` with retries. All attempts use the same request id, so they are idempotent. */
-export function patient(ask: SendRequest, patience: RetryPolicy): SendRequest {
+export function retrying(ask: SendRequest, retryPolicy: RetryPolicy): SendRequest {
   return async (call, subject) => {
     const repeatable = { requestId: crypto.randomUUID(), ...call };
     for (;;) {
       try {
         const reply = await ask(repeatable, subject);
-        patience.heard();
+        retryPolicy.onResponse();
         return reply;
       } catch (cause) {
-        await patience.wait(cause);
+        await retryPolicy.wait(cause);
       }
     }
   };
@@ -75,14 +75,14 @@ export function patient(ask: SendRequest, patience: RetryPolicy): SendRequest {
 
 interface StreamOptions {
   readonly client: Pick<Client, 'events'>;
-  readonly patience: RetryPolicy;
+  readonly retryPolicy: RetryPolicy;
   /** Also retry failures before the first event. By default they are thrown. */
   readonly retriesFirstEvent?: boolean;
 }
 
 /** Yields each event of a stream once, reconnecting and resuming if the connection drops or the server stops. */
 export async function* resumableEvents(
-  { client, patience, retriesFirstEvent = false }: StreamOptions,
+  { client, retryPolicy, retriesFirstEvent = false }: StreamOptions,
   call: ClientCall,
 ): AsyncGenerator<ClientEvent> {
   let from = '';
@@ -96,7 +96,7 @@ export async function* resumableEvents(
         // Every connection starts with a `run` event; yield only the first.
         const isKnown = hasStarted && event.text.startsWith('{"type":"run"');
         hasStarted = true;
-        patience.heard();
+        retryPolicy.onResponse();
         if (!isKnown) yield event;
         if (event.text.startsWith('{"type":"end"')) return;
       }
@@ -104,6 +104,6 @@ export async function* resumableEvents(
       if (!hasStarted && !retriesFirstEvent) throw cause;
       failure = cause;
     }
-    await patience.wait(failure);
+    await retryPolicy.wait(failure);
   }
 }

@@ -85,7 +85,7 @@ export class ServerSide {
         onProgress: (progress) => {
           this.progress = progress;
           this.consensus?.follow(progress);
-          this.#changes.hearProgress(progress);
+          this.#changes.onProgress(progress);
         },
         onConfiguration: (message) => this.#configure(message),
         onNatsProblem: ({ purpose, problem }) => options.platform.onNatsProblem?.(purpose, problem),
@@ -171,7 +171,7 @@ export class ServerSide {
     this.#servers = serversOf(message.configuration);
     this.configuration = message;
     this.#options.platform.onConfiguration?.(message);
-    this.#changes.hearConfiguration();
+    this.#changes.onConfiguration();
   }
 
   #checks(reader: DiskReader) {

@@ -34,11 +34,11 @@ test('listeners hear what has changed, another leader and other servers, and not
   const progress = { ...NO_PROGRESS, leader: 's1', term: 2, isReady: true };
   const changes: Changes = { jobs: ['0-1'], nodes: false, cluster: false };
 
-  feed.hearProgress(progress);
-  feed.hearProgress({ ...progress, storedIndex: 5 });
-  feed.hearProgress({ ...progress, storedIndex: 6, changes });
-  feed.hearProgress({ ...progress, leader: 's2', term: 3, changes });
-  feed.hearConfiguration();
+  feed.onProgress(progress);
+  feed.onProgress({ ...progress, storedIndex: 5 });
+  feed.onProgress({ ...progress, storedIndex: 6, changes });
+  feed.onProgress({ ...progress, leader: 's2', term: 3, changes });
+  feed.onConfiguration();
 
   assert.deepEqual(heard, [
     { jobs: [], nodes: true, cluster: true },

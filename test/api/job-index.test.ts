@@ -23,13 +23,13 @@ function world(names: readonly string[]) {
     scans += 1;
     return page.apply(reader, range);
   };
-  let toldIndex = 1;
+  let notifiedIndex = 1;
   const changes: ChangeFeed = new ChangeFeed((isOn) => isOn && tell(ALL_CHANGED));
-  const tell = (told: Changes, index = toldIndex): void => {
-    toldIndex = index;
-    changes.hearProgress({ ...NO_PROGRESS, storedIndex: index, changes: told });
+  const tell = (told: Changes, index = notifiedIndex): void => {
+    notifiedIndex = index;
+    changes.onProgress({ ...NO_PROGRESS, storedIndex: index, changes: told });
   };
-  const index = new JobIndex({ reader, changes, toldIndex: () => toldIndex });
+  const index = new JobIndex({ reader, changes, notifiedIndex: () => notifiedIndex });
   return {
     machine,
     index,

@@ -408,7 +408,7 @@ function backendOver(
   };
   const reader = new DiskReader(() => storage);
   const progress = { ...NO_PROGRESS, appliedIndex: 7, storedIndex: 7, commitIndex: 9 };
-  const changes: ChangeFeed = new ChangeFeed(() => changes.hearProgress({ ...progress, changes: ALL_CHANGED }));
+  const changes: ChangeFeed = new ChangeFeed(() => changes.onProgress({ ...progress, changes: ALL_CHANGED }));
   return new ServerBackend({
     cluster: 'test',
     clusterUuid: 'uuid',

@@ -21,10 +21,10 @@ test('tokens are read again after a change of tokens or of the whole state, and 
   });
   const readsAfter = async (changes: Partial<typeof ALL_CHANGED>) => {
     tell({ jobs: [], nodes: false, cluster: false, ...changes }, 8);
-    await tokens.look('hash');
+    await tokens.findLocal('hash');
     return reads;
   };
-  await tokens.look('hash');
+  await tokens.findLocal('hash');
 
   assert.equal(await readsAfter({ jobs: 'all' }), 1);
   assert.equal(await readsAfter({ jobs: 'all', cluster: true }), 1);

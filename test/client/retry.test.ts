@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, type ErrorCode } from '../../src/base/errors.ts';
 import type { ClientCall, ClientReply } from '../../src/client/client.ts';
-import { patient, RetryPolicy } from '../../src/client/retry.ts';
+import { RetryPolicy, retrying } from '../../src/client/retry.ts';
 
 const REPLY: ClientReply = { status: 200, header: () => undefined, text: '{}' };
 
@@ -18,14 +18,14 @@ function server(...codes: readonly ErrorCode[]) {
   return { ask, requestIds };
 }
 
-function patience(isAnswered = true): RetryPolicy {
+function retryPolicy(isAnswered = true): RetryPolicy {
   return new RetryPolicy({ signal: new AbortController().signal, isAnswered });
 }
 
 test('a call is repeated under one request id while servers restart', async () => {
   const { ask, requestIds } = server('no-leader', 'outcome-unknown');
 
-  assert.equal(await patient(ask, patience())({ operation: 'run' }), REPLY);
+  assert.equal(await retrying(ask, retryPolicy())({ operation: 'run' }), REPLY);
 
   assert.equal(requestIds.length, 3);
   assert.equal(new Set(requestIds).size, 1);
@@ -35,7 +35,7 @@ for (const code of ['invalid', 'not-found', 'unauthorized'] as const) {
   test(`a call that is refused as ${code} is not repeated`, async () => {
     const { ask, requestIds } = server(code);
 
-    await assert.rejects(patient(ask, patience())({ operation: 'run' }), { code });
+    await assert.rejects(retrying(ask, retryPolicy())({ operation: 'run' }), { code });
 
     assert.equal(requestIds.length, 1);
   });
@@ -43,7 +43,7 @@ for (const code of ['invalid', 'not-found', 'unauthorized'] as const) {
 
 test('before the first answer nothing is repeated: the address may be wrong', async () => {
   const { ask } = server('no-leader');
-  const asking = patient(ask, patience(false));
+  const asking = retrying(ask, retryPolicy(false));
 
   await assert.rejects(asking({ operation: 'list' }), { code: 'no-leader' });
 });

@@ -186,7 +186,7 @@ async function* checkedChunks(
 }
 
 export async function isValid({ access, clock }: Checking, token: Token): Promise<boolean> {
-  return !hasExpired(token, clock.now()) && (await access.tokens.look(token.value.hash)) !== undefined;
+  return !hasExpired(token, clock.now()) && (await access.tokens.findLocal(token.value.hash)) !== undefined;
 }
 
 function unauthorized({ clock }: Checking, token: Token): CodedError {

@@ -139,11 +139,7 @@ function readTokenRequest(body: Uint8Array, clock: WallClock): Omit<Records['tok
       'cannot be restricted: an admin could create an unrestricted token',
     );
   if (faults.length > 0) throw invalid('the token', faults.slice(0, VALIDATION_ERRORS_MAX));
-  return {
-    role,
-    ...(limits === undefined ? {} : { limits }),
-    ...(expiresMs === undefined ? {} : { expiresMs }),
-  };
+  return { role, ...(limits === undefined ? {} : { limits }), ...(expiresMs === undefined ? {} : { expiresMs }) };
 }
 
 function readRole(given: Json | undefined, fail: Fail): Role {

@@ -24,11 +24,11 @@ export class TokenCache {
 
   /** On a miss, catches up with the leader to find a token just created elsewhere. Throws if that fails. */
   async find(hash: string): Promise<Token | undefined> {
-    const known = await this.look(hash);
+    const known = await this.findLocal(hash);
     if (known !== undefined) return known;
     await this.#catchUp();
     this.#isStale = true;
-    return this.look(hash);
+    return this.findLocal(hash);
   }
 
   /** Coalesces catch-ups. Callers wait for the next one, since the one in flight may have started too early. */
@@ -43,7 +43,7 @@ export class TokenCache {
   }
 
   /** Looks only at this server's state. */
-  async look(hash: string): Promise<Token | undefined> {
+  async findLocal(hash: string): Promise<Token | undefined> {
     if (this.#isStale) await this.#read();
     return this.#byHash.get(hash);
   }

@@ -119,7 +119,7 @@ export class ServerBackend implements Backend {
     });
     this.#waiting = new WaitingRuns(reader, clock);
     this.#facts = new ClusterInfoCache(reader, cluster);
-    this.#jobIndex = new JobIndex({ reader, changes, toldIndex: () => progressNow().storedIndex });
+    this.#jobIndex = new JobIndex({ reader, changes, notifiedIndex: () => progressNow().storedIndex });
   }
 
   async submit(submission: Submission, waitMs?: number): Promise<Submitted | Failed> {

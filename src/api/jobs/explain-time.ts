@@ -59,7 +59,7 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
       askedMs === null ? stateNow(subject, time) : '',
       quarantineText(subject),
       await stuckRunText(context, request.name),
-      await waitingRunText(context, { job: request.name, words: explainer, told: run?.run.id }),
+      await waitingRunText(context, { job: request.name, words: explainer, explainedId: run?.run.id }),
     ].join(''),
     steps: steps.map((step) => ({
       at: writeInstant(step.atMs),
@@ -111,11 +111,11 @@ async function waitingRunText(
   {
     job,
     words: explainer,
-    told,
-  }: { readonly job: string; readonly words: RunExplainer; readonly told: string | undefined },
+    explainedId,
+  }: { readonly job: string; readonly words: RunExplainer; readonly explainedId: string | undefined },
 ): Promise<string> {
   const runs = (await backend.runs(job))?.items ?? [];
-  const run = runs.find(({ id, state, cause }) => state === 'pending' && isRequestedCause(cause) && id !== told);
+  const run = runs.find(({ id, state, cause }) => state === 'pending' && isRequestedCause(cause) && id !== explainedId);
   const lacking = run && (await explainer.lacking(run));
   return lacking?.heldBy === undefined ? '' : `; run ${run?.id} waits ${describeWait('', lacking)}`;
 }

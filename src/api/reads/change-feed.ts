@@ -39,7 +39,7 @@ export class ChangeFeed {
   }
 
   /** Once this returns, listeners have been notified of every change up to `storedIndex`. */
-  hearProgress({ changes, leader, term, isReady, storedIndex }: Progress): void {
+  onProgress({ changes, leader, term, isReady, storedIndex }: Progress): void {
     this.#index = storedIndex;
     const newLeader = `${leader} ${term} ${isReady}`;
     const isOtherLeader = newLeader !== this.#leader;
@@ -48,7 +48,7 @@ export class ChangeFeed {
     else if (changes !== undefined) this.#notify(changes);
   }
 
-  hearConfiguration(): void {
+  onConfiguration(): void {
     this.#notify({ ...NOTHING_CHANGED, cluster: true });
   }
 

@@ -44,12 +44,12 @@ export async function summarizeFailures(
   reader: DiskReader,
   job: JobEntry,
   { sinceMs, nowMs, status }: Wanted,
-): Promise<{ readonly failures: JobFailureSummary | undefined; readonly looks: number }> {
+): Promise<{ readonly failures: JobFailureSummary | undefined; readonly rowsRead: number }> {
   const [isRunFailing, isTimeMissed] = [isFailing(job) && !job.isMissed, isFailing(job) && job.isMissed];
   const runs =
     status === null ? NO_RUNS : await failedRuns(reader, job.uid, status, { sinceMs, isWanted: isRunFailing });
   const times = await missedTimes(reader, job.uid, { sinceMs, isWanted: isTimeMissed });
-  return { failures: sumOf(job, { runs, times }, { sinceMs, nowMs }), looks: runs.looks + times.looks };
+  return { failures: sumOf(job, { runs, times }, { sinceMs, nowMs }), rowsRead: runs.rowsRead + times.rowsRead };
 }
 
 export function isLasting(job: JobEntry): boolean {
@@ -88,7 +88,7 @@ function sumOf(
     run,
     missReason: isRun ? (run?.state === 'missed' ? run.reason : '') : times.reason,
     countedFromMs: runs.countedFromMs,
-    intervalMs: plannedIntervalMs(job) ?? (nowMs - (runs.countedFromMs ?? sinceMs)) / Math.max(1, runs.looks),
+    intervalMs: plannedIntervalMs(job) ?? (nowMs - (runs.countedFromMs ?? sinceMs)) / Math.max(1, runs.rowsRead),
   };
   if (quarantinedMs === undefined) return failures;
   return { ...failures, lastMs: quarantinedMs, run: null, missReason: 'quarantined' };
@@ -101,12 +101,12 @@ interface Since {
 }
 
 interface FailedRuns extends Pick<JobFailureSummary, 'failed' | 'missed' | 'countedFromMs' | 'isLasting'> {
-  readonly looks: number;
+  readonly rowsRead: number;
   readonly newest: RunRow | undefined;
 }
 
 const NO_RUNS: FailedRuns = {
-  ...{ failed: 0, missed: 0, countedFromMs: null, looks: 0 },
+  ...{ failed: 0, missed: 0, countedFromMs: null, rowsRead: 0 },
   ...{ newest: undefined, isLasting: false },
 };
 
@@ -116,14 +116,14 @@ async function failedRuns(
   status: StatusRow,
   { sinceMs, isWanted }: Since,
 ): Promise<FailedRuns> {
-  const sum = { failed: 0, missed: 0, looks: 0, newest: undefined as RunRow | undefined, isLasting: false };
+  const sum = { failed: 0, missed: 0, rowsRead: 0, newest: undefined as RunRow | undefined, isLasting: false };
   let newestBeganMs = 0;
   let oldestMs = Number.POSITIVE_INFINITY;
   for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {
     const isOld = (run.finishedMs ?? 0) < sinceMs;
     if (isOld && !(isWanted && sum.newest === undefined)) return { ...sum, countedFromMs: null };
-    if (sum.looks === RUNS_MAX) return { ...sum, countedFromMs: oldestMs };
-    sum.looks += 1;
+    if (sum.rowsRead === RUNS_MAX) return { ...sum, countedFromMs: oldestMs };
+    sum.rowsRead += 1;
     oldestMs = run.finishedMs ?? oldestMs;
     const hasFailed = run.state === 'failed' || run.state === 'partially-failed';
     // A run with overrides says nothing about the job's health.
@@ -143,16 +143,16 @@ async function failedRuns(
 }
 
 interface MissedTimes extends Pick<JobFailureSummary, 'missed' | 'lastMs'> {
-  readonly looks: number;
+  readonly rowsRead: number;
   readonly reason: string;
 }
 
 async function missedTimes(reader: DiskReader, uid: string, { sinceMs, isWanted }: Since): Promise<MissedTimes> {
-  const sum = { missed: 0, lastMs: 0, reason: '', looks: 0 };
+  const sum = { missed: 0, lastMs: 0, reason: '', rowsRead: 0 };
   for await (const fire of newestFires(reader, uid, Number.POSITIVE_INFINITY)) {
     const isOld = fire.lastMs < sinceMs;
-    if ((isOld && !(isWanted && sum.lastMs === 0)) || sum.looks === FIRES_MAX) break;
-    sum.looks += 1;
+    if ((isOld && !(isWanted && sum.lastMs === 0)) || sum.rowsRead === FIRES_MAX) break;
+    sum.rowsRead += 1;
     if (fire.outcome !== 'missed' || fire.isMadeUp === true) continue;
     if (sum.lastMs === 0) Object.assign(sum, { lastMs: fire.lastMs, reason: fire.reason });
     sum.missed += countSince(fire, isOld ? fire.lastMs : sinceMs);

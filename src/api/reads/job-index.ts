@@ -19,7 +19,7 @@ interface JobIndexOptions {
   readonly reader: DiskReader;
   readonly changes: ChangeFeed;
   /** The log index up to which `changes` has reported. */
-  readonly toldIndex: () => number;
+  readonly notifiedIndex: () => number;
 }
 
 /** With more jobs than this, nothing is cached and every query reads them all. */
@@ -75,13 +75,13 @@ export class JobIndex {
   }
 
   async #awaitFeed(index: number): Promise<void> {
-    const { changes, toldIndex } = this.#options;
+    const { changes, notifiedIndex } = this.#options;
     let isNotified = this.#stopListening !== null;
     this.#stopListening ??= changes.listen((change) => {
       isNotified = true;
       this.#onChanges(change);
     });
-    for (let waitedMs = 0; !isNotified || toldIndex() < index; waitedMs += 1) {
+    for (let waitedMs = 0; !isNotified || notifiedIndex() < index; waitedMs += 1) {
       if (waitedMs >= FEED_WAIT_MS_MAX)
         throw new CodedError('deadline', 'timed out waiting for the change feed: try again');
       await pauseFor(1);
@@ -132,8 +132,8 @@ export class JobIndex {
 
   /** After a snapshot, changes may be reported just before the reader sees the new state. */
   async #awaitReader(): Promise<void> {
-    const { reader, toldIndex } = this.#options;
-    const index = toldIndex();
+    const { reader, notifiedIndex } = this.#options;
+    const index = notifiedIndex();
     for (let waitedMs = 0; ; waitedMs += 1) {
       this.#assertOpen();
       if ((reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0) >= index) return;

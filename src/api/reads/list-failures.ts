@@ -69,12 +69,12 @@ export async function listFailures(
     // The job was deleted meanwhile.
     if (status === undefined) continue;
     const hasRuns = hasFailedRuns(job, sinceMs) || unplanned.has(job.uid);
-    const { failures, looks } = await summarizeFailures(reader, job, {
+    const { failures, rowsRead } = await summarizeFailures(reader, job, {
       sinceMs,
       nowMs,
       status: hasRuns ? status : null,
     });
-    rows += looks;
+    rows += rowsRead;
     if (failures !== undefined) found.push({ ...failures, uid: job.uid });
     if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
   }

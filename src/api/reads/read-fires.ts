@@ -28,9 +28,9 @@ export async function unplannedRuns(
   { fromMs, toMs, limit }: Pick<FireRange, 'fromMs' | 'toMs' | 'limit'>,
 ): Promise<readonly RunView[]> {
   const found: RunView[] = [];
-  let looks = 0;
+  let rowsRead = 0;
   for await (const run of runsOfJob(reader, uid)) {
-    if ((run.finishedMs ?? toMs) < fromMs || ++looks > limit) break;
+    if ((run.finishedMs ?? toMs) < fromMs || ++rowsRead > limit) break;
     if (run.cause !== CAUSE.schedule && run.createdMs <= toMs) found.push(runView(run));
   }
   return found;

@@ -195,8 +195,8 @@ async function replayRuns(context: ApiContext, request: ApiRequest): Promise<Api
     const listed = page.items.filter(({ run }) => run.job === name).toReversed();
     const view = (await backend.job(name))?.job;
     for (const { run } of listed) {
-      const lack = view && missingParentsError(run, view);
-      if (lack !== undefined) answers.set(run.id, { of: run.id, job: name, ...refusal(lack) });
+      const missing = view && missingParentsError(run, view);
+      if (missing !== undefined) answers.set(run.id, { of: run.id, job: name, ...refusal(missing) });
     }
     const runs = listed.filter(({ run }) => !answers.has(run.id));
     const parts: Part[] = [];
@@ -231,8 +231,8 @@ function missingParentsError(
 ): CodedError | undefined {
   const missing = needsSinceMs === undefined ? [] : missingParents(job, arrived, needsSinceMs);
   if (missing.length === 0) return undefined;
-  const lack = `the run waited for ${missing.join(' and ')}, which ${missing.length === 1 ? 'has' : 'have'} not ended as the job needs (after)`;
-  return new CodedError('conflict', `${lack}; to run the job anyway: carillon job run ${job.name}`);
+  const reason = `the run waited for ${missing.join(' and ')}, which ${missing.length === 1 ? 'has' : 'have'} not ended as the job needs (after)`;
+  return new CodedError('conflict', `${reason}; to run the job anyway: carillon job run ${job.name}`);
 }
 
 /** A replay keeps the original run's overrides and scheduled time. */

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { Audited, AuditPage } from '../../api/audit/schemas.ts';
 import { parseReply } from '../../client/client.ts';
 import { fetchPages } from '../../client/pagination.ts';
-import { patient } from '../../client/retry.ts';
+import { retrying } from '../../client/retry.ts';
 import { changesText, formatTime, pastTime, relativeTime, table } from './common/output.ts';
 import {
   type ClientFlags,
@@ -76,7 +76,7 @@ async function ask(session: Session, query: Query, limit: number) {
 
 /** Polls until Ctrl-C, retrying across server restarts. */
 async function follow(session: Session, query: Query, first: number): Promise<number> {
-  const asking = { ...session, ask: patient(session.ask, session.patience) };
+  const asking = { ...session, ask: retrying(session.ask, session.retryPolicy) };
   let { items, newest } = await fetchPage(asking, { ...query, limit: String(first) });
   for (;;) {
     session.print(session.isJson ? jsonLines(items.toReversed()) : items.toReversed().map(lineOf).join(''));

@@ -29,8 +29,8 @@ const CTRL_C =
 async function run(session: Session, words: readonly string[], flags: OverrideFlags): Promise<number> {
   const command = words.length === 1 ? (words[0] as string) : words.map(shellQuote).join(' ');
   const call = { operation: 'exec', ...overridesOf({ ...flags, command }), query: { wait: 'false' } } as const;
-  const patient = withRetries(session);
-  const { id } = parseReply(await patient.ask(call))['run'] as RunResponse;
+  const retrySession = withRetries(session);
+  const { id } = parseReply(await retrySession.ask(call))['run'] as RunResponse;
   stopOnInterrupt(session, id);
-  return watchRun(patient, id);
+  return watchRun(retrySession, id);
 }

@@ -66,10 +66,7 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
   const directory = home ?? (user === 'root' ? '/root' : undefined);
   const isRelative = RELATIVE.test(own);
   const goesHome = directory === undefined && user !== undefined && !/^cd\s+\//.test(own);
-  const command = commandFor(own, {
-    shell: value('SHELL'),
-    change: goesHome ? changeHome(isRelative) : '',
-  });
+  const command = commandFor(own, { shell: value('SHELL'), change: goesHome ? changeHome(isRelative) : '' });
   if (command === undefined)
     return `${value('SHELL')} is not a shell, so the job cannot change to the home directory as cron does`;
   const isTimeless = schedule === '@reboot';

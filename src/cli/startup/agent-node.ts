@@ -46,7 +46,7 @@ export async function startAgentNode(
     return null;
   }
   waiting?.setReason('it has found its cluster, and opens its store');
-  const { directory, disk, way, natsHealth } = member;
+  const { directory, disk, natsAccess, natsHealth } = member;
   const clock = new SystemClock();
   const host = waiting !== null && settings.join.length > 0 ? await ownHost(settings) : undefined;
   const address = waiting === null ? '' : advertisedAddress(settings, waiting.address, host);
@@ -68,7 +68,7 @@ export async function startAgentNode(
       ...createExecutors(settings, version, log, directory),
       ...(secretKey === undefined ? {} : { secretBox: secretKey.box }),
       mint,
-      connect: (self) => openWorkTransport(way, self, { clock, log, metrics }, { ...member, hearsAll: false }),
+      connect: (self) => openWorkTransport(natsAccess, self, { clock, log, metrics }, { ...member, hearsAll: false }),
       servers: () => member.presence.identity.voters ?? member.formation.voters,
       onStopProcess,
     },
@@ -96,10 +96,7 @@ export async function startAgentNode(
       ? null
       : (await import('../../api/transports/fastify-probes.ts')).createProbeServer({
           context: {
-            backend: {
-              health: async () => ({ checks: await checks() }),
-              metrics: () => mainMetrics.text(),
-            },
+            backend: { health: async () => ({ checks: await checks() }), metrics: () => mainMetrics.text() },
             clock,
             log,
             metrics,

@@ -30,7 +30,7 @@ export interface Member {
   readonly identity: Identity;
   readonly formation: Formation;
   readonly presence: Presence;
-  readonly way: NatsAccess;
+  readonly natsAccess: NatsAccess;
   readonly connection: NatsConnection;
   readonly natsHealth: NatsHealth;
   readonly boots: PeerBoots;
@@ -73,19 +73,15 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
   const disk = await openSystemDisk(directory);
   const { clusterKey: key, otherClusterKey: otherKey } = secrets;
   const keys = { key, ...(otherKey === undefined ? {} : { otherKey }) };
-  const way: NatsAccess = { door, ...keys, nodeName: settings.nodeName };
-  const connection = openWorkConnection(way, surroundings);
+  const natsAccess: NatsAccess = { door, ...keys, nodeName: settings.nodeName };
+  const connection = openWorkConnection(natsAccess, surroundings);
   const boots = new PeerBoots();
   const endMoving = rotateNatsWhileIsolated(connection, clock);
   const stopping = new AbortController();
   void stopAsked.then(() => stopping.abort(STOPPED));
   let joined: JoinedServers | undefined;
   try {
-    const opened = await openIdentity(disk, {
-      clusterName: settings.cluster,
-      nodeName: settings.nodeName,
-      mint,
-    });
+    const opened = await openIdentity(disk, { clusterName: settings.cluster, nodeName: settings.nodeName, mint });
     if (opened.clusterUuid === null) {
       onFresh(directory);
       if (isServer && settings.join.length > 0) joined = new JoinedServers(settings, secrets.nats);
@@ -102,7 +98,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
       files: disk,
       isServer,
       knownLevel: KNOWN_LEVEL,
-      natsAddress: addressOf(way),
+      natsAddress: addressOf(natsAccess),
       natsProblem: () => natsHealth.problemOf('exec'),
       expect: settings.bootstrapExpect,
       ...(natsPeer === undefined ? {} : { natsPeer }),
@@ -127,7 +123,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
       await discovery.close();
       await connection.close();
     };
-    return { directory, disk, identity, formation, presence, way, connection, natsHealth, boots, close };
+    return { directory, disk, identity, formation, presence, natsAccess, connection, natsHealth, boots, close };
   } catch (error) {
     endMoving();
     joined?.close();
@@ -183,10 +179,10 @@ export function heardName({ presence }: Pick<Member, 'presence'>, node: string):
 
 /** Returns the IDs of recently seen nodes, or the NATS address if not even this node's own announcements come back. */
 export function heardNodes(
-  { presence, way }: Pick<Member, 'presence' | 'way'>,
+  { presence, natsAccess }: Pick<Member, 'presence' | 'natsAccess'>,
   nowMs: number,
 ): ReadonlySet<string> | string {
-  if (nowMs - presence.echoMs > SERVER_SEEN_MS) return addressOf(way);
+  if (nowMs - presence.echoMs > SERVER_SEEN_MS) return addressOf(natsAccess);
   const others = presence.peers.heardWithin(SERVER_SEEN_MS, nowMs).map(({ nodeId }) => nodeId);
   return new Set([presence.identity.nodeId, ...others]);
 }

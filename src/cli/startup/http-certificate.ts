@@ -1,7 +1,4 @@
-/**
- * The node's HTTPS certificate. Its files are polled, because renewals are not signalled. While the new files are
- * invalid, the old certificate stays in use.
- */
+/** The HTTPS certificate. Renewals are not signalled, so its files are polled. Invalid new files are ignored. */
 import { X509Certificate } from 'node:crypto';
 import type { CertificatePair, ServerCertificate } from '../../api/transports/fastify-https.ts';
 import type { Clock } from '../../base/clock.ts';

@@ -70,10 +70,10 @@ function eventPublisher(findEndpoint: () => Promise<NatsEndpoint | null>, name: 
   let connecting: Promise<NatsConnection> | null = null;
   let connected: NatsConnection | null = null;
   const connect = async (): Promise<NatsConnection> => {
-    const door = await findEndpoint();
-    if (door === null) throw new Error('this server has no NATS connection');
+    const endpoint = await findEndpoint();
+    if (endpoint === null) throw new Error('this server has no NATS connection');
     const { dialNats } = await import('../../cluster/nats/nats-dial.ts');
-    const connection = await dialNats(door, `${name}/events`, closing.signal);
+    const connection = await dialNats(endpoint, `${name}/events`, closing.signal);
     connected = connection;
     void connection.closed().then(() => {
       connecting = null;

@@ -75,7 +75,7 @@ export async function startServerNode(
     return null;
   }
   waiting.setReason('it has found its cluster, and opens its log and state');
-  const { directory, disk, way, natsHealth } = member;
+  const { directory, disk, natsAccess, natsHealth } = member;
   const clock = new SystemClock();
   const address = advertisedAddress(settings, waiting.address, host);
   let isMember = () => true;
@@ -89,16 +89,13 @@ export async function startServerNode(
     disk,
     directory,
     secretKey: clusterSecretKey(secrets),
-    nats: way,
-    findNats: () => Promise.resolve(way.door),
-    config: {
-      ...clusterConfig(settings, member, version),
-      address,
-    },
+    nats: natsAccess,
+    findNats: () => Promise.resolve(natsAccess.door),
+    config: { ...clusterConfig(settings, member, version), address },
     platform: {
       clock,
       connect: (self) =>
-        openWorkTransport(way, self, { clock, log, metrics }, { ...member, hearsAll: settings.threads === 1 }),
+        openWorkTransport(natsAccess, self, { clock, log, metrics }, { ...member, hearsAll: settings.threads === 1 }),
       checks: () => [natsHealth.check(clock.monotonic()), presenceCheck(member), memberCheck(isMember())],
       onNatsProblem: (purpose, problem) => natsHealth.onProblem(purpose, problem),
       waitingServers: () => waitingServers(member, clock.monotonic()),
@@ -133,7 +130,7 @@ export async function startServerNode(
   const http = createHttpTransport({ context, nodeName, version, apiToken, certificate });
   const url = await waiting.handOver(http);
   const endRefreshing = keepFresh(log);
-  const service = startNatsService({ context, cluster, nodeName, version, door: way.door });
+  const service = startNatsService({ context, cluster, nodeName, version, door: natsAccess.door });
   // The service joins the queue group as soon as NATS is reachable.
   service.connected.catch(() => {});
   const moveOn = () => {

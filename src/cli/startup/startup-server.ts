@@ -19,7 +19,7 @@ export interface StartupServer {
   /** Sets what the node is waiting for. NATS requests are answered only if no other server could (`isAlone`). */
   readonly setReason: (reason: string, isAlone?: boolean) => void;
   /** Hands the address to the real server and returns its URL. */
-  handOver(door: HttpTransport): Promise<string>;
+  handOver(transport: HttpTransport): Promise<string>;
   close(): Promise<void>;
 }
 
@@ -50,8 +50,8 @@ export async function openStartupServer(wanted: HttpAddress, options: StartupSer
     metrics: () => metrics.text(),
   };
   const context = { backend, clock: new SystemClock(), log, metrics };
-  const door = createNotReadyServer({ context, nodeName, apiToken, certificate, reason: () => reason });
-  const url = await door.listen(wanted);
+  const transport = createNotReadyServer({ context, nodeName, apiToken, certificate, reason: () => reason });
+  const url = await transport.listen(wanted);
   let service: NatsService | undefined;
   return {
     address: { host: wanted.host, port: Number(new URL(url).port) },
@@ -61,9 +61,9 @@ export async function openStartupServer(wanted: HttpAddress, options: StartupSer
       service?.setReady(isAlone);
     },
     async handOver(next) {
-      await Promise.all([service?.stop(0), next.takeOver(door, wanted.host)]);
+      await Promise.all([service?.stop(0), next.takeOver(transport, wanted.host)]);
       return url;
     },
-    close: async () => void (await Promise.all([service?.stop(0), door.close(GRACE_MS)])),
+    close: async () => void (await Promise.all([service?.stop(0), transport.close(GRACE_MS)])),
   };
 }

@@ -49,10 +49,7 @@ export async function fetchMissed(
   const lines: MissedLine[] = [];
   for (let [start, jobs, size] = [0, 1, JOBS_PER_CALL]; start < jobs; ) {
     const page = { _start: String(start), _end: String(start + size) };
-    const call = {
-      operation: 'missed',
-      query: { ...query, ...metadataQuery(label), ...page },
-    } as const;
+    const call = { operation: 'missed', query: { ...query, ...metadataQuery(label), ...page } } as const;
     const reply = await ask(call).catch((error: unknown) => {
       if (!isTooLarge(error) || size === 1) throw error;
       size = Math.ceil(size / 2);

@@ -4,7 +4,7 @@ import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
-import { patient } from '../../../client/retry.ts';
+import { retrying } from '../../../client/retry.ts';
 import { exitOnUsageError } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
 import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
@@ -54,9 +54,9 @@ interface Progress {
 }
 
 async function restoreAll(session: Session, { head, end, rows }: Backup): Promise<void> {
-  const { isJson, note, print, patience } = session;
+  const { isJson, note, print, retryPolicy } = session;
   const backup = end.sha256;
-  const ask = patient(session.ask, patience);
+  const ask = retrying(session.ask, retryPolicy);
   const send = async (step: object): Promise<Progress> => {
     const reply = await ask({ operation: 'restore', body: JSON.stringify({ backup, ...step }) });
     return parseReply(reply) as unknown as Progress;

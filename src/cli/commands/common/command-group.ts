@@ -9,22 +9,22 @@ export type CommandLoaders = Readonly<Record<string, () => Promise<(group: Comma
 interface Group {
   readonly name: string;
   readonly description: string;
-  readonly adders: CommandLoaders;
-  readonly meant: Readonly<Record<string, string>>;
+  readonly loaders: CommandLoaders;
+  readonly suggestions: Readonly<Record<string, string>>;
 }
 
 /** Loads only the `typed` subcommand, or all of them if it is unknown, so that help and errors can list them. */
-export async function commandGroup({ name, description, adders, meant }: Group, typed = ''): Promise<Command> {
+export async function commandGroup({ name, description, loaders, suggestions }: Group, typed = ''): Promise<Command> {
   const group = clientGroup(name, description);
-  const isKnown = Object.hasOwn(adders, typed);
-  const wanted = Object.entries(adders).filter(([word]) => !isKnown || word === typed);
+  const isKnown = Object.hasOwn(loaders, typed);
+  const wanted = Object.entries(loaders).filter(([word]) => !isKnown || word === typed);
   for (const add of new Set(await Promise.all(wanted.map(([, load]) => load())))) add(group);
-  if (!isKnown) addSuggestions(group, meant);
+  if (!isKnown) addSuggestions(group, suggestions);
   return group;
 }
 
-export function addSuggestions(group: Command, meant: Readonly<Record<string, string>>): void {
-  for (const [word, advice] of Object.entries(meant)) {
+export function addSuggestions(group: Command, suggestions: Readonly<Record<string, string>>): void {
+  for (const [word, advice] of Object.entries(suggestions)) {
     group
       .command(word, { hidden: true })
       .helpOption(false)

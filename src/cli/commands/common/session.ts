@@ -54,7 +54,7 @@ export interface Session extends Reporter {
   readonly isJson: boolean;
   /** The connection flags to append to a suggested command. */
   readonly where: string;
-  readonly patience: RetryPolicy;
+  readonly retryPolicy: RetryPolicy;
   /** Sends a request, throws if it is rejected, and prints any warning prefixed with the subject. */
   readonly ask: SendRequest;
   print(text: string): void;
@@ -79,7 +79,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
   const reporter = createReporter(isJson);
   const where = connectionFlags(flags);
   const end = new AbortController();
-  const patience = new RetryPolicy({ note: reporter.note, signal: end.signal });
+  const retryPolicy = new RetryPolicy({ note: reporter.note, signal: end.signal });
   let client: Client | undefined;
   let isWarned = false;
   const onStale = (staleness: Staleness): void => {
@@ -95,7 +95,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
       client,
       isJson,
       where,
-      patience,
+      retryPolicy,
       async ask(call, subject) {
         const slow = BLOCKING_OPERATIONS.has(call.operation)
           ? undefined

@@ -3,7 +3,7 @@ import { type CommandLoaders, commandGroup } from '../common/command-group.ts';
 
 export function jobCommands(typed?: string): Promise<Command> {
   return commandGroup(
-    { name: 'job', description: 'create, inspect, run and delete jobs', adders: LOADERS, meant: SUGGESTIONS },
+    { name: 'job', description: 'create, inspect, run and delete jobs', loaders: LOADERS, suggestions: SUGGESTIONS },
     typed,
   );
 }

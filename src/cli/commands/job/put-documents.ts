@@ -85,7 +85,7 @@ async function readValues(file: string, { name, schedule, json = false }: PutFla
   try {
     const parsed = await parseJobTexts(readText(file, 'job file'), { file, what: `job file ${file}` });
     if (parsed.length === 0) throw new CodedError('invalid', `job file ${file} holds no job`);
-    for (const doubt of parsed.flatMap(({ warnings = [] }) => warnings)) createReporter(json).warn(doubt);
+    for (const warning of parsed.flatMap(({ warnings = [] }) => warnings)) createReporter(json).warn(warning);
     return parsed.map(({ value }) => value);
   } catch (cause) {
     if (!(cause instanceof CodedError) || schedule === undefined) throw cause;

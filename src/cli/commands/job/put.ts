@@ -264,10 +264,7 @@ export interface Replacement {
   readonly after: Document;
 }
 
-/**
- * Detects settings that `job put` has dropped: it replaces the whole job, which users often do not expect. Returns
- * descriptions such as `retries 3` and `tags role=db`.
- */
+/** Lists what `job put` dropped, such as `retries 3`: users often do not expect it to replace the whole job. */
 export function lostSettings({ before, wanted, after }: Replacement): readonly string[] {
   return DOCUMENT_FIELDS.flatMap(({ json, kind, standard }) => {
     const normal = standard === null ? null : kind.write(standard);

@@ -178,13 +178,13 @@ function startRun({ ask }: Session, call: RunCall, query: ClientCall['query'] = 
 
 /** Starts the run and then waits by its ID, which allows streaming the output and stopping the run on Ctrl-C. */
 async function followRun(session: Session, call: RunCall, flags: RunFlags, isLive: boolean): Promise<number> {
-  const patient = withRetries(session);
+  const retrySession = withRetries(session);
   let id: string | undefined;
   if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name, id));
-  id = runIn(await startOnce(patient, call, flags)).id;
+  id = runIn(await startOnce(retrySession, call, flags)).id;
   if (flags.stopOnInterrupt === true) stopOnInterrupt(session, id);
   try {
-    return await (isLive ? watchRun(patient, id, flags.timeout) : waitForRun(patient, id, flags.timeout));
+    return await (isLive ? watchRun(retrySession, id, flags.timeout) : waitForRun(retrySession, id, flags.timeout));
   } catch (cause) {
     if (!(cause instanceof CodedError) || cause.code === 'deadline' || isRequestError(cause)) throw cause;
     const text = `${cause.message}\nrun ${id} may still be running; to wait for it: carillon run wait ${id}`;

@@ -61,8 +61,8 @@ export function addRunList(run: Command): void {
     const { items, next, text } = await fetchPages(session, { operation: 'run-list', query: listQuery(flags) }, limit);
     print(isJson ? `${text}\n` : runTable(items, Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
-    const way = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
-    if (next !== null) noteMore(session, `there may be more: ${way}`, flags.limit);
+    const hint = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
+    if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);
     return 0;
   });
 }

@@ -3,7 +3,7 @@ import { type CommandLoaders, commandGroup } from '../common/command-group.ts';
 
 export function runCommands(typed?: string): Promise<Command> {
   const description = 'list, inspect, wait for, retry and cancel runs';
-  return commandGroup({ name: 'run', description, adders: LOADERS, meant: SUGGESTIONS }, typed);
+  return commandGroup({ name: 'run', description, loaders: LOADERS, suggestions: SUGGESTIONS }, typed);
 }
 
 const again = async () => (await import('./retry.ts')).addRunRetry;

@@ -77,8 +77,8 @@ export function addJobStop(job: Command): void {
         exitCode = Math.max(exitCode, await stopRuns(session, ids.slice(from, from + STOPS_MAX)));
       if (delayed || later.length === 0) return;
       const count = `${later.length === STOPS_MAX ? 'at least ' : ''}${pluralize(later.length, 'delayed run')}`;
-      const way = `carillon job stop ${name} --delayed${session.where}`;
-      session.note(`${count} of job ${name} will still start; to cancel them: ${way}`);
+      const hint = `carillon job stop ${name} --delayed${session.where}`;
+      session.note(`${count} of job ${name} will still start; to cancel them: ${hint}`);
     });
     return Math.max(exitCode, ofNames);
   });

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { isRequestError, LONG_POLL_MS, parseReply, pollUntilFinished, RUN_TIMEOUT } from '../../../client/client.ts';
-import { patient } from '../../../client/retry.ts';
+import { retrying } from '../../../client/retry.ts';
 import { isFinished } from '../../../jobs/run.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
 import { exitCodeOfRun, INTERRUPTED, TERMINATED } from '../../exit-codes.ts';
@@ -54,7 +54,7 @@ export async function waitForBatch(session: Session, id: string, timeout?: strin
 
 /** Retries requests across restarts of a server that has already responded. `advice` is appended to the final error. */
 function acrossRestarts(session: Session, advice: string): Session {
-  session.patience.heard();
+  session.retryPolicy.onResponse();
   const { ask } = withRetries(session);
   const giveUp = (cause: unknown): never => {
     if (!(cause instanceof CodedError) || isRequestError(cause)) throw cause;
@@ -116,5 +116,5 @@ export function stopOnInterrupt(session: Session, run: string | (() => Promise<s
 
 /** Returns a session that retries requests, but only after a first response has shown the address to be right. */
 export function withRetries(session: Session): Session {
-  return { ...session, ask: patient(session.ask, session.patience) };
+  return { ...session, ask: retrying(session.ask, session.retryPolicy) };
 }

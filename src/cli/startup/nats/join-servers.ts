@@ -26,9 +26,9 @@ export class JoinedServers {
   readonly #names = new Map<string, string>();
   readonly #errors = new Map<string, string>();
 
-  constructor(settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>, door: NatsEndpoint) {
+  constructor(settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>, endpoint: NatsEndpoint) {
     this.#settings = settings;
-    this.#endpoint = door;
+    this.#endpoint = endpoint;
     for (const address of settings.join) void this.#poll(address);
   }
 
@@ -52,8 +52,8 @@ export class JoinedServers {
   async #identify(address: string): Promise<void> {
     const { nodeName, cluster } = this.#settings;
     const onFailed = (_server: string, error: unknown) => void this.#errors.set(address, describeDialError(error));
-    const door = { ...this.#endpoint, servers: [address] };
-    const client = await dialNats(door, `${nodeName}/join`, this.#abort.signal, undefined, onFailed);
+    const endpoint = { ...this.#endpoint, servers: [address] };
+    const client = await dialNats(endpoint, `${nodeName}/join`, this.#abort.signal, undefined, onFailed);
     const { server_name: name = '', cluster: theirs = cluster } = client.info ?? {};
     await client.close();
     if (theirs !== cluster) {

@@ -57,10 +57,10 @@ export function openPeers({ dataDir, natsPeers }: Pick<NodeSettings, 'dataDir' |
 }
 
 /** A server prefers its local `nats-server`, so that a broken remote link does not cost it the leadership. */
-export function withPeerAddresses(door: NatsEndpoint, peers: NatsPeers | null, ownPort?: number): NatsEndpoint {
-  if (peers === null) return door;
+export function withPeerAddresses(endpoint: NatsEndpoint, peers: NatsPeers | null, ownPort?: number): NatsEndpoint {
+  if (peers === null) return endpoint;
   const own = ownPort === undefined ? [] : [`127.0.0.1:${ownPort}`];
-  return { ...door, servers: [...new Set([...own, ...peers.addresses])] };
+  return { ...endpoint, servers: [...new Set([...own, ...peers.addresses])] };
 }
 
 /** Returns the address at which other machines reach the local `nats-server`. `given` is the `nats-peers` setting. */
