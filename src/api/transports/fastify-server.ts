@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import type { Server as HttpsServer } from 'node:https';
 import { Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { FastifyInstance } from 'fastify';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { CodedError } from '../../base/errors.ts';
 import { http } from '../../base/net/system-http.ts';

@@ -60,8 +60,6 @@ const LEAVE_MS = 500;
 /** The service's own subjects, which no job can subscribe to. */
 const SERVICE_SUBJECT = /^(carillon\.|\$)/;
 
-type Service = Awaited<ReturnType<Svcm['add']>>;
-
 class NatsApiService implements NatsService {
   readonly connected: Promise<void>;
   readonly #options: TransportOptions;

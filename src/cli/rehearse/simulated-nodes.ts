@@ -41,7 +41,7 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
 
   restart(): void {}
 
-  onEvent(event: StateEvent): void {
+  hear(event: StateEvent): void {
     if (event.type === 'assigned') this.#start(event.execution, event.node);
     else if (event.type === 'stopped') this.#end(event.execution, { outcome: 'cancelled' });
     else if (event.type === 'session-closed') this.#abandon(event.node);
