@@ -93,7 +93,6 @@ export const JOB: Shape<JobDocument & ValueOf<typeof OWN>> = {
 };
 export type Job = ValueOf<typeof JOB>;
 
-/** One scheduled time with its run, or a range of times with the same outcome. */
 const FIRE_FIELDS = {
   outcome: word(['open', 'ran', 'skipped', 'missed'], 'the outcome of the scheduled time'),
   reason: text('why it did not run; may be empty'),

@@ -134,7 +134,6 @@ function parameters(params: Params): Json[] {
   );
 }
 
-/** The field's description, plus its role if that is higher than the operation's. */
 export function fieldDescription({ meaning, role }: Params[string]): string {
   return role === undefined ? meaning : `${meaning}; needs the role ${role}`;
 }

@@ -1,4 +1,3 @@
-/** The types of operation definitions, and the request fields that several operations share. */
 import type { Shape } from '../base/json/shape.ts';
 import type { Role } from '../jobs/role.ts';
 import { ON_SAME_KEY, PRIORITY_MAX } from '../jobs/runs/enqueue-options.ts';

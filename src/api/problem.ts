@@ -1,4 +1,3 @@
-/** Error responses: maps error codes to HTTP statuses and RFC 9457 problem+json bodies. */
 import { CodedError, type ErrorCode, type ErrorReason, type ValidationError } from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
 import { type JsonOut, shorten, shortenValue } from './json.ts';

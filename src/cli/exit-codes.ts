@@ -68,7 +68,6 @@ interface ExitCode {
   readonly remedy?: string;
 }
 
-/** Exit codes of `dev`, `server` and `agent`, keyed by the code of the fatal error. */
 export const NODE_EXITS = {
   settings: {
     code: 2,

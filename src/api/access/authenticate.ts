@@ -1,4 +1,3 @@
-/** Authentication for both transports: maps a request's token to the caller's permissions. */
 import { CodedError, type ErrorReason } from '../../base/errors.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Role } from '../../jobs/role.ts';

@@ -1,4 +1,3 @@
-/** Token scopes: decides which jobs, nodes, secrets and users a token covers. */
 import type { Job } from '../../jobs/job.ts';
 import { parseTags, type Tags, tagsOfNode } from '../../jobs/placement/placement.ts';
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';

@@ -23,7 +23,6 @@ interface ScopeCheck {
 
 const SCOPE_LENGTH = 32;
 
-/** Returns the intent, possibly with added preconditions, or throws `forbidden`. */
 export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, intent: Wanted): Promise<Wanted> {
   const { backend, limits, refuse } = check;
   switch (intent.type) {

@@ -1,4 +1,3 @@
-/** Handlers for calendars, which list the days and hours when jobs that use them do not run. */
 import { CodedError, noSuch, type ValidationError } from '../../base/errors.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../../jobs/names.ts';

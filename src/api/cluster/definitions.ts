@@ -1,4 +1,3 @@
-/** Operation definitions for nodes, shared limits, settings and cluster membership. */
 import { anything, listOf, text } from '../../base/json/shape.ts';
 import { UNITS_MAX } from '../../jobs/fields/run-fields.ts';
 import { ZONE_SYNTAX } from '../../jobs/schedule/time/zone-names.ts';

@@ -1,4 +1,3 @@
-/** Handlers for Raft membership: status, add, promote, replace, remove and leadership transfer. */
 import { CodedError, type ErrorCode } from '../../base/errors.ts';
 import type { MembershipRequest } from '../../calls/membership-requests.ts';
 import type { Configuration, ConfigurationChange, PeerStatus, RaftStatus } from '../../raft/model/raft-protocol.ts';
@@ -111,7 +110,6 @@ async function failure(
   return problem(code, why === undefined ? message : `nothing was changed: ${why}`);
 }
 
-/** Explains why there is no leader: which servers to start, or that the caller should try another server. */
 async function explainNoLeader(backend: ApiContext['backend']): Promise<string | undefined> {
   const { checks } = await backend.health();
   const removed = checks.find(({ name, isOk }) => name === 'member' && !isOk);

@@ -1,4 +1,3 @@
-/** Response schemas for nodes, shared limits, settings and cluster membership. */
 import {
   anything,
   bool,

@@ -1,4 +1,3 @@
-/** Handlers for Dkron compatibility: job import, result counters, daily statistics and server shutdown. */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { sortParentsFirst } from '../../jobs/dependencies.ts';
 import type { Json } from '../../jobs/job.ts';

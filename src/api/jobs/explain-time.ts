@@ -120,7 +120,6 @@ async function waitingRunText(
   return lacking?.heldBy === undefined ? '' : `; run ${run?.id} waits ${describeWait('', lacking)}`;
 }
 
-/** Describes the run that caused a scheduled time to be skipped for overlap. */
 async function overlappingRunText({ backend }: ApiContext, subject: ExplainContext, atMs: number): Promise<string> {
   const runs = (await backend.runs(subject.view.job.name))?.items ?? [];
   const open = runs.find(
@@ -214,7 +213,6 @@ function runningText(executions: readonly ExecutionView[]): string {
   return `attempt ${last.attempt} ended as ${last.state}, and will be retried`;
 }
 
-/** Describes the pending retry: when it is due or, if it is overdue, what it is waiting for. */
 async function retryText(
   { backend }: ApiContext,
   subject: ExplainContext,
@@ -229,7 +227,6 @@ async function retryText(
   return `; it waits ${describeWait('', await explainer.lacking({ ...run, state: 'pending' }))}`;
 }
 
-/** For a job with several parents, lists those that its next run is still waiting for. */
 function arrivedText(subject: ExplainContext): string {
   const { job, arrived = [] } = subject.view;
   const { parents, isOneEnough } = triggersOf(job);

@@ -1,4 +1,3 @@
-/** Handlers that report recent failed runs and missed scheduled times, grouped by job. */
 import { pluralize } from '../../base/text/pluralize.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';

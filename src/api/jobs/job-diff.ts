@@ -1,4 +1,3 @@
-/** Field-by-field diffs between two versions of a job, using job document field names. */
 import { isDeepStrictEqual } from 'node:util';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
 import type { Field } from '../../jobs/fields/field.ts';
@@ -124,7 +123,6 @@ function changesIn(field: string, before: JsonOut, after: JsonOut): readonly Cha
   });
 }
 
-/** Presents shell options as the `command` shorthand, which most job files use. */
 function withCommandLine(changes: readonly ChangeJson[], isNew: boolean): readonly ChangeJson[] {
   return changes.flatMap((change) => {
     if (change.field === 'executor_config.command') return [{ ...change, field: 'command' }];

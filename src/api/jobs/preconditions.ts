@@ -1,4 +1,3 @@
-/** Optimistic concurrency for job writes, with `If-Match` and `If-None-Match`. */
 import { CodedError, noSuch } from '../../base/errors.ts';
 import type { VersionCondition } from '../../scheduler/state/model/intent.ts';
 import { writeJob } from '../job-json.ts';

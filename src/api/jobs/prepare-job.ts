@@ -1,5 +1,3 @@
-/** Prepares a job for saving: parses and validates its document, and collects warnings. */
-
 import type { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import type { Field } from '../../jobs/fields/field.ts';
@@ -122,7 +120,6 @@ export async function putError({ backend }: ApiContext, prepared: PreparedJob, r
   return jobError(prepared, refusal, missing.length === 0 ? undefined : missing);
 }
 
-/** Converts a state machine refusal, such as a missing parent or limit, into a validation error. */
 export function jobError(
   { full }: PreparedJob,
   { code, message, field }: Omit<Refusal, 'type'>,

@@ -21,7 +21,6 @@ import { putSingle } from './put-job.ts';
 
 /** The size limit of a log entry. */
 const LIST_BYTES_MAX = 512 * 1024;
-/** The feature levels that added job batches, and version checks within them. */
 const LIST_LEVEL = 3;
 const VERSIONS_LEVEL = 8;
 /** Concurrency for individual puts, each of which waits for a quorum to write to disk. */

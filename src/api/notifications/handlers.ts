@@ -1,4 +1,3 @@
-/** Handlers that list undelivered notifications and send test notifications. */
 import { withNearestName } from '../../base/text/nearest-name.ts';
 import type { Job } from '../../jobs/job.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -35,7 +34,6 @@ async function sendTestNotification(context: ApiContext, request: ApiRequest): P
   return { status: 200, headers: {}, body };
 }
 
-/** Warns about channels in the job's `notify` that this server cannot deliver to. */
 export function channelWarnings({ notify }: Job, { receivers, hasMail }: ApiContext['messages']): readonly string[] {
   if (notify === null) return [];
   const names = notify.to ?? [OWNER];

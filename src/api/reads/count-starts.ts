@@ -132,7 +132,6 @@ function addFuture(
     if (period.verdict === 'runs') ranges.add(timing, period.fromMs, period.toMs);
 }
 
-/** Adds the scheduled times in (after, until] to their steps, multiplied by `jobs`. */
 function add(
   counts: number[],
   { schedule, context }: ScheduleInContext,

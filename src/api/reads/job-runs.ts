@@ -27,7 +27,6 @@ async function* openRunsOf(reader: DiskReader, uid: string, { openHead }: Status
   }
 }
 
-/** Yields the finished runs numbered below `before` in the job's list, with their numbers. */
 export async function* finishedRuns(
   reader: DiskReader,
   uid: string,

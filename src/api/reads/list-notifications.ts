@@ -1,4 +1,3 @@
-/** Lists undelivered notifications: pending ones by next attempt, or abandoned ones newest first. */
 import type { Happening } from '../../jobs/happening.ts';
 import type { Undelivered } from '../../messages/notification.ts';
 import type { MessageRow } from '../../scheduler/state/model/notification-rows.ts';

@@ -21,7 +21,6 @@ export interface FireRange {
   readonly isFolding?: boolean;
 }
 
-/** Finds the manual, dependent and backfill runs among the job's newest `limit` runs. */
 export async function unplannedRuns(
   reader: DiskReader,
   { uid }: JobRow,

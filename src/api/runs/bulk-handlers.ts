@@ -1,5 +1,3 @@
-/** Bulk handlers: enqueue or read a batch of one job's runs, and replay failed or missed runs by filter. */
-
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';

@@ -1,5 +1,3 @@
-/** The `logs` operation: streams a run's output, with `follow` until the run finishes. */
-
 import type { Timer } from '../../base/clock.ts';
 import { CodedError, noSuch } from '../../base/errors.ts';
 import { parseExecutionId } from '../../jobs/ids.ts';

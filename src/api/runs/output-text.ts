@@ -1,5 +1,3 @@
-/** Turns execution output into text: decodes chunks, prefixes lines with node names, and appends the failure reason. */
-
 import { stripVTControlCharacters } from 'node:util';
 import { continuationBytes, unfinishedBytes } from '../../base/text/decode.ts';
 import { readableText } from '../../base/text/readable-text.ts';

@@ -1,4 +1,3 @@
-/** Parses and validates a run's enqueue options and overrides: command, environment, payload, inputs, tags and node. */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';

@@ -1,5 +1,3 @@
-/** Loads execution output for responses, from the execution's row, the local output store or other servers. */
-
 import type { Clock } from '../../base/clock.ts';
 import { continuationBytes } from '../../base/text/decode.ts';
 import { readableText } from '../../base/text/readable-text.ts';

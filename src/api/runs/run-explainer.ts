@@ -135,7 +135,6 @@ function placementFailureNow(job: Job, nodes: readonly LiveNode[] | null): NodeS
   return { matching: matching.length, full: 0, drained: 0, incapable: matching.length };
 }
 
-/** The parents that a run is waiting for, or was waiting for when it was missed. */
 function awaitedParents(run: Waiting, { job, arrived = [] }: JobView): readonly string[] {
   const { state, reason, needsSinceMs, finishedMs } = run;
   if (needsSinceMs === undefined || (state !== 'pending' && reason !== 'parents')) return [];

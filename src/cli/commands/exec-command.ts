@@ -1,4 +1,3 @@
-/** `carillon exec`: runs a command on a node, streams its output, and exits with its exit code. */
 import { Command } from 'commander';
 import { parseReply } from '../../client/client.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';

@@ -1,4 +1,3 @@
-/** `carillon message`: lists undelivered notifications and sends test notifications. */
 import type { Command } from 'commander';
 import type { Messages, Tested, WaitingMessage } from '../../api/notifications/schemas.ts';
 import { parseItems, parseReply } from '../../client/client.ts';

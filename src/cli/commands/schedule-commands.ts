@@ -1,4 +1,3 @@
-/** `carillon schedule preview`: explains a schedule, or a stored job's schedule, and lists its next times. */
 import { type Command, Option } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { parseReply } from '../../client/client.ts';

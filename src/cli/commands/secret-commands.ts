@@ -1,4 +1,3 @@
-/** `carillon secret`: manages secrets, whose values only running jobs can read. */
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { Command } from 'commander';

@@ -1,4 +1,3 @@
-/** `carillon token` and `carillon whoami`: API tokens and their permissions. */
 import type { Command } from 'commander';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { ROLES } from '../../jobs/role.ts';

@@ -1,4 +1,3 @@
-/** Parses a crontab into entries, each with the variables in effect and the comment above it. */
 import { isWellKnownUser } from '../../jobs/schedule/cron/crontab-mistakes.ts';
 import { WRAPPERS } from './job-names.ts';
 

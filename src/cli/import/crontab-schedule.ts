@@ -1,5 +1,3 @@
-/** Converts a five-field cron expression, or a descriptor such as `@daily`, to an equivalent schedule. */
-
 export interface ReadSchedule {
   readonly schedule: string;
   readonly notes: readonly string[];

@@ -1,4 +1,3 @@
-/** Converts a crontab to jobs with the same schedules, shell, environment and input. */
 import {
   commandFor,
   environmentOf,

@@ -1,5 +1,3 @@
-/** Converts a CronJob's pod to executor options: a Kubernetes Job, a container on a node, or a shell command. */
-
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { formatSize } from '../../jobs/values/size.ts';
 import { withoutEmpty } from './import.ts';

@@ -1,4 +1,3 @@
-/** The definition of one node setting, and helpers for writing the settings tables. */
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { readBoolean } from './parsers.ts';
 

@@ -1,4 +1,3 @@
-/** Start-up banners of `server` and `agent`: addresses, and the commands to run next. */
 import { isLoopbackHost } from '../../api/transports/http-guard.ts';
 import { redactUrl } from '../../client/client.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
@@ -46,7 +45,6 @@ export function describeUp(
   );
 }
 
-/** The banner of a new server started with `join`, while it looks for the others. */
 export function describeSearch(settings: Shown, version: string, directory: string): string {
   const { nodeName, cluster, bootstrapExpect } = settings;
   const found = `carillon ${version}: server ${nodeName} looks for cluster ${cluster}; its data is in ${directory}`;

@@ -163,7 +163,6 @@ function rotateNatsWhileIsolated(connection: NatsConnection, clock: SystemClock)
 
 const ISOLATION_POLL_MS = 1_000;
 
-/** Returns recently seen servers that have no cluster and can be added to this one. */
 export function waitingServers({ presence }: Pick<Member, 'presence'>, nowMs: number): readonly KnownServer[] {
   return presence.peers
     .heardWithin(WAITING_SEEN_MS, nowMs)

@@ -1,4 +1,3 @@
-/** The commands that start a node: `carillon dev`, `carillon server` and `carillon agent`. */
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';

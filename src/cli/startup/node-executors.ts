@@ -1,4 +1,3 @@
-/** Creates a node's executors: the built-in ones, and custom ones from `--executors-dir`. */
 import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';

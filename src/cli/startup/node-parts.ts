@@ -21,7 +21,6 @@ export type StopProcess = (error: unknown, actor: string) => void;
 
 const FACTS_MS = 1_000;
 
-/** Returns the handler for fatal actor errors, which logs the error and exits with the matching code. */
 export function stopProcessWith(log: Log): StopProcess {
   return (error, actor) => {
     const code = error instanceof CodedError ? error.code : 'internal';

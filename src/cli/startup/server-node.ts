@@ -227,7 +227,6 @@ async function close(parts: {
 const FIRST_WARNING_MS = 5_000;
 const REPEAT_WARNING_MS = 60_000;
 
-/** Logs leader changes, and warns with the reason while there is no leader for a long time. */
 export class LeadershipLog {
   readonly #log: Log;
   #lastLogged = '';

@@ -203,7 +203,6 @@ function leaderRows({ consensus, progress }: RunningNode) {
 
 type OfCluster = Pick<ClusterSettings, 'defaultZone' | 'defaultTargets' | 'keepFiresMs'>;
 
-/** Returns a warning for each cluster setting given to this node that differs from the stored value. */
 function describeDifferences(settings: OfCluster & Pick<ServerSettings, 'given'>, stored: OfCluster): string[] {
   const rows = [
     ['default-zone', settings.defaultZone, stored.defaultZone],

@@ -1,4 +1,3 @@
-/** Exposes node settings as flags, and loads them from flags, the environment and the settings file. */
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { missingForS3 } from '../../backup/system-s3-store.ts';

@@ -22,7 +22,6 @@ const LISTS: Readonly<Record<string, string>> = {
 
 const NO_SUCH = new RegExp(`^${noSuch(`(${Object.keys(LISTS).join('|')})`, '(.+)')}$`);
 
-/** Extends a not-found error with the closest job name or the command that lists all names. */
 export async function withSuggestion(failure: unknown, { client, where }: Lookup): Promise<unknown> {
   const message = failure instanceof CodedError ? failure.message : '';
   const [, kind = '', name = ''] = NO_SUCH.exec(message) ?? [];

@@ -1,4 +1,3 @@
-/** `carillon import`: converts jobs from other schedulers to files for `carillon apply`. */
 import { type Command, Option } from 'commander';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems } from '../../../client/client.ts';

@@ -1,5 +1,3 @@
-/** Runs an import: reads the source according to the flags, validates the jobs, and writes the files. */
-
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { readJobDocument } from '../../../api/jobs/job-document.ts';
@@ -155,7 +153,6 @@ function pairsOf(flag: string, pairs: readonly string[] | undefined): Readonly<R
 
 const DOWNLOAD_MS_MAX = 60_000;
 
-/** Reads Dkron jobs from a running server or from a saved `/v1/jobs` response. */
 export async function readDkronJobs(source: string): Promise<unknown> {
   const isAddress = /^https?:/i.test(source) || (/^[\w.-]+:\d+\/?$/.test(source) && !existsSync(source));
   if (isAddress) return parseJsonText(await download(source), 'the answer of Dkron');

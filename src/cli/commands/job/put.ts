@@ -1,5 +1,3 @@
-/** Saves the jobs of `carillon job put` in batches, and reports the results in input order. */
-
 import { unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../../api/json.ts';
 import { CodedError } from '../../../base/errors.ts';

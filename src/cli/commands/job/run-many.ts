@@ -1,4 +1,3 @@
-/** `carillon job run-many`: enqueues one run per input line, and optionally waits for the batch. */
 import type { Command } from 'commander';
 import { parseReply } from '../../../client/client.ts';
 import { type ClientFlags, readText, type Session, sessionAction } from '../common/session.ts';

@@ -1,4 +1,3 @@
-/** `carillon job run`: starts a run, prints its output, and exits with its exit code. */
 import { type Command, Option } from 'commander';
 import { RawJson, writeJson } from '../../../api/json.ts';
 import { CodedError } from '../../../base/errors.ts';
@@ -144,7 +143,6 @@ function deduplicatedText(flags: RunFlags, { begins_at: begins }: RunResponse, z
   return `${until}: ${given}${isTimeKept ? '; to move it to another time: --on-same-key postpone' : ''}`;
 }
 
-/** Starts the run, and notes if the request ID or key matched an existing one. */
 async function startOnce(session: Session, call: RunCall, flags: RunFlags): Promise<ClientReply> {
   const { requestId, again } = flags;
   const started = await startRun(session, call);

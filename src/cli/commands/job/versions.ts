@@ -1,4 +1,3 @@
-/** `carillon job versions` and `job restore-version`: a job's change history, and rollback. */
 import type { Command } from 'commander';
 import type { Version, WholeVersion } from '../../../api/audit/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';

@@ -1,5 +1,3 @@
-/** Reads the cluster's jobs, nodes and run history as input for a rehearsal. */
-
 import type { CalendarAnswer } from '../../../api/calendars/schemas.ts';
 import type { Limit, Member } from '../../../api/cluster/schemas.ts';
 import { readCheckedJob } from '../../../api/jobs/job-document.ts';

@@ -1,4 +1,3 @@
-/** `carillon run logs` and `carillon job logs`: print or follow a run's output. */
 import type { Command } from 'commander';
 import type { LogEvent } from '../../../api/request.ts';
 import { gapText, OutputLines } from '../../../api/runs/output-text.ts';

@@ -1,4 +1,3 @@
-/** `carillon run wait`, and helpers for waiting on a run across server restarts and for handling Ctrl-C. */
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
