@@ -17,7 +17,7 @@ const FAULTS_MS_MAX = 45 * 60_000;
 /** Real processes are slow to start: of these `npm test` runs a first run, a kill and a fail-over. */
 const QUICK = ['integration/first-run', 'integration/kill-nine', 'integration/cluster-failover'];
 /** They take long, so they begin first: no core is idle while the last of them ends. */
-const LONG = ['sim/found-seeds', 'sim/sim', 'chaos/chaos', 'integration/starting'];
+const LONG = ['sim/found-seeds-1', 'sim/found-seeds-2', 'sim/sim', 'chaos/chaos', 'integration/starting'];
 /** They measure how late something is, and take all the cores that there are: nothing runs beside them. */
 const ALONE = ['integration/hostile-work', FAULTS];
 /** Unit tests of a folder share a process: most take less time than its start. */

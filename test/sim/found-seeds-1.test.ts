@@ -1,0 +1,3 @@
+import { testFoundSeeds } from './found-seed-tests.ts';
+
+testFoundSeeds(0);
