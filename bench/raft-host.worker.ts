@@ -17,7 +17,7 @@ import { bootstrapLog, openLogStore } from '../src/raft/log/log-open.ts';
 import type { RaftAnswer, SnapshotPort } from '../src/raft/model/raft-protocol.ts';
 import { createRaftActor } from '../src/raft/raft-actor.ts';
 import type { Disk } from '../src/store/disk.ts';
-import type { Journal } from '../src/store/journal.ts';
+import type { Journal } from '../src/store/storage.ts';
 import { openSystemDisk } from '../src/store/system-disk.ts';
 import { type CounterMessage, createCounter, type LookAnswer, readCounted } from './raft-counter.ts';
 import { proposalSubject, type RaftHostConfig } from './raft-host-protocol.ts';

@@ -52,7 +52,6 @@ export class AskTable {
     return this.#pendingCount;
   }
 
-  /** The number of outcomes waiting for `handOver`. */
   get settledCount(): number {
     return this.#settled.size;
   }

@@ -1,21 +1,19 @@
-import type { Timer } from '../base/clock.ts';
+import type { Clock, Timer } from '../base/clock.ts';
+import { rateLimited } from '../base/log/rate-limited.ts';
+import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Actor, ActorContext, ActorRef, ActorSpec, AskOutcome } from './actor.ts';
 import { type AskGroup, type AskTable, describeError, failAll, type PendingAsk } from './ask.ts';
-import type { DeadLetters } from './dead-letters.ts';
 import { Ring } from './ring.ts';
 
 const MAILBOX_CAPACITY = 10_000;
 
-/** What a cell needs from its system. */
 export interface CellHost extends ActorServices {
   readonly thread: string;
   readonly asks: AskTable;
   readonly deadLetters: DeadLetters;
   /** The monotonic time for a new message. Within a turn it may lag by one burst. */
   stampMs(): number;
-  /** Schedules a cell that has messages. */
   wake(cell: Cell): void;
-  /** Unregisters a stopped cell. */
   forget(cell: Cell): void;
   stopProcess(error: unknown, address: string): void;
 }
@@ -31,7 +29,6 @@ interface Envelope {
 export class Cell implements ActorRef<unknown, unknown> {
   readonly name: string;
   readonly address: string;
-  /** Whether the cell is in the system's run queue. */
   isQueued = false;
   readonly #host: CellHost;
   readonly #mailbox = new Ring<Envelope>();
@@ -109,7 +106,6 @@ export class Cell implements ActorRef<unknown, unknown> {
     if (!this.#isReceiving) this.#finishStop();
   }
 
-  /** Returns false if the mailbox is full. */
   #enqueue(message: unknown, ask?: PendingAsk): boolean {
     if (this.#mailbox.size >= this.#capacity) return false;
     this.#mailbox.push({ message, ask, stampMs: this.#host.stampMs() });
@@ -162,7 +158,6 @@ export class Cell implements ActorRef<unknown, unknown> {
 
 function ignoreAnswer(): void {}
 
-/** A timer message or an ask outcome. */
 interface OwnMessage {
   readonly message: unknown;
   isCancelled: boolean;
@@ -228,5 +223,47 @@ class CellContext implements ActorContext<unknown, unknown> {
     this.#isEnded = true;
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
+  }
+}
+
+const LOG_LINES_PER_MINUTE = 6;
+
+/** An undeliverable message, whose sender is not notified. A failed ask gets an outcome instead. */
+export interface DeadLetter {
+  /** The intended recipient, as `<thread>/<name>`. */
+  readonly address: string;
+  readonly message: unknown;
+  readonly reason: 'stopped' | 'mailbox-full' | 'link-full' | 'thread-died' | 'not-cloneable';
+}
+
+/** Counts dead letters and logs at most six a minute. It does not keep them. */
+export class DeadLetters {
+  readonly #log: Log;
+  readonly #metrics: Metrics;
+  readonly #listener: ((letter: DeadLetter) => void) | undefined;
+  #isExpected = false;
+
+  constructor(options: {
+    readonly clock: Clock;
+    readonly log: Log;
+    readonly metrics: Metrics;
+    readonly onDeadLetter?: (letter: DeadLetter) => void;
+  }) {
+    this.#log = rateLimited(options.log, options.clock, LOG_LINES_PER_MINUTE);
+    this.#metrics = options.metrics;
+    this.#listener = options.onDeadLetter;
+  }
+
+  /** Stops logging, because dead letters are expected during shutdown. */
+  expect(): void {
+    this.#isExpected = true;
+  }
+
+  add(letter: DeadLetter): void {
+    const name = letter.address.slice(letter.address.indexOf('/') + 1);
+    this.#metrics.count('carillon_dead_letters_total', { actor: name });
+    this.#listener?.(letter);
+    if (!this.#isExpected)
+      this.#log.warn('an actor message could not be delivered', { actor: letter.address, reason: letter.reason });
   }
 }

@@ -11,7 +11,6 @@ export class Ring<Item> {
     return this.#size;
   }
 
-  /** The item that `shift` would return. */
   get head(): Item | undefined {
     return this.#items[this.#head];
   }

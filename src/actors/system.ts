@@ -4,8 +4,7 @@ import type { Random } from '../base/random.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { ActorRef, ActorSpec } from './actor.ts';
 import { AskTable } from './ask.ts';
-import { Cell, type CellHost } from './cell.ts';
-import { type DeadLetter, DeadLetters } from './dead-letters.ts';
+import { Cell, type CellHost, type DeadLetter, DeadLetters } from './cell.ts';
 import { Ring } from './ring.ts';
 
 /** An actor yields to the others after this many messages. */
@@ -30,7 +29,6 @@ export interface ActorSystemOptions {
   readonly pendingAsksMax?: number;
 }
 
-/** The registry and scheduler for one thread's actors. */
 export class ActorSystem {
   readonly thread: string;
   readonly clock: Clock;
@@ -107,7 +105,6 @@ export class ActorSystem {
     return this.#isHalted;
   }
 
-  /** The number of queued messages across all actors. */
   get depth(): number {
     return [...this.#cells.values()].reduce((sum, cell) => sum + cell.depth, 0);
   }

@@ -8,10 +8,8 @@ import { ActorSystem } from './system.ts';
 import { systemTurns } from './system-turns.ts';
 import { ThreadLink } from './thread-link.ts';
 
-/** A thread's `workerData`. */
 export interface ThreadData {
   readonly thread: string;
-  /** The parent thread's name. */
   readonly peer: string;
   readonly linkPort: MessagePort;
   readonly controlPort: MessagePort;

@@ -1,7 +1,7 @@
 import { unreachable } from '../base/errors.ts';
 import type { ActorRef, AskOutcome } from './actor.ts';
 import { type AskGroup, describeError, failAll } from './ask.ts';
-import type { DeadLetter } from './dead-letters.ts';
+import type { DeadLetter } from './cell.ts';
 import type { ActorSystem } from './system.ts';
 
 /** The maximum number of sends and asks in transit to the other thread. */
@@ -26,7 +26,6 @@ export interface LinkBatch {
   readonly takenCount: number;
 }
 
-/** What a link needs of a `MessagePort`. */
 export interface LinkPort {
   postMessage(batch: LinkBatch): void;
   on(event: 'message', listener: (batch: LinkBatch) => void): unknown;
@@ -35,7 +34,6 @@ export interface LinkPort {
 
 export interface ThreadLinkOptions {
   readonly system: ActorSystem;
-  /** The other thread's name. */
   readonly peer: string;
   /** Buffers posted messages until the peer listens. */
   readonly port: LinkPort;
@@ -53,7 +51,6 @@ export class ThreadLink {
   readonly #system: ActorSystem;
   readonly #port: LinkPort;
   readonly #creditMax: number;
-  /** This thread's unanswered asks. */
   readonly #asks: AskGroup = new Map();
   #outbox: LinkMessage[] = [];
   #credit: number;
@@ -150,7 +147,6 @@ export class ThreadLink {
     this.#post(message);
   }
 
-  /** Queues the message for the batch posted at the end of the turn. */
   #post(message: LinkMessage): void {
     if (this.#endReason !== null) return;
     this.#outbox.push(message);

@@ -23,7 +23,6 @@ export interface WorkerThreadOptions<Config> {
   readonly entry: URL;
   /** Must be plain, cloneable data. */
   readonly config: Config;
-  /** The parent thread's actor system. */
   readonly system: ActorSystem;
   /** Called when the thread has died or one of its actors has failed, so the process must exit. */
   readonly onStopProcess: (error: unknown, address: string) => void;
@@ -33,7 +32,6 @@ export interface WorkerThreadOptions<Config> {
   readonly worker?: ThreadWorker;
 }
 
-/** A worker with the parent's ends of its ports. */
 export interface ThreadWorker {
   readonly worker: Worker;
   readonly link: MessagePort;
@@ -121,7 +119,6 @@ export class WorkerThread<Config> {
     }
   }
 
-  /** Stops the thread gracefully, and terminates it if it does not exit. */
   async stop(): Promise<void> {
     if (this.#hasEnded) return;
     this.#isExpectedToEnd = true;

@@ -8,11 +8,10 @@
  */
 import { CodedError } from '../base/errors.ts';
 
-export const BACKUP_FORMAT = 1;
+const BACKUP_FORMAT = 1;
 
 export interface BackupHead {
   readonly format: 1;
-  /** The cluster's name. */
   readonly cluster: string;
   readonly uuid: string;
   /** The last log entry applied to the rows. */
@@ -43,7 +42,6 @@ export interface BackupOutput {
 
 export interface BackupEnd {
   readonly rows: number;
-  /** The number of outputs in the file. */
   readonly outputs: number;
   /** The number of outputs that no server had. */
   readonly missing: number;
@@ -73,7 +71,6 @@ export function writeItem(item: BackupItem): string {
   }
 }
 
-/** Returns undefined if the line is not a backup item. */
 export function readItem(line: string): BackupItem | undefined {
   if (line.startsWith(KEY)) return readRow(line);
   const fields = parse(line);

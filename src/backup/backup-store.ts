@@ -4,7 +4,6 @@ import { parseInstant, writeInstant } from '../jobs/schedule/time/instant.ts';
 export interface BackupStore {
   /** The location for messages, without credentials. */
   readonly place: string;
-  /** Lists the files whose names start with the prefix. */
   list(prefix: string): Promise<readonly StoredFile[]>;
   /** Stores a file, which becomes visible only once it is complete. Returns its size. */
   put(name: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number>;
@@ -24,7 +23,6 @@ export function backupName(cluster: string, atMs: number): string {
 
 const NAME = /^carillon-([a-z0-9_-]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.jsonl\.gz$/;
 
-/** Returns undefined if `name` is not a backup's name. */
 export function readBackupName(name: string): { readonly cluster: string; readonly atMs: number } | undefined {
   const [, cluster, year, month, day, hour, minute, second] = NAME.exec(name) ?? [];
   const atMs = parseInstant(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);

@@ -100,7 +100,6 @@ async function* gunzipped(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   }
 }
 
-/** Yields batches of lines without their newlines, including an unterminated last line. */
 async function* linesOf(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<readonly Buffer[]> {
   let parts: Buffer[] = [];
   let waiting = 0;

@@ -4,6 +4,9 @@
  *   snapshot ──► head ──► rows, page by page ──► execution outputs, if requested
  */
 
+import { createHash } from 'node:crypto';
+import { pipeline, Readable } from 'node:stream';
+import { createGzip } from 'node:zlib';
 import { type Clock, pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import { HASH_KEY, hashRow } from '../scheduler/state/core/state.ts';
@@ -12,7 +15,7 @@ import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
-import type { BackupHead, BackupItem, BackupOutput } from './backup-format.ts';
+import { type BackupHead, type BackupItem, type BackupOutput, writeItem } from './backup-format.ts';
 
 export interface BackupScope {
   /** Only what can be imported into another cluster: no history, tokens or secrets. */
@@ -143,4 +146,31 @@ class Throttle {
     const restMs = this.#dueMs - nowMs;
     if (restMs >= 1) await pauseOn(this.#clock, restMs);
   }
+}
+
+/** Twice as fast as the default level 6, for files 10% larger. */
+const GZIP_LEVEL = 3;
+
+/** Gzips `items` and an end item. An error from `items` fails the stream, so a partial file never looks complete. */
+export async function* packBackup(items: AsyncIterable<readonly BackupItem[]>): AsyncGenerator<Uint8Array> {
+  const gzip = createGzip({ level: GZIP_LEVEL, chunkSize: 64 * 1024 });
+  pipeline(Readable.from(encodeItems(items), { highWaterMark: 1 }), gzip, () => {
+    // The loop below receives the error.
+  });
+  for await (const chunk of gzip) yield chunk as Buffer;
+}
+
+async function* encodeItems(items: AsyncIterable<readonly BackupItem[]>): AsyncGenerator<Buffer> {
+  const hash = createHash('sha256');
+  const seen = { rows: 0, outputs: 0, missing: 0 };
+  for await (const batch of items) {
+    for (const item of batch) {
+      if (item.type === 'row') seen.rows += 1;
+      else if (item.type === 'output') seen[item.output.bytes === null ? 'missing' : 'outputs'] += 1;
+    }
+    const text = Buffer.from(batch.map(writeItem).join(''));
+    hash.update(text);
+    if (text.length > 0) yield text;
+  }
+  yield Buffer.from(writeItem({ type: 'end', end: { ...seen, sha256: hash.digest('hex') } }));
 }

@@ -11,7 +11,6 @@ export function isS3(location: string): boolean {
   return /^s3:/i.test(location);
 }
 
-/** Returns the required environment variables that are not set. */
 export function missingForS3(location: string, environment: NodeJS.ProcessEnv): readonly string[] {
   return isS3(location) ? ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].filter((name) => !environment[name]) : [];
 }

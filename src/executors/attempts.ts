@@ -25,9 +25,8 @@ import {
   refusedFinish,
   unrunnableFinish,
 } from './results/finishes.ts';
-import { putStartRecord, startRecordKey } from './results/node-store.ts';
+import { finishKey, putStartRecord, startRecordKey } from './results/node-store.ts';
 import type { Outbox } from './results/outbox.ts';
-import { UnstoredResults } from './results/unstored-results.ts';
 import type { WriteBehind } from './results/write-behind.ts';
 import { taskOfItem } from './task-of-item.ts';
 
@@ -313,9 +312,33 @@ export class Attempts {
     this.#options.outbox.owe(finish);
   }
 
-  /** Refuses a queued attempt. */
   #refuse(execution: string, reason: RefusalReason): void {
     this.#waiting.delete(execution);
     this.#options.outbox.owe(refusedFinish(execution, reason, this.#context.clock.now()));
+  }
+}
+
+/** Tracks results that executors retain in case the node restarts, and releases them once persisted or committed. */
+class UnstoredResults {
+  readonly #writes: WriteBehind;
+  readonly #keptBy = new Map<string, Executor>();
+
+  constructor(writes: WriteBehind) {
+    this.#writes = writes;
+  }
+
+  add(execution: string, executor: Executor): void {
+    if (executor.stored !== undefined) this.#keptBy.set(execution, executor);
+  }
+
+  /** Call after each write, and also periodically, because a result that commits quickly is never written. */
+  release(): void {
+    const stored = new Map<Executor, string[]>();
+    for (const [execution, executor] of this.#keptBy) {
+      if (this.#writes.peek(finishKey(execution)) !== undefined) continue;
+      this.#keptBy.delete(execution);
+      stored.set(executor, [...(stored.get(executor) ?? []), execution]);
+    }
+    for (const [executor, executions] of stored) executor.stored?.(executions);
   }
 }

@@ -2,7 +2,6 @@ import { Mask } from '../base/text/mask.ts';
 import type { Ending } from './executor.ts';
 import { Tail } from './tail.ts';
 
-/** Why an attempt was terminated early. */
 export interface Stop {
   readonly outcome: 'failed' | 'timed-out' | 'cancelled';
   readonly reason: string;

@@ -32,7 +32,6 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
   readonly #outbox: Outbox;
   readonly #attempts: Attempts;
   readonly #writes: WriteBehind;
-  /** Whether the leader has answered since the last tick. */
   #isAnswered = false;
   #drainReplies: Reply<ExecutorReply>[] = [];
 

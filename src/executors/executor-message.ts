@@ -1,5 +1,3 @@
-/** Options, messages and replies of the executor actor. */
-
 import type { Shortage } from '../store/disk-space.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Ending, Executor, ResumedRun } from './executor.ts';
@@ -94,7 +92,6 @@ export interface ExecutorActorOptions
   readonly outboxEntriesMax?: number;
 }
 
-/** A run that survived the node's restart, with its executor. */
 export interface Resumed extends ResumedRun {
   readonly executor: Executor;
 }

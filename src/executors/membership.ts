@@ -16,7 +16,6 @@ const LEAVE_RESEND_MS = 200;
 /** After this the process exits anyway, and the leader lets the session expire. */
 const LEAVE_TIMEOUT_MS = 1_500;
 
-/** The workload reported in heartbeats. */
 export interface Load {
   /** Number of running and waiting executions. */
   readonly held: number;
@@ -64,7 +63,6 @@ export class Membership {
     return this.#isDraining;
   }
 
-  /** Whether there is enough disk space for the results of new work. */
   get hasRoom(): boolean {
     return this.#shortage?.isScarce !== true;
   }
@@ -79,7 +77,6 @@ export class Membership {
     return this.#lease.keptUntilMs;
   }
 
-  /** Current cluster time. */
   get clusterMs(): number {
     const { clock } = this.#context;
     return this.#lease.clusterMs(clock.monotonic()) ?? clock.now();

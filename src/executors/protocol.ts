@@ -25,7 +25,6 @@ export interface ExecuteItem
   readonly startByMs: number;
 }
 
-/** Leader to node. */
 export type ToNode =
   /** Broadcast every second to announce the leader. Unlike `welcome`, it does not allow a node to start work. */
   | { readonly type: 'beacon'; readonly leader: string; readonly term: number }
@@ -100,7 +99,6 @@ export interface NodeState {
   readonly executors?: readonly string[];
 }
 
-/** Node to leader. */
 export type FromNode =
   | (NodeFacts & NodeState & { readonly type: 'hello' })
   | (NodeState & {
@@ -139,7 +137,6 @@ export function outputMessage(execution: string, bytes: Uint8Array): OutputChunk
   return { type: 'output', execution, offset: 0, totalBytes: bytes.length, crc: crc32Of(bytes), bytes };
 }
 
-/** Verifies the length and checksum. */
 export function isIntact({ totalBytes, crc, bytes }: Omit<OutputChunk, 'type'>): boolean {
   return bytes.length === totalBytes && crc32Of(bytes) === crc;
 }
@@ -177,7 +174,6 @@ export function addressed<Message extends ForWorker['message']>(
   return { to: via, message: { type: 'for-worker', worker: node, message } };
 }
 
-/** Node to server. */
 export interface PartResponse extends OutputPart {
   readonly type: 'part';
   readonly question: number;

@@ -13,8 +13,9 @@ import { nearestName } from '../base/text/nearest-name.ts';
 import { REASON_CHARACTERS_MAX } from '../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
 import { readRetryHint } from '../jobs/runs/retry.ts';
+import { AttemptFailure } from './attempt-failure.ts';
 import type { Ending } from './executor.ts';
-import { keepRawResult, keepResult } from './result-limits.ts';
+import { keepRawResult, keepResult, RawJsonResult } from './result-limits.ts';
 
 const KEYS = ['progress', 'result', 'error', 'retry'] as const;
 type Key = (typeof KEYS)[number];
@@ -88,4 +89,23 @@ function ignoredNote({ ignored }: Report): string {
   if (ignored === undefined) return '';
   const keys = KEYS.map((key) => `${key}=`).join(', ');
   return `carillon: ignored a line in the report: ${ignored.trim().slice(0, IGNORED_CHARACTERS_MAX)}: it must start with one of ${keys}\n`;
+}
+
+/** For remote work: returns the reported result, or throws `failure` amended with the reported error and retry delay. */
+export function endAsReported(
+  text: string,
+  failure: AttemptFailure | undefined,
+  write: (text: string) => void,
+): unknown {
+  const { said, note } = reportedEnd(readReport(text), failure === undefined);
+  if (note !== '') write(note);
+  if (failure === undefined) return said.result == null ? undefined : new RawJsonResult(said.result);
+  const { reason, message, exitCode, how, retryInMs } = failure;
+  throw new AttemptFailure(
+    said.reason ?? reason,
+    message,
+    exitCode,
+    how,
+    said.retryInMs === undefined ? retryInMs : said.retryInMs,
+  );
 }

@@ -29,7 +29,6 @@ interface Waiting {
  * Output that is not being read costs nothing here.
  */
 export class TailReaders {
-  /** Returns the output of a running execution. */
   readonly #outputOf: (execution: string) => LiveOutput | undefined;
   readonly #waiting = new Set<Waiting>();
   #timer: NodeJS.Timeout | null = null;

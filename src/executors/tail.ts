@@ -14,7 +14,6 @@ export class Tail {
   #chunks: Uint8Array[] = [];
   #keptBytes = 0;
   #totalBytes = 0;
-  /** The latest progress reported by the attempt. */
   progress: WorkProgress | null = null;
   readonly #masking: MaskStream | undefined;
 

@@ -1,7 +1,8 @@
+import type { SecretBox } from '../cluster/secret-box.ts';
 import { traceparentOf } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
+import { secretNames, withSecrets } from '../jobs/secrets/references.ts';
 import type { Task } from './executor.ts';
-import { openSecrets, type SecretOpener } from './open-secrets.ts';
 import type { ExecuteItem } from './protocol.ts';
 
 /** The same limit as in Dkron. It fits in one frame. */
@@ -23,3 +24,26 @@ export function taskOfItem(item: ExecuteItem, { secretBox, isTraced = false }: T
   const trace = isTraced ? { traceparent: traceparentOf(item.execution) } : {};
   return { graceMs: JOB_DEFAULTS.graceMs, ...rest, ...opened, ...trace, outputBytesMax };
 }
+
+export type SecretOpener = Pick<SecretBox, 'open'>;
+
+/** Substitutes decrypted secrets into a job's options on the executing node. Returns an error message on failure. */
+export function openSecrets(
+  { executor, config, secrets }: Pick<ExecuteItem, 'executor' | 'config' | 'secrets'>,
+  box: SecretOpener | undefined,
+): Pick<Task, 'config' | 'masked'> | string {
+  if (secrets === undefined) return { config };
+  const values = new Map<string, string>();
+  for (const name of secretNames(executor, config)) {
+    const sealed = Object.hasOwn(secrets, name) ? secrets[name] : undefined;
+    if (sealed === undefined) return `there is no secret ${name}`;
+    const value = box?.open(name, sealed);
+    if (value === undefined) return `secret ${name} does not open: ${box === undefined ? NO_KEY : OTHER_KEY}`;
+    values.set(name, value);
+  }
+  const masked = values.size === 0 ? {} : { masked: [...values.values()] };
+  return { config: withSecrets(executor, config, (name) => values.get(name) as string), ...masked };
+}
+
+const NO_KEY = 'this node has no --cluster-key-file';
+const OTHER_KEY = 'another cluster key has sealed it';

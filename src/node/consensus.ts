@@ -46,7 +46,7 @@ import {
 } from '../scheduler/storage/state-actor.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
-import type { Journal } from '../store/journal.ts';
+import type { Journal } from '../store/storage.ts';
 import type { Self, Timing } from './self.ts';
 
 export interface ConsensusOptions {

@@ -24,7 +24,7 @@ import { RemoteRuns, type Resuming } from '../executors/workers/remote-runs.ts';
 import { firstTasks, type WorkerAnswer, type WorkerCall } from '../executors/workers/worker-call.ts';
 import { workerExecutorName } from '../jobs/placement/node-executors.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
-import { VolatileStorage } from '../store/volatile-storage.ts';
+import { VolatileStorage } from '../store/sorted-rows.ts';
 import { drain } from './drain.ts';
 
 export interface WorkerServices

@@ -24,8 +24,7 @@ import {
   type ReadWork,
   type Rollback,
 } from './model/types.ts';
-import { Compaction } from './snapshot/compaction.ts';
-import { Snapshots } from './snapshot/snapshots.ts';
+import { Compaction, Snapshots } from './snapshot/snapshots.ts';
 
 export function createRaftActor(
   options: RaftActorOptions,
@@ -193,7 +192,6 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
     this.#pump();
   }
 
-  /** Carries out the core's work until there is none left. */
   #pump(): void {
     for (let isDone = false; !isDone; ) {
       const { log } = this.raft.state;

@@ -23,7 +23,6 @@ export class DiskSpaceMonitor {
     this.look();
   }
 
-  /** The result of the last measurement. */
   get shortage(): Shortage | null {
     return this.#shortage;
   }

@@ -1,6 +1,3 @@
-/** Decides whether a node is low on disk space. */
-
-/** A disk's free space. */
 export interface DiskSpace {
   readonly freeBytes: number;
   /** The disk's total size, if known. */
@@ -9,7 +6,6 @@ export interface DiskSpace {
   readonly freeFiles?: number;
 }
 
-/** The state of a nearly full disk. */
 export interface Shortage extends DiskSpace {
   /** If inodes run out first, their equivalent at `FILE_BYTES` each. */
   readonly freeBytes: number;

@@ -1,7 +1,6 @@
 import { strict as assert } from 'node:assert';
 import type { DiskSpace } from './disk-space.ts';
-import type { Journal } from './journal.ts';
-import type { Storage } from './storage.ts';
+import type { Journal, Storage } from './storage.ts';
 
 /**
  * The interface to a node's data directory: named stores, and small files that are replaced atomically. Implemented by
@@ -26,7 +25,6 @@ export interface Disk {
   replaceFile(name: string, content: Uint8Array): Promise<void>;
   /** Returns the free space; `freeBytes` is Infinity if it is unknown. */
   room(): Promise<DiskSpace>;
-  /** Releases the lock. */
   close(): Promise<void>;
 }
 

@@ -22,7 +22,6 @@ export function isCorruptionError(error: unknown): boolean {
   return false;
 }
 
-/** Returns an error's code, such as ENOENT. */
 export function codeOf(error: unknown): unknown {
   return typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
 }

@@ -15,7 +15,6 @@ export class SegmentIndex {
   readonly #rows = new Map<number, number>();
   #liveBytes = 0;
 
-  /** Total size of all live keys and values. */
   get liveBytes(): number {
     return this.#liveBytes;
   }

@@ -5,7 +5,7 @@
  * torn if the file ends inside it, or has only zeros from a sector boundary on. Anything else is damage: a complete
  * record with a wrong checksum, a corrupt record before a valid one, a gap in the sequence, or a missing segment.
  */
-import type { JournalDamage } from './journal.ts';
+
 import { SegmentIndex } from './segment-index.ts';
 import {
   END_MARK_BYTES,
@@ -16,6 +16,7 @@ import {
   SEGMENT_HEADER_BYTES,
   type SegmentRecord,
 } from './segment-record.ts';
+import type { JournalDamage } from './storage.ts';
 
 /** An incomplete last write, which was never acknowledged. */
 interface TornTail {
@@ -38,7 +39,6 @@ export class SegmentReplay {
   #first = 1;
   #endedIn = 0;
 
-  /** `label` returns a segment's name for error messages. */
   constructor(label: (segment: number) => string) {
     this.#label = label;
   }
@@ -145,7 +145,6 @@ interface Loss extends JournalDamage {
   readonly segment: number;
 }
 
-/** A valid record, or a range of invalid bytes. */
 type SegmentPart =
   | { readonly type: 'record'; readonly start: number; readonly record: SegmentRecord }
   | {

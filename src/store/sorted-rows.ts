@@ -1,4 +1,4 @@
-import type { ScanRange } from './storage.ts';
+import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
 
 /**
  * A sorted, copy-on-write map. Rows are stored in chunks of at most 128, which copies share until one side writes. A
@@ -151,7 +151,6 @@ interface Chunk<Value> {
   readonly values: Value[];
 }
 
-/** Returns the index of the first key that is at least `key`. */
 function lowerBound(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;
@@ -161,4 +160,41 @@ function lowerBound(keys: readonly string[], key: string): number {
     else high = middle;
   }
   return low;
+}
+
+/** In-memory storage, for rows that need not outlive the process. */
+export class VolatileStorage implements Storage {
+  readonly #rows = new SortedRows();
+  readonly #later: (run: () => void) => void;
+
+  /** `later` schedules the callbacks. */
+  constructor(later: (run: () => void) => void = queueMicrotask) {
+    this.#later = later;
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#rows.get(key);
+  }
+
+  scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void {
+    const found = this.#rows.scan(range);
+    this.#later(() => done(null, found));
+  }
+
+  write(batch: readonly Write[], done: (error: Error | null) => void): void {
+    for (const write of batch) {
+      if (write.type === 'put') this.#rows.put(write.key, write.value);
+      else this.#rows.delete(write.key);
+    }
+    this.#later(() => done(null));
+  }
+
+  snapshot(): StorageSnapshot {
+    const rows = this.#rows.copy();
+    return { scan: (range, done) => this.#later(() => done(null, rows.scan(range))), close() {} };
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
 }

@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process';
-import { statfs } from 'node:fs/promises';
+import { readdir, stat, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { Metrics } from '../base/telemetry.ts';
 import type { DiskSpace } from './disk-space.ts';
 
 /** Measures the space available to unprivileged users on a directory's file system. */
@@ -33,4 +35,49 @@ async function readUnitBytes(directory: string): Promise<number | undefined> {
   } catch {
     return undefined;
   }
+}
+
+const PARTS: readonly (readonly [part: string, folder: RegExp])[] = [
+  ['log', /^log\.journal$/],
+  ['state', /^state(-.*)?$/],
+  ['output', /^output$/],
+  ['results', /^node$/],
+];
+/** The minimum time between measurements, since a large state has thousands of files. */
+const INTERVAL_MS = 60_000;
+
+/** Measures the size of each part of a data directory in the background, and publishes it as a metric. */
+export class DataSize {
+  readonly #directory: string;
+  readonly #metrics: Pick<Metrics, 'gauge'>;
+  #measuredMs = Number.NEGATIVE_INFINITY;
+
+  constructor(directory: string, metrics: Pick<Metrics, 'gauge'>) {
+    this.#directory = directory;
+    this.#metrics = metrics;
+  }
+
+  look(): void {
+    if (performance.now() - this.#measuredMs < INTERVAL_MS) return;
+    this.#measuredMs = performance.now();
+    // Keep the last measurement. A failing disk stops the node on its next write.
+    this.measure().catch(() => {});
+  }
+
+  async measure(): Promise<void> {
+    const folders = await readdir(this.#directory);
+    for (const [part, name] of PARTS) {
+      let bytes = 0;
+      const own = folders.filter((folder) => name.test(folder));
+      for (const folder of own) bytes += await sizeOf(join(this.#directory, folder));
+      if (own.length > 0) this.#metrics.gauge('carillon_data_bytes', bytes, { part });
+    }
+  }
+}
+
+async function sizeOf(folder: string): Promise<number> {
+  let bytes = 0;
+  // LevelDB and the log may delete files during the scan.
+  for (const file of await readdir(folder)) bytes += (await stat(join(folder, file)).catch(() => null))?.size ?? 0;
+  return bytes;
 }

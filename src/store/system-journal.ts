@@ -6,7 +6,6 @@
 import { mkdir, readFile, unlink } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { CodedError, messageOf } from '../base/errors.ts';
-import type { Journal, JournalDamage } from './journal.ts';
 import type { RowLocation, SegmentIndex } from './segment-index.ts';
 import {
   decodeSegmentHeader,
@@ -16,7 +15,7 @@ import {
   type SegmentOperation,
 } from './segment-record.ts';
 import { SegmentReplay } from './segment-replay.ts';
-import type { Write } from './storage.ts';
+import type { Journal, JournalDamage, Write } from './storage.ts';
 import { GroupCommit } from './system-group-commit.ts';
 import { SystemSegment, segmentNumbers, segmentPath } from './system-segment.ts';
 import { syncDirectory } from './system-sync.ts';

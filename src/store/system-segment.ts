@@ -5,7 +5,6 @@ import { crc32 } from 'node:zlib';
 import type { RowLocation } from './segment-index.ts';
 import { encodeSegmentHeader } from './segment-record.ts';
 
-/** Returns the segment numbers in a directory, sorted. */
 export async function segmentNumbers(directory: string): Promise<number[]> {
   const names = await readdir(directory);
   return names
@@ -18,7 +17,6 @@ export function segmentPath(directory: string, number: number): string {
   return join(directory, `${number.toString().padStart(10, '0')}.segment`);
 }
 
-/** One segment file of a journal. */
 export class SystemSegment {
   readonly number: number;
   readonly #path: string;

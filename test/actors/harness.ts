@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { DeadLetter } from '../../src/actors/dead-letters.ts';
+import type { DeadLetter } from '../../src/actors/cell.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
 import { METRICS, type MetricDefinition } from '../../src/base/metrics/metrics.ts';
 import { seededRandom } from '../../src/base/random.ts';

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import type { ActorRef, AskOutcome } from '../../src/actors/actor.ts';
 import { askPromise } from '../../src/actors/ask.ts';
-import type { DeadLetter } from '../../src/actors/dead-letters.ts';
+import type { DeadLetter } from '../../src/actors/cell.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
 import { systemTurns } from '../../src/actors/system-turns.ts';
 import { WorkerThread } from '../../src/actors/worker-thread.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { hashOfToken } from '../../src/api/access/token-format.ts';
 import { executeItem } from '../../src/dispatcher/orders.ts';
-import { openSecrets } from '../../src/executors/open-secrets.ts';
+import { openSecrets } from '../../src/executors/task-of-item.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { ExecutorConfig } from '../../src/jobs/options/option-reader.ts';
 import type { Role } from '../../src/jobs/role.ts';

@@ -7,7 +7,7 @@ import { after, describe, test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { type BackupHead, openBackup } from '../../src/backup/backup-file.ts';
 import type { BackupItem, BackupOutput, BackupRow } from '../../src/backup/backup-format.ts';
-import { packBackup } from '../../src/backup/pack-backup.ts';
+import { packBackup } from '../../src/backup/state-items.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import { fc } from '../helpers/seed.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { BackupContents } from '../../src/backup/backup-file.ts';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
-import { BackupContents } from '../../src/backup/contents.ts';
 import { type StateSource, stateItems } from '../../src/backup/state-items.ts';
 import { hashRow, State } from '../../src/scheduler/state/core/state.ts';
 import type { Storage } from '../../src/store/storage.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { BackupHead } from '../../src/backup/backup-file.ts';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
-import { packBackup } from '../../src/backup/pack-backup.ts';
+import { packBackup } from '../../src/backup/state-items.ts';
 import { SecretBox } from '../../src/cluster/secret-box.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { NODE_STALLED_STOP } from '../../src/executors/endings.ts';
 import type { FromHost } from '../../src/executors/hosts/host-protocol.ts';
 import { NodeLease } from '../../src/executors/hosts/node-lease.ts';
-import { machineMs } from '../../src/executors/hosts/system-machine-clock.ts';
+import { machineMs } from '../../src/executors/hosts/system-host-channel.ts';
 import { OutputBudget } from '../../src/executors/hosts/system-output-budget.ts';
 import { childWorkOf } from '../../src/executors/shell/shell-executor.ts';
 import { kernelKills } from '../../src/executors/shell/system-exit-causes.ts';

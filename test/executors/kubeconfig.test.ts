@@ -6,8 +6,11 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { findCluster } from '../../src/executors/clients/kubernetes/system-kubeconfig.ts';
-import { ApiUnavailable, KubernetesApi } from '../../src/executors/clients/kubernetes/system-kubernetes-api.ts';
+import {
+  ApiUnavailable,
+  findCluster,
+  KubernetesApi,
+} from '../../src/executors/clients/kubernetes/system-kubernetes-api.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'carillon-kubeconfig-'));
 after(() => rmSync(directory, { recursive: true }));

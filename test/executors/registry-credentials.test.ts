@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { credentialsFor } from '../../src/executors/clients/container/system-registry-credentials.ts';
+import { credentialsFor } from '../../src/executors/clients/container/system-container-image.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'carillon-logins-'));
 after(() => rmSync(directory, { recursive: true }));

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { findCulprit } from '../../src/executors/functions/memory-culprit.ts';
 import { BodyStart, matchesBody } from '../../src/executors/http/system-http-body.ts';
 import { tailText } from '../../src/executors/results/finishes.ts';
-import { Tombstones } from '../../src/executors/results/tombstones.ts';
+import { Tombstones } from '../../src/executors/results/outbox.ts';
 import { Tail } from '../../src/executors/tail.ts';
 import { fc } from '../helpers/seed.ts';
 

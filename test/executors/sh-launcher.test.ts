@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { after, beforeEach } from 'node:test';
-import type { ChildCommand, Launcher, LaunchListener } from '../../src/executors/hosts/launcher.ts';
+import type { ChildCommand, Launcher, LaunchListener } from '../../src/executors/hosts/host-protocol.ts';
 import { ShLauncher } from '../../src/executors/shell/system-sh-launcher.ts';
 import { SpawnLauncher } from '../../src/executors/shell/system-spawn-launcher.ts';
 import { takeDescriptors } from './descriptors.ts';

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { after } from 'node:test';
-import type { ChildCommand, Launcher, LaunchListener } from '../../src/executors/hosts/launcher.ts';
+import type { ChildCommand, Launcher, LaunchListener } from '../../src/executors/hosts/host-protocol.ts';
 import { SpawnLauncher } from '../../src/executors/shell/system-spawn-launcher.ts';
 import { StarterLauncher } from '../../src/executors/shell/system-starter-launcher.ts';
 import { takeDescriptors } from './descriptors.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Progress } from '../../src/raft/core/progress.ts';
-import { Compaction } from '../../src/raft/snapshot/compaction.ts';
+import { Compaction } from '../../src/raft/snapshot/snapshots.ts';
 
 test('a log that has grown by more than one compaction drops is compacted until it is short', () => {
   const logStore = {

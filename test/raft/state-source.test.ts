@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findStateSource, type StateSource } from '../../src/raft/log/log-open.ts';
 import type { LogStore } from '../../src/raft/log/log-store.ts';
-import type { Journal } from '../../src/store/journal.ts';
+import type { Journal } from '../../src/store/storage.ts';
 import { Disk, LONG, STATE, UUID, withConfigurations } from './log-disk.ts';
 
 /** Twelve entries in three records, the second of them a configuration; compacted below the last record, or not. */

@@ -2,8 +2,8 @@
 import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
-import { packBackup } from '../../src/backup/pack-backup.ts';
 import { readBackup } from '../../src/backup/read-backup.ts';
+import { packBackup } from '../../src/backup/state-items.ts';
 import { CodedError, messageOf } from '../../src/base/errors.ts';
 import type { RestoredRow } from '../../src/scheduler/state/model/restore-types.ts';
 import type { SimNode } from './sim-node.ts';

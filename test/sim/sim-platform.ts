@@ -3,8 +3,15 @@ import { CodedError } from '../../src/base/errors.ts';
 import type { Log, LogFields } from '../../src/base/telemetry.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import type { DiskSpace } from '../../src/store/disk-space.ts';
-import type { Journal, JournalDamage } from '../../src/store/journal.ts';
-import type { Row, ScanRange, Storage, StorageSnapshot, Write } from '../../src/store/storage.ts';
+import type {
+  Journal,
+  JournalDamage,
+  Row,
+  ScanRange,
+  Storage,
+  StorageSnapshot,
+  Write,
+} from '../../src/store/storage.ts';
 
 export class SimLog implements Log {
   readonly #fields: LogFields;

@@ -4,8 +4,7 @@ import { CodedError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { assertDiskName, type Disk } from '../../src/store/disk.ts';
 import type { DiskSpace } from '../../src/store/disk-space.ts';
-import type { Journal } from '../../src/store/journal.ts';
-import type { Storage } from '../../src/store/storage.ts';
+import type { Journal, Storage } from '../../src/store/storage.ts';
 import { type CrashMode, MemoryDatabase, type MemoryStorage } from './memory-storage.ts';
 
 export interface MemoryDriveOptions {

@@ -2,11 +2,12 @@ import { strict as assert } from 'node:assert';
 import type { Clock } from '../../src/base/clock.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
-import type { Journal, JournalDamage } from '../../src/store/journal.ts';
 import { SortedRows } from '../../src/store/sorted-rows.ts';
 import {
   assertBatch,
   endOfPrefix,
+  type Journal,
+  type JournalDamage,
   type Row,
   type ScanRange,
   type Storage,

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { DataSize } from '../../src/store/system-data-size.ts';
+import { DataSize } from '../../src/store/system-disk-space.ts';
 
 test('the parts of a data directory are measured by their folders, a state that a snapshot has moved among them', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'carillon-size-'));

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { CodedError } from '../../src/base/errors.ts';
-import type { Journal } from '../../src/store/journal.ts';
-import type { Row, ScanRange, Storage, StorageSnapshot, Write } from '../../src/store/storage.ts';
+import type { Journal, Row, ScanRange, Storage, StorageSnapshot, Write } from '../../src/store/storage.ts';
 
 /** One database that can be opened several times, and again after it was closed. */
 export const ALL: ScanRange = { from: ' ', to: '\x7f', limit: 1_000 };

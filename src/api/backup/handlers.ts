@@ -1,6 +1,6 @@
 /** Backups are streamed as they are generated. A restore arrives in idempotent steps that return the progress. */
 import { backupName } from '../../backup/backup-store.ts';
-import { packBackup } from '../../backup/pack-backup.ts';
+import { packBackup } from '../../backup/state-items.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';

@@ -1,4 +1,4 @@
-import type { SecretOpener } from '../../executors/open-secrets.ts';
+import type { SecretOpener } from '../../executors/task-of-item.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { withRunOverrides } from '../../jobs/run.ts';

@@ -30,7 +30,7 @@ import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import type { CompleteAnswer } from '../../scheduler/state/model/intent.ts';
 import type { NodeRow, RunRow } from '../../scheduler/state/model/rows.ts';
 import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
-import { VolatileStorage } from '../../store/volatile-storage.ts';
+import { VolatileStorage } from '../../store/sorted-rows.ts';
 import { type Finding, Findings } from './findings.ts';
 import { type NodeGone, SimulatedNodes } from './simulated-nodes.ts';
 

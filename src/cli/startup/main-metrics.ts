@@ -5,7 +5,7 @@ import { pushMetrics, type StatsdTarget } from '../../base/metrics/statsd-push.t
 import { reportLoopDelay } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { RunningNode } from '../../node/node.ts';
-import { DataSize } from '../../store/system-data-size.ts';
+import { DataSize } from '../../store/system-disk-space.ts';
 import type { NodeSettings } from '../settings/table.ts';
 
 type PushSettings = Pick<NodeSettings, 'nodeName' | 'dkronMetrics' | 'statsd' | 'dogStatsd' | 'dogStatsdTags'>;

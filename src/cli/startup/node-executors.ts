@@ -6,14 +6,12 @@ import { createClientExecutor } from '../../executors/clients/client-executor.ts
 import { RemoteWorkExecutor, removeByClient } from '../../executors/clients/common/remote-work-executor.ts';
 import { isInstalled } from '../../executors/clients/common/system-packages.ts';
 import { BOOT_VARIABLE, OWNER_VARIABLE } from '../../executors/clients/container/container-labels.ts';
-import { containerRemoval } from '../../executors/clients/container/container-removal.ts';
-import { findEngine } from '../../executors/clients/container/system-container-engine.ts';
+import { containerRemoval, findEngine } from '../../executors/clients/container/system-container-engine.ts';
 import type { Executor } from '../../executors/executor.ts';
 import { FunctionExecutor } from '../../executors/functions/function-executor.ts';
 import { setNiceness } from '../../executors/hosts/system-host-channel.ts';
 import { HttpExecutor } from '../../executors/http/http-executor.ts';
-import type { Program } from '../../executors/programs/program-work.ts';
-import { isProgramInstalled, readPrograms } from '../../executors/programs/system-programs.ts';
+import { isProgramInstalled, type Program, readPrograms } from '../../executors/programs/system-programs.ts';
 import { ShellExecutor } from '../../executors/shell/shell-executor.ts';
 import type { ExecutorKind } from '../../jobs/executor-kinds/executor-kind.ts';
 import { EXECUTORS, kindOf } from '../../jobs/executor-kinds/executor-kinds.ts';

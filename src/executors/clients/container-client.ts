@@ -12,20 +12,19 @@ import type { CONTAINER } from '../../jobs/executor-kinds/container-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import { taskEnvironment } from '../hosts/system-environment.ts';
+import { endAsReported } from '../report-text.ts';
 import { isDoneWithin } from './common/abortable.ts';
 import type { ClientContext } from './common/client-context.ts';
-import { endAsReported } from './common/reported-end.ts';
 import { clusterIn, clusterOf, labelsOf } from './container/container-labels.ts';
-import { copyOutput } from './container/container-output.ts';
 import {
   ContainerEngine,
+  copyOutput,
   type EngineResponse,
   EngineUnreachable,
   messageIn,
 } from './container/system-container-engine.ts';
 import { ensureImage } from './container/system-container-image.ts';
-import { followProgress, reportIn, reportPath } from './container/system-container-report.ts';
-import { prepareReport } from './container/system-container-tmp.ts';
+import { followProgress, prepareReport, reportIn, reportPath } from './container/system-container-report.ts';
 
 type Options = OptionValues<typeof CONTAINER.options>;
 

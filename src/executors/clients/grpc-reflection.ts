@@ -54,7 +54,6 @@ function missingOf(files: ReadonlyMap<string, FileDescriptorProto>): string | un
   return undefined;
 }
 
-/** Returns the length-delimited values of one field of a protobuf message. */
 function partsOf(message: Uint8Array, field: number): readonly Uint8Array[] {
   const reader = new BinaryReader(message);
   const parts: Uint8Array[] = [];

@@ -68,14 +68,12 @@ function producerFor(options: Options): Producer<string, string, string, string>
   });
 }
 
-/** Unwraps the library's nested errors to their root causes. */
 function causesOf(error: unknown): readonly unknown[] {
   const { errors = [], cause } = error as { readonly errors?: readonly unknown[]; readonly cause?: unknown };
   const within = [...errors, ...(cause === undefined ? [] : [cause])].flatMap(causesOf);
   return within.length > 0 ? within : [error];
 }
 
-/** True if a broker rejected the message permanently. */
 function isRefusal(cause: unknown): boolean {
   return (cause as { readonly canRetry?: boolean }).canRetry === false;
 }

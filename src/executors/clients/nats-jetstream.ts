@@ -16,7 +16,6 @@ export interface Storing {
   readonly send: (headers: Readonly<Record<string, string>>) => Promise<Msg>;
 }
 
-/** Timeout for each JetStream API request. */
 const API_TIMEOUT_MS = 5_000;
 /** Only this many of the newest messages are searched, to bound the time taken. */
 const SEARCHED_MAX = 100_000;
@@ -38,7 +37,6 @@ export async function store(connection: NatsConnection, storing: Storing, contex
   log(`${duplicate === true ? 'an earlier attempt was stored' : 'stored'} in stream ${stream} as message ${seq}`);
 }
 
-/** A stream's publish acknowledgement. */
 interface Stored {
   readonly stream?: string;
   readonly seq?: number;

@@ -28,12 +28,10 @@ export class Admission<Call> {
     return this.#waiting.size > 0 && this.#running.size < this.#options.runningMax;
   }
 
-  /** Enqueues a call. */
   add(call: Call): void {
     this.#waiting.add(call);
   }
 
-  /** Returns the next call that may start now. */
   take(): Call | undefined {
     const { runningMax, youngMax } = this.#options;
     if (this.#running.size >= runningMax || this.#young.size >= youngMax) return undefined;
@@ -45,12 +43,10 @@ export class Admission<Call> {
     return call;
   }
 
-  /** Stops counting the running calls as young. */
   age(): void {
     this.#young = new Set();
   }
 
-  /** Removes a finished or cancelled call. */
   remove(call: Call): void {
     this.#waiting.delete(call);
     this.#young.delete(call);

@@ -1,8 +1,6 @@
-/** A call that may be responsible for the process exceeding its memory limit. */
 export interface MemorySuspect {
   /** As last reported by its thread. */
   readonly memoryBytes: number;
-  /** Time since its thread last reported. */
   readonly silentMs: number;
 }
 

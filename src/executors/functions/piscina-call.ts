@@ -45,7 +45,6 @@ export class RunningCall {
     return Atomics.load(this.#gauge, GAUGE.memoryKib) * 1_024;
   }
 
-  /** Whether a thread has picked up the call. */
   get hasBegun(): boolean {
     return Atomics.load(this.#gauge, GAUGE.beats) > 0;
   }
@@ -106,7 +105,6 @@ export class RunningCall {
     settle();
   }
 
-  /** Cancels the timers and builds the ending. */
   ending(
     end: Pick<Ending, 'outcome' | 'reason'> & Partial<Pick<Ending, 'exitCode' | 'retryInMs'>>,
     result: string | null = null,

@@ -1,5 +1,8 @@
 import { EventEmitter } from 'node:events';
+import { realpathSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { resolve, sep } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import type { Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
 import { messageOf, stackOf } from '../../base/errors.ts';
@@ -18,12 +21,11 @@ import {
 } from '../hosts/host-protocol.ts';
 import { NodeLease } from '../hosts/node-lease.ts';
 import { leaveDeletedDirectory } from '../hosts/system-directory.ts';
-import { machineMs } from '../hosts/system-machine-clock.ts';
+import { machineMs } from '../hosts/system-host-channel.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { Admission } from './admission.ts';
 import { findCulprit } from './memory-culprit.ts';
 import { RunningCall } from './piscina-call.ts';
-import { FunctionModules } from './piscina-modules.ts';
 
 export interface FunctionHostOptions {
   readonly directory: string;
@@ -62,7 +64,6 @@ export class FunctionHost {
   readonly #options: FunctionHostOptions;
   readonly #modules: FunctionModules;
   readonly #pool: Piscina<ThreadCall | null, ThreadResult>;
-  /** Running and waiting calls. */
   readonly #calls = new Map<string, RunningCall>();
   readonly #readers = new TailReaders((execution) => this.#calls.get(execution)?.tail);
   readonly #admission: Admission<RunningCall>;
@@ -275,4 +276,57 @@ function endingOfThread(running: RunningCall, error: unknown): Ending {
   }
   running.write(`function: its thread failed: ${stackOf(error)}\n`);
   return running.ending({ outcome: 'failed', reason: 'thread failed' });
+}
+
+export type FoundModule =
+  | { readonly type: 'module'; readonly url: string }
+  | { readonly type: 'fault'; readonly text: string };
+
+/** Cache lifetime of a lookup, which every call needs. */
+const CACHE_MS = 1_000;
+const CACHE_SIZE_MAX = 1_000;
+
+/** Resolves the modules of function jobs, confined to one directory after following symlinks. */
+class FunctionModules {
+  readonly #directory: string;
+  readonly #found = new Map<string, { readonly module: FoundModule; readonly atMs: number }>();
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  find(name: string): FoundModule {
+    const nowMs = performance.now();
+    const known = this.#found.get(name);
+    if (known !== undefined && nowMs - known.atMs < CACHE_MS) return known.module;
+    if (this.#found.size >= CACHE_SIZE_MAX) this.#found.clear();
+    const module = this.#resolve(name);
+    this.#found.set(name, { module, atMs: nowMs });
+    return module;
+  }
+
+  #resolve(name: string): FoundModule {
+    if (name === '') return moduleError('function: module is missing');
+    let directory: string;
+    try {
+      directory = realpathSync(this.#directory);
+    } catch {
+      return moduleError(`function: the functions directory ${this.#directory} does not exist`);
+    }
+    try {
+      const file = realpathSync(resolve(directory, name));
+      if (!file.startsWith(directory + sep))
+        return moduleError(`function: module ${name} lies outside the functions directory`);
+      const stats = statSync(file);
+      if (!stats.isFile()) return moduleError(`function: module ${name} is not a file`);
+      // Threads cache modules by URL, so an edited file needs a new one.
+      return { type: 'module', url: `${pathToFileURL(file).href}?modified=${stats.mtimeMs}` };
+    } catch {
+      return moduleError(`function: there is no module ${name} in the functions directory`);
+    }
+  }
+}
+
+function moduleError(text: string): FoundModule {
+  return { type: 'fault', text };
 }

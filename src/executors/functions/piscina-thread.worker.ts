@@ -25,7 +25,6 @@ const PROMPT_MESSAGES = 100;
 class ThreadSink {
   readonly #execution: string;
   #text = '';
-  /** Progress that has not been sent yet. */
   progress: WorkProgress | null = null;
   messages = 0;
 

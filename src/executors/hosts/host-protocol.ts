@@ -2,13 +2,14 @@
  * Messages between the node process and a run host. They travel over the IPC channel of `fork`, in one batch per event
  * loop turn. Both ends come from the same build, so the protocol is unversioned.
  */
+
+import type { Readable } from 'node:stream';
 import type { RetryHint } from '../../jobs/execution.ts';
 import type { FunctionOptions } from '../../jobs/options/function-options.ts';
+import type { ShellOptions } from '../../jobs/options/shell-options.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
-import type { ChildCommand } from './launcher.ts';
 
-/** An attempt of the `shell` executor. */
 export interface ChildWork {
   readonly execution: string;
   readonly outputBytesMax: number;
@@ -22,7 +23,6 @@ export interface ChildWork {
   readonly kept: KeptOutput | null;
   /** Stdout may contain structured messages (`program-messages.ts`). */
   readonly hasMessages?: true;
-  /** Secret values to redact. */
   readonly masked?: readonly string[];
   readonly command: ChildCommand;
 }
@@ -33,7 +33,6 @@ export interface KeptOutput {
   readonly bytesMax: number;
 }
 
-/** An attempt of the `function` executor. */
 export type FunctionCall = FunctionOptions &
   Pick<
     Task,
@@ -64,7 +63,6 @@ export interface KeptUntil {
   readonly untilMs: number;
 }
 
-/** Messages to a host whose children may outlive the node. */
 export type ToDetachableHost =
   /** The node has persisted these outcomes. */
   | { readonly type: 'stored'; readonly executions: readonly string[] }
@@ -83,7 +81,6 @@ export type FromHost =
  */
 export const ORPHAN_GRACE_MS = 1_000;
 
-/** A call that the function host sends to a piscina thread. */
 export interface ThreadCall extends FunctionCall {
   readonly moduleUrl: string;
   readonly memoryBytesMax: number;
@@ -112,7 +109,6 @@ export interface ThreadResult {
   /** As in `AttemptFailure`. */
   readonly how?: 'failed' | 'lost' | 'held';
   readonly retryInMs?: RetryHint;
-  /** Output that has not been sent yet. */
   readonly output: string;
   /** Number of output messages already sent. They may arrive after this result. */
   readonly outputMessages: number;
@@ -127,3 +123,32 @@ export interface ThreadOutput {
 
 /** Exit code of a thread that is over its memory limit when its call ends. */
 export const MEMORY_EXIT_CODE = 77;
+
+/** A child process to start, with its complete environment. Plain data. */
+export interface ChildCommand extends ShellOptions {
+  /** Time between TERM and KILL whenever it is terminated early. */
+  readonly graceMs: number;
+  /** Give stdout and stderr separate pipes. */
+  readonly isSplit: boolean;
+}
+
+export interface LaunchListener {
+  /**
+   * The child is running as leader of its own session and process group. Each output ends when its last writer closes
+   * it. With `isSplit`, stdout comes first.
+   */
+  started(pid: number, outputs: readonly Readable[]): void;
+  /** The child could not be started. No other callback follows. */
+  failed(text: string): void;
+  /** The leader process has exited. Output may still arrive. */
+  exited(exitCode: number | null, signal: string | null): void;
+}
+
+/**
+ * Starts child processes. `system-spawn-launcher.ts` handles any command. `system-starter-launcher.ts` is the cheapest
+ * for simple commands, and `system-sh-launcher.ts` replaces it where the starter was not built.
+ */
+export interface Launcher {
+  /** Never throws. */
+  launch(command: ChildCommand, listener: LaunchListener): void;
+}

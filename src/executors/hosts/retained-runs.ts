@@ -44,7 +44,6 @@ export class RetainedRuns<Run extends { readonly execution: string }> {
     return 'kept';
   }
 
-  /** Forgets runs whose outcome the node has persisted. */
   stored(executions: readonly string[]): void {
     for (const execution of executions) this.#forget(execution);
   }

@@ -17,7 +17,6 @@ export function environmentForChildren(
   return passed;
 }
 
-/** Returns the environment variables that describe an attempt. */
 export function taskEnvironment(
   task: Pick<Task, 'job' | 'run' | 'execution' | 'attempt' | 'scheduledAtMs' | 'fence' | 'traceparent' | 'parents'>,
 ): Readonly<Record<string, string>> {
@@ -50,7 +49,6 @@ function parentText({ result, ...parent }: ParentRun): string {
   return `${JSON.stringify(parent).slice(0, -1)},"result":${result}}`;
 }
 
-/** Removes the variables that identify the user. */
 export function withoutUser(environment: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const { HOME: _home, USER: _user, LOGNAME: _logname, SHELL: _shell, ...rest } = environment;
   return rest;

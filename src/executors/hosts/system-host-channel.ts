@@ -2,7 +2,6 @@ import { closeSync, readdirSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import type { FromHost, ToDetachableHost, ToHost } from './host-protocol.ts';
 
-/** Runs the work inside a run host process. */
 export interface Host<Work> {
   receive(message: ToHost<Work>): void;
   /** Called when the node is gone and outcomes can no longer be reported. */
@@ -102,4 +101,14 @@ export function setNiceness(niceness: number): void {
       // The thread has exited, or lowering niceness requires root or CAP_SYS_NICE.
     }
   }
+}
+
+/** A monotonic clock shared by all processes on this machine. */
+export function machineMs(): number {
+  return Number(process.hrtime.bigint()) / 1_000_000;
+}
+
+/** Converts a `performance.now()` time of this process to the machine clock. */
+export function toMachineMs(monotonicMs: number): number {
+  return Math.max(0, monotonicMs - performance.now() + machineMs());
 }

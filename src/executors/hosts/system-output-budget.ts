@@ -2,7 +2,6 @@ import { type Shortage, shortageOf } from '../../store/disk-space.ts';
 import { SystemDiskSpace } from '../../store/system-disk-space.ts';
 
 export interface OutputBudgetOptions {
-  /** A directory on the disk to protect. */
   readonly directory: string;
   /** Output is not written while less than this is free. 0 disables the check. */
   readonly minFreeBytes: number;

@@ -41,7 +41,6 @@ export function openOutput(path: string): Socket {
   return socket.on('close', () => foreignPipes.delete(name));
 }
 
-/** Whether a /proc descriptor target is a child's output pipe. */
 export function isOutputPipe(file: string): boolean {
   return OWN_PIPE.test(file) || foreignPipes.has(file);
 }

@@ -2,7 +2,6 @@ import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os';
 import { isOutputPipe } from './system-pipes.ts';
 
-/** The process attributes needed to enforce limits. */
 export interface ProcessInfo {
   readonly pid: number;
   /** Program name, at most 15 characters. */
@@ -106,7 +105,6 @@ export function raiseOomScore(pid: number): void {
   }
 }
 
-/** Whether the process has a run's output pipe open. */
 export function holdsOutput(pid: number): boolean {
   try {
     const directory = `/proc/${pid}/fd`;
@@ -196,5 +194,50 @@ function readAuxv(): Uint8Array {
   } catch {
     // Not Linux, so the page size is not needed.
     return new Uint8Array();
+  }
+}
+
+export class RunProcesses {
+  readonly #execution: string;
+  readonly #nodePid: string;
+  leader: number | null = null;
+  hasLeaderEnded = false;
+
+  constructor(execution: string, nodePid: string) {
+    this.#execution = execution;
+    this.#nodePid = nodePid;
+  }
+
+  /** Asks the kernel, which knows of an exit before the launcher reports it. */
+  get isLeaderRunning(): boolean {
+    if (this.leader === null || this.hasLeaderEnded) return false;
+    const facts = readProcess(this.leader);
+    return facts === undefined ? processExists(this.leader) : !facts.isZombie;
+  }
+
+  /** Excludes processes that have left the session and lost their parent. */
+  membersIn(processes: readonly ProcessInfo[]): readonly ProcessInfo[] {
+    return this.leader === null || this.#isPidReused ? [] : membersOf(this.leader, processes);
+  }
+
+  allIn(processes: readonly ProcessInfo[]): readonly ProcessInfo[] {
+    const started = processes.filter((one) => isStartedBy(one, this.#execution, this.#nodePid));
+    return [...new Set([...this.membersIn(processes), ...started])];
+  }
+
+  /** Whether any process is left in the leader's group. Daemons have their own groups. */
+  get hasGroup(): boolean {
+    return this.leader !== null && !this.#isPidReused && processExists(-this.leader);
+  }
+
+  /** Signals the group, and those of `others` that have left it. */
+  signal(name: NodeJS.Signals, others: readonly ProcessInfo[] = []): void {
+    if (this.leader !== null && !this.#isPidReused) signal(-this.leader, name);
+    for (const { pid, group } of others) if (group !== this.leader) signal(pid, name);
+  }
+
+  /** The kernel may reuse the leader's PID once its group and session are empty. */
+  get #isPidReused(): boolean {
+    return this.hasLeaderEnded && this.leader !== null && processExists(this.leader);
   }
 }

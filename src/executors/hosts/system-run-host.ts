@@ -5,18 +5,16 @@
  *  task ─► batch per turn ─IPC─► host process ─IPC─► ended
  *                                     └ exits: its attempts fail with `run host died`
  */
-import type { ChildProcess } from 'node:child_process';
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { statSync } from 'node:fs';
 import type { Log } from '../../base/telemetry.ts';
 import { failedEnding } from '../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
 import type { FromHost, KeptUntil, ToDetachableHost, ToHost } from './host-protocol.ts';
 import { replacementDirectory } from './system-directory.ts';
-import { toMachineMs } from './system-machine-clock.ts';
+import { toMachineMs } from './system-host-channel.ts';
 import { isStartedBy, listProcesses, readProcess, signal } from './system-processes.ts';
 
-/** Options shared by all executors that run user code. */
 export interface UserWorkOptions {
   /** The node's environment. Jobs inherit PATH, HOME, LANG and TZ, or everything with `inheritEnvironment`. */
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -50,7 +48,6 @@ export interface RunHostOptions<Work> {
 const STARTUP_SIGNALS: ReadonlySet<string> = new Set(['SIGINT', 'SIGTERM']);
 /** Limit on active attempts, which pile up while a crashing host is in backoff. */
 const WAITING_MAX = 10_000;
-/** Limit on pending output reads. */
 const PENDING_READS_MAX = 10_000;
 const BACKOFF_MS = 250;
 const BACKOFF_MS_MAX = 30_000;
@@ -64,7 +61,6 @@ export class RunHost<Work extends object> implements Executor {
   /** Identifies the entry file at startup, to detect an in-place upgrade. */
   readonly #program: string;
   readonly #running = new Map<string, (ending: Ending) => void>();
-  /** Process group leaders by execution. */
   readonly #groups = new Map<string, number>();
   readonly #pendingReads = new Map<number, (part: OutputPart | null) => void>();
   #lastReadId = 0;
@@ -86,7 +82,6 @@ export class RunHost<Work extends object> implements Executor {
     this.#program = identityOf(options.entry);
   }
 
-  /** The current host process, for tests and operators. */
   get pid(): number | undefined {
     return this.#process?.pid;
   }

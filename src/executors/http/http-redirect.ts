@@ -1,7 +1,6 @@
 /** Redirect handling. It matches Go's HTTP client, because jobs migrated from Dkron rely on that. */
 import type { HttpOptions } from '../../jobs/options/http-options.ts';
 
-/** One request in a chain of redirects. */
 export type Hop = Pick<HttpOptions, 'method' | 'url' | 'headers' | 'body'>;
 
 export type Next =

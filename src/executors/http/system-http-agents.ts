@@ -9,7 +9,6 @@ import { CONNECT_ATTEMPT_MS, fileStamp, trustedCas } from '../../base/net/system
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
 import { type Hop, isSafeMethod } from './http-redirect.ts';
 
-/** Idle connections kept per host. */
 const IDLE_SOCKETS_MAX = 16;
 /** Idle timeout, shorter than the time after which firewalls silently drop connections. */
 const IDLE_MS = 30_000;

@@ -10,7 +10,6 @@ export interface BodyReader {
   readonly onUnreadable: (error: Error) => void;
 }
 
-/** Reads a response body, decompressing it if necessary. */
 export function readBody(response: IncomingMessage, { onBytes, onEnd, onUnreadable }: BodyReader): void {
   const decompressor = DECOMPRESSORS.get(response.headers['content-encoding']?.toLowerCase() ?? '')?.();
   if (decompressor === undefined) {
@@ -60,7 +59,6 @@ export class BodyStart {
   }
 }
 
-/** The number of body bytes that are kept and matched. */
 export const BODY_START_BYTES = 64 * 1024;
 
 /** Timeout for a match. It runs on the node's own thread, where catastrophic backtracking would block heartbeats. */

@@ -8,7 +8,6 @@ import type { Finish } from '../protocol.ts';
 /** Output up to this size is sent inline with the finish. Longer or non-UTF-8 output also goes to the output store. */
 export const FINISH_TAIL_BYTES = 4 * 1024;
 
-/** The finish of an attempt that ran. */
 export function finishOfEnding(
   execution: string,
   { output, ...how }: Ending,
@@ -30,7 +29,6 @@ export function refusedFinish(execution: string, reason: RefusalReason, nowMs: n
   return { ...UNKNOWN_FINISH, execution, outcome: 'refused', reason, finishedAtMs: nowMs };
 }
 
-/** The finish of an attempt that was cancelled before it started. */
 export function cancelledFinish(execution: string, nowMs: number): Finish {
   return { ...UNKNOWN_FINISH, execution, outcome: 'cancelled', finishedAtMs: nowMs };
 }

@@ -79,7 +79,6 @@ interface Found<Content> {
   readonly content: Partial<Content> | undefined;
 }
 
-/** Reads all rows under a prefix. */
 async function readAll<Content>(storage: Storage, prefix: string): Promise<readonly Found<Content>[]> {
   const all: Row[] = [];
   for (let from = prefix; ; ) {

@@ -16,8 +16,53 @@ import { type Finish, outputMessage } from '../protocol.ts';
 import { cancelledFinish, logEnd, lostFinish } from './finishes.ts';
 import { finishKey, type NodeStoreState, putFinish, startRecordKey, tailKey } from './node-store.ts';
 import { TailCopies } from './tail-copies.ts';
-import { TOMBSTONE_LIMITS, Tombstones } from './tombstones.ts';
 import type { WriteBehind } from './write-behind.ts';
+
+export interface Tombstone {
+  /** Why the execution must not start: it was cancelled before it arrived, or it has already finished. */
+  readonly why: 'cancelled' | 'over';
+  /** Monotonic. */
+  readonly sinceMs: number;
+}
+
+const TOMBSTONE_LIMITS = { keepMs: 600_000, countMax: 200_000 } as const;
+
+/**
+ * Remembers executions for a while, so that a late or duplicate `execute` starts nothing. When full, it drops the older
+ * half, whose messages are the least likely to still arrive.
+ */
+export class Tombstones {
+  readonly #limits: { readonly keepMs: number; readonly countMax: number };
+  /** Oldest first. */
+  readonly #entries = new Map<string, Tombstone>();
+
+  constructor(limits: { readonly keepMs: number; readonly countMax: number }) {
+    this.#limits = limits;
+  }
+
+  get(execution: string): Tombstone | undefined {
+    return this.#entries.get(execution);
+  }
+
+  add(execution: string, why: Tombstone['why'], nowMs: number): void {
+    const { countMax } = this.#limits;
+    if (this.#entries.size >= countMax) this.#drop(() => this.#entries.size > countMax / 2);
+    this.#entries.delete(execution);
+    this.#entries.set(execution, { why, sinceMs: nowMs });
+  }
+
+  /** Call periodically. */
+  expire(nowMs: number): void {
+    this.#drop(({ sinceMs }) => nowMs - sinceMs > this.#limits.keepMs);
+  }
+
+  #drop(isDue: (tombstone: Tombstone) => boolean): void {
+    for (const [execution, tombstone] of this.#entries) {
+      if (!isDue(tombstone)) return;
+      this.#entries.delete(execution);
+    }
+  }
+}
 
 const ENTRIES_MAX = 50_000;
 const BYTES_MAX = 256 * 1024 * 1024;
@@ -137,7 +182,6 @@ export class Outbox {
     this.#tombstones.add(execution, 'cancelled', this.#context.clock.monotonic());
   }
 
-  /** Records that these finishes are committed. */
   acknowledge(executions: readonly string[]): void {
     for (const execution of executions) {
       this.#unacknowledged.delete(execution);
@@ -146,7 +190,6 @@ export class Outbox {
     this.#sendFinishes();
   }
 
-  /** Records that a server has stored the full output. */
   stored(execution: string, server: string): void {
     this.#tails.stored(execution, server);
     this.#settle(execution);
@@ -177,7 +220,6 @@ export class Outbox {
     for (const execution of this.#spare) this.#settle(execution);
   }
 
-  /** Resends all unacknowledged finishes, for a new leader. */
   sendAllAgain(): void {
     for (const entry of this.#unacknowledged.values()) {
       entry.nextFinishMs = 0;

@@ -37,7 +37,6 @@ import {
 
 export type OutputMessage =
   | { readonly type: 'chunk'; readonly node: string; readonly chunk: OutputChunk }
-  /** Deletes all tails of a deleted job. */
   | { readonly type: 'forget-job'; readonly uid: string }
   /** Replies with `output`. */
   | (OutputRequest & { readonly type: 'find' })
@@ -55,13 +54,11 @@ export type OutputReply =
   | { readonly type: 'part'; readonly part: OutputPart | null };
 
 export interface OutputActorOptions {
-  /** This server's node id. */
   readonly server: string;
   /** The `output/` store. */
   readonly storage: Storage;
   /** Fire and forget: the node resends its tail until the acknowledgement arrives. */
   readonly toNode: (node: string, message: OutputStored | PartRequest) => void;
-  /** The other servers. */
   readonly others: () => readonly string[];
   /** Sends to another server's output actor. Delivery is not guaranteed. */
   readonly toServer: (server: string, message: OutputPeerMessage) => void;
@@ -76,7 +73,6 @@ const JOB_BYTES_MAX = 10_000_000;
 const PENDING_BYTES_MAX = 64 * 1024 * 1024;
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 const TRIM_ROWS = 256;
-/** Interval between sweeps for tails of deleted jobs. */
 const SWEEP_MS = 60_000;
 /** Jobs per sweep. Each is looked up in the state, on the thread that serves clients. */
 const SWEPT_JOBS = 200;

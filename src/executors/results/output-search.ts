@@ -5,7 +5,6 @@ import { isIntact, type OutputPeerMessage, outputMessage, type PartRequest, type
 export interface OutputSearchOptions {
   /** Reads a tail on this server, whether or not it is durable yet. */
   readonly read: (execution: string) => Uint8Array | undefined;
-  /** The other servers. */
   readonly others: () => readonly string[];
   /** Delivery is not guaranteed. */
   readonly toServer: (server: string, message: OutputPeerMessage) => void;

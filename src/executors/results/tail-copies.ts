@@ -1,4 +1,3 @@
-/** A full tail to send now, and its destinations. */
 export interface TailDue {
   readonly execution: string;
   readonly servers: readonly string[];
@@ -55,7 +54,6 @@ export class TailCopies {
     this.#tails.delete(execution);
   }
 
-  /** Records a server's acknowledgement. */
   stored(execution: string, server: string): void {
     this.#silentUntilMs.delete(server);
     this.#tails.get(execution)?.storedBy.add(server);

@@ -48,7 +48,6 @@ export class WriteBehind {
     return write?.type === 'put' ? write.value : undefined;
   }
 
-  /** Handles the `write` message. */
   turn(): void {
     this.#isTimed = false;
     if (this.#inFlight === null) {
@@ -67,7 +66,6 @@ export class WriteBehind {
     this.#young = new Map();
   }
 
-  /** Handles the `written` message. */
   written(): void {
     this.#inFlight = null;
   }

@@ -5,7 +5,6 @@
 import type { Ending, OutputPart, OutputRange, ResumedRun } from '../executor.ts';
 import type { KeptUntil, ToDetachableHost } from '../hosts/host-protocol.ts';
 
-/** A run that has outlived the node which started it. */
 export interface DetachedRun extends Omit<ResumedRun, 'ending'> {
   /** PID of the node that started it, as set in its processes' environment. */
   readonly nodePid: string;
@@ -30,7 +29,6 @@ export function encodeLine(message: FromDetachedHost | ToDetachedHost): string {
   return `${JSON.stringify(withoutBytes(message))}\n`;
 }
 
-/** Reassembles messages from chunks of a text stream. */
 export class LineReader<Message extends FromDetachedHost | ToDetachedHost> {
   #parts: string[] = [];
   #characters = 0;

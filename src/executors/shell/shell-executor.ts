@@ -8,7 +8,7 @@ import type { ChildWork, KeptOutput } from '../hosts/host-protocol.ts';
 import { replacementDirectory } from '../hosts/system-directory.ts';
 import { environmentForChildren, taskEnvironment, withoutUser } from '../hosts/system-environment.ts';
 import { RunHost, type UserWorkOptions } from '../hosts/system-run-host.ts';
-import { type Program, programWorkOf } from '../programs/program-work.ts';
+import { type Program, programWorkOf } from '../programs/system-programs.ts';
 import { type DetachedHost, findDetachedHosts } from './system-detached-host.ts';
 import { KeptOutputs } from './system-kept-outputs.ts';
 
@@ -30,7 +30,6 @@ export interface ShellExecutorOptions extends UserWorkOptions {
   readonly minFreeBytes?: number;
 }
 
-/** Runs commands as child processes of a dedicated run host. */
 export class ShellExecutor extends RunHost<ChildWork> {
   readonly #hostsFolder: string;
   readonly #log: Log;

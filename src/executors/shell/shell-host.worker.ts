@@ -1,4 +1,4 @@
-import type { Launcher } from '../hosts/launcher.ts';
+import type { Launcher } from '../hosts/host-protocol.ts';
 import { NodeLease } from '../hosts/node-lease.ts';
 import { environmentForChildren } from '../hosts/system-environment.ts';
 import { openHost } from '../hosts/system-host-channel.ts';

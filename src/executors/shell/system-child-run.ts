@@ -5,19 +5,15 @@ import { Mask } from '../../base/text/mask.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import { endingOf, failedEnding, MEMORY_STOP, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputHolder } from '../executor.ts';
-import type { ChildWork } from '../hosts/host-protocol.ts';
-import type { Launcher, LaunchListener } from '../hosts/launcher.ts';
+import type { ChildWork, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import type { OutputBudget } from '../hosts/system-output-budget.ts';
-import { holdsOutput, memoryBytesOf, type ProcessInfo, signal } from '../hosts/system-processes.ts';
+import { holdsOutput, memoryBytesOf, type ProcessInfo, RunProcesses, signal } from '../hosts/system-processes.ts';
 import { ProgramMessages } from '../programs/program-messages.ts';
 import { reportedEnd, reportedProgress } from '../report-text.ts';
-import { notStartedText } from './system-exit-causes.ts';
+import { diagnoseScript, notStartedText } from './system-exit-causes.ts';
 import { drainingReaders, LateOutput } from './system-late-output.ts';
-import type { OutputThrottle } from './system-output-throttle.ts';
 import { ReportFile } from './system-report-file.ts';
-import { RunOutput } from './system-run-output.ts';
-import { RunProcesses } from './system-run-processes.ts';
-import { diagnoseScript } from './system-script-diagnosis.ts';
+import { type OutputThrottle, RunOutput } from './system-run-output.ts';
 import { discardOutput, makeService } from './system-services.ts';
 
 export interface ChildRunOptions extends ChildWork {
@@ -40,7 +36,6 @@ const KILL_AGAIN_MS = 500;
 const EXIT_REPORT_MS = 5_000;
 /** A run that uses this multiple of a limit is killed without a grace period. */
 const EXCESS = 2;
-/** Interval between polls for progress. */
 const REPORT_MS = 1_000;
 /** How long to cache which process holds the output open; readers may ask many times a second. */
 const HOLDER_MS = 1_000;
@@ -105,7 +100,6 @@ export class ChildRun implements LaunchListener {
     this.#report = options.hasMessages ? null : new ReportFile();
   }
 
-  /** The leader's PID, once started. */
   get pid(): number | null {
     return this.#processes.leader;
   }

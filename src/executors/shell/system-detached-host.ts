@@ -5,7 +5,7 @@ import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { failedEnding } from '../endings.ts';
 import type { Ending, OutputPart, OutputRange, ResumedRun } from '../executor.ts';
-import { toMachineMs } from '../hosts/system-machine-clock.ts';
+import { toMachineMs } from '../hosts/system-host-channel.ts';
 import { isStartedBy, listProcesses, signal } from '../hosts/system-processes.ts';
 import { type DetachedRun, encodeLine, type FromDetachedHost, type ToDetachedHost } from './detached-host-protocol.ts';
 import { connectTo, readMessages, socketsIn } from './system-host-sockets.ts';
@@ -13,7 +13,6 @@ import { connectTo, readMessages, socketsIn } from './system-host-sockets.ts';
 /** A host responds immediately unless the machine is overloaded. */
 const RESPONSE_TIMEOUT_MS = 60_000;
 const CLOSE_MS = 10_000;
-/** Limit on pending output reads. */
 const PENDING_READS_MAX = 10_000;
 
 export async function findDetachedHosts(folder: string, log: Log): Promise<readonly DetachedHost[]> {
@@ -62,7 +61,6 @@ export class DetachedHost {
     });
   }
 
-  /** The runs that the host had when it was found. */
   get runs(): readonly ResumedRun[] {
     return this.#runs;
   }
@@ -99,7 +97,6 @@ export class DetachedHost {
     return left;
   }
 
-  /** Terminates the host's runs. */
   async close(): Promise<void> {
     if (this.#isReleased || this.#socket.destroyed) return;
     this.#send({ type: 'end' });

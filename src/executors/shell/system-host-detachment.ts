@@ -9,8 +9,7 @@ import { createServer, type Socket } from 'node:net';
 import type { ChildWork, FromHost } from '../hosts/host-protocol.ts';
 import type { NodeLease } from '../hosts/node-lease.ts';
 import { RetainedRuns } from '../hosts/retained-runs.ts';
-import type { DetachHooks, Host } from '../hosts/system-host-channel.ts';
-import { machineMs } from '../hosts/system-machine-clock.ts';
+import { type DetachHooks, type Host, machineMs } from '../hosts/system-host-channel.ts';
 import { type DetachedRun, encodeLine, type ToDetachedHost } from './detached-host-protocol.ts';
 import { listenInFolder, readMessages } from './system-host-sockets.ts';
 

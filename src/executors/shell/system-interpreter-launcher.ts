@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { isShell } from '../../jobs/options/shell-syntax.ts';
-import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.ts';
+import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 
 /**

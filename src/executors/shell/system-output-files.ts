@@ -13,7 +13,6 @@ export interface Piece {
   readonly bytes: Uint8Array;
 }
 
-/** The contents of the `end` file. */
 export interface OutputEnd {
   readonly writtenBytes: number;
   /** Data before this offset is past retention and remains only because files are deleted whole. */

@@ -13,7 +13,6 @@ const SCAN_DELAY_MS = 1_000;
  */
 export class Services {
   readonly #isRunning: (execution: string) => boolean;
-  /** The node's PID as set in the runs' environment. */
   #nodePid = '';
   #timer: NodeJS.Timeout | null = null;
   /** PIDs handled by the last scan. */
@@ -23,7 +22,6 @@ export class Services {
     this.#isRunning = isRunning;
   }
 
-  /** Schedules a scan after a run has ended. */
   scheduleScan(nodePid: string): void {
     this.#nodePid = nodePid;
     this.#timer ??= setTimeout(() => this.scan(), SCAN_DELAY_MS).unref();

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
-import type { ChildCommand, LaunchListener } from '../hosts/launcher.ts';
+import type { ChildCommand, LaunchListener } from '../hosts/host-protocol.ts';
 import type { Pipe } from '../hosts/system-pipes.ts';
 import { JOB_OOM_SCORE, nameOfSignal, signal } from '../hosts/system-processes.ts';
 
@@ -16,7 +16,6 @@ export interface HelperOptions {
   readonly gone: () => void;
 }
 
-/** The child that the helper is currently running. */
 interface Current {
   readonly listener: LaunchListener;
   readonly readEnd: number;

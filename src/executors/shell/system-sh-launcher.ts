@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.ts';
+import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 import { closePipe, type Pipe, Pipes } from '../hosts/system-pipes.ts';
 import { canExport, Helper, lineOf } from './system-sh-helper.ts';

@@ -1,15 +1,14 @@
 import { SuspendDetector } from '../../base/suspend-detector.ts';
 import { NODE_STALLED_STOP } from '../endings.ts';
-import { type ChildWork, type FromHost, ORPHAN_GRACE_MS, type ToHost } from '../hosts/host-protocol.ts';
-import type { Launcher } from '../hosts/launcher.ts';
+import { type ChildWork, type FromHost, type Launcher, ORPHAN_GRACE_MS, type ToHost } from '../hosts/host-protocol.ts';
 import type { NodeLease } from '../hosts/node-lease.ts';
-import { machineMs } from '../hosts/system-machine-clock.ts';
+import { machineMs } from '../hosts/system-host-channel.ts';
 import type { OutputBudget } from '../hosts/system-output-budget.ts';
 import { listProcesses, type ProcessInfo } from '../hosts/system-processes.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { ChildRun } from './system-child-run.ts';
 import { kernelKills } from './system-exit-causes.ts';
-import { OutputThrottle } from './system-output-throttle.ts';
+import { OutputThrottle } from './system-run-output.ts';
 import { Services } from './system-services.ts';
 
 export interface ShellHostOptions {
@@ -36,11 +35,9 @@ export class ShellHost {
   readonly #runs = new Map<string, ChildRun>();
   readonly #readers = new TailReaders((execution) => this.#runs.get(execution)?.output);
   readonly #services = new Services((execution) => this.#runs.has(execution));
-  /** Runs whose process group has been reported to the node. */
   readonly #reported = new WeakSet<ChildRun>();
   readonly #sleep = new SuspendDetector();
   readonly #kernelKills: () => number;
-  /** The cached OOM kill count. */
   #kills = { count: 0, atMs: Number.NEGATIVE_INFINITY };
   #checkTimer: NodeJS.Timeout | null = null;
   #leaseTimer: NodeJS.Timeout | null = null;

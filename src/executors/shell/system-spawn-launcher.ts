@@ -2,11 +2,11 @@ import { spawn } from 'node:child_process';
 import { closeSync, fchownSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { messageOf } from '../../base/errors.ts';
-import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.ts';
+import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram, findUser, setprivPrefix, type UserInfo } from '../hosts/system-environment.ts';
 import { openBytes, type Pipe, Pipes } from '../hosts/system-pipes.ts';
 import { raiseOomScore } from '../hosts/system-processes.ts';
-import { diagnoseScript } from './system-script-diagnosis.ts';
+import { diagnoseScript } from './system-exit-causes.ts';
 
 /** Starts any command with Node's `spawn`, which blocks the thread for about a millisecond. */
 export class SpawnLauncher implements Launcher {

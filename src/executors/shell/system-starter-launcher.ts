@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { ChildCommand, Launcher, LaunchListener } from '../hosts/launcher.ts';
+import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 import { Starter } from './system-starter.ts';
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { Readable } from 'node:stream';
-import type { ChildCommand, LaunchListener } from '../hosts/launcher.ts';
+import type { ChildCommand, LaunchListener } from '../hosts/host-protocol.ts';
 import { openOutput } from '../hosts/system-pipes.ts';
 import { executionOf, listProcesses, nameOfSignal, raiseOomScore, signal } from '../hosts/system-processes.ts';
 

@@ -22,7 +22,6 @@ interface RemoteRun {
   readonly timers: Timer[];
 }
 
-/** The data needed to resume tracking an attempt. */
 export interface Resuming extends Pick<Task, 'execution' | 'graceMs' | 'outputBytesMax' | 'masked'> {
   readonly startedAtMs: number;
   /** Null for no timeout. */
@@ -32,10 +31,8 @@ export interface Resuming extends Pick<Task, 'execution' | 'graceMs' | 'outputBy
 const GONE: Pick<Ending, 'outcome' | 'reason'> = { outcome: 'lost', reason: 'its worker is gone' };
 const FORGOTTEN: typeof GONE = { outcome: 'lost', reason: 'its worker has it no longer' };
 
-/** Tracks the attempts of one remote worker, from assignment until they end. */
 export class RemoteRuns implements Executor {
   readonly #clock: Clock;
-  /** Called when there is something to send to the worker. */
   readonly #onChange: () => void;
   readonly #runs = new Map<string, RemoteRun>();
   readonly #readers = new TailReaders((execution) => this.#runs.get(execution)?.tail);
@@ -47,7 +44,6 @@ export class RemoteRuns implements Executor {
     this.#onChange = onChange;
   }
 
-  /** The tasks that the worker should be running. */
   get tasks(): readonly WorkerTask[] {
     return [...this.#runs.values()].flatMap(({ task, stop }) => (task === null || stop !== null ? [] : [task]));
   }

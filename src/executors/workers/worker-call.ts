@@ -10,7 +10,6 @@ export interface WorkerCall {
   /** A random ID, regenerated each time the worker starts. */
   readonly worker: string;
   readonly name: string;
-  /** Names of the jobs that the worker handles. */
   readonly jobs: readonly string[];
   readonly slots: number;
   readonly tags: Readonly<Record<string, string>>;
@@ -43,7 +42,6 @@ export interface WorkerEnd {
 export interface WorkerAnswer {
   readonly place: string;
   readonly start: readonly WorkerTask[];
-  /** Executions to stop. */
   readonly stop: readonly string[];
   /** Executions whose outcome the cluster has recorded. The worker can forget them. */
   readonly done: readonly string[];

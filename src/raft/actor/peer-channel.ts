@@ -1,5 +1,3 @@
-/** Sends and decodes Raft frames, and sends the periodic probes. */
-
 import type { Message } from '../model/types.ts';
 import type { RaftDriver } from './driver.ts';
 import { decodeMessage, encodeMessage } from './wire.ts';

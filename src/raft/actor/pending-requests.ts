@@ -107,7 +107,6 @@ interface Batch {
   isForwarded: boolean;
 }
 
-/** Reads waiting for their read index. Each batch makes one request to the core. */
 export class PendingReads {
   readonly #raft: Raft;
   readonly #timeoutMs: number;
@@ -141,7 +140,6 @@ export class PendingReads {
     this.begin(nowMs);
   }
 
-  /** Starts all queued reads as one batch. */
   begin(nowMs: number): void {
     if (this.#queued.length === 0) return;
     const replies = this.#queued;
@@ -163,7 +161,6 @@ export class PendingReads {
     else for (const reply of replies) reply({ type: 'read', index, leader });
   }
 
-  /** Rejects expired batches and resends forwarded ones to the current leader. */
   tick(nowMs: number): void {
     for (const [id, batch] of this.#batches) {
       if (nowMs >= batch.untilMs) this.#refuse(this.#take(id), 'no-leader');
@@ -196,7 +193,6 @@ export class PendingReads {
 
 const READS_MAX = 50_000;
 
-/** Callers waiting for a leadership transfer to finish. */
 export class PendingTransfers {
   readonly #driver: RaftDriver;
   #replies: Reply<TransferAnswer>[] = [];

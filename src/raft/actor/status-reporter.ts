@@ -7,7 +7,6 @@ import type { RaftDriver } from './driver.ts';
 
 export class StatusReporter {
   readonly #driver: RaftDriver;
-  /** Called when the role or the term changes. */
   readonly #onRole: (role: Role) => void;
   #roleStatus: RoleStatus | null = null;
   #reportedConfiguration: IndexedConfiguration | null = null;
@@ -115,7 +114,6 @@ function peersOf({ id, progress, log }: RaftState): PeerStatus[] {
   return peers;
 }
 
-/** A pre-candidate is reported as a candidate. */
 function roleOf({ role }: RaftState): Role {
   return role === 'pre-candidate' ? 'candidate' : role;
 }

@@ -59,7 +59,6 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
   answerVote(state, message, isGranted);
 }
 
-/** Handles both pre-vote and vote responses. */
 export function handleVoteAnswer(state: RaftState, message: VoteAnswer): void {
   if (message.isPreVote !== (state.role === 'pre-candidate')) return;
   if (message.from !== state.id && !state.voters.includes(message.from)) return;

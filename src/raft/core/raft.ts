@@ -85,7 +85,6 @@ export class Raft {
     checkInvariants(state);
   }
 
-  /** Starts an election now, beginning with the pre-vote. */
   campaign(): boolean {
     return startElection(this.state);
   }
@@ -262,7 +261,6 @@ export class Raft {
   }
 }
 
-/** Sends heartbeats, and steps down if the disk is stalled or the quorum is lost. */
 function tickLeader(state: RaftState): void {
   const { electionTicks, heartbeatTicks } = state.limits;
   // A sole voter has no successor, so it waits for its disk.

@@ -39,7 +39,6 @@ export function appendEntries(state: RaftState, kind: EntryKind, data: readonly 
   state.sendAfterAppend({ type: 'append-answer', from: id, to: id, term, index, isRejected: false, hint: NO_HINT });
 }
 
-/** Sends every follower its missing entries, or at least the commit index. */
 export function broadcastAppend(state: RaftState): void {
   for (const peer of state.progress.keys()) {
     if (peer !== state.id) sendAppend(state, peer, true);

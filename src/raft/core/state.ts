@@ -131,7 +131,6 @@ export class RaftState {
   wound: LogRecovery | null = null;
   nextReadId: number;
   readonly peerIndexes: Map<string, number>;
-  /** Whether `peerIndexes` has changed since it was last persisted. */
   hasNewPeerIndexes = false;
   /** This server is idle: it has had no waiting clients for a while. */
   isIdle = false;
@@ -244,7 +243,6 @@ export class RaftState {
     own.isRecentlyActive = true;
   }
 
-  /** Leader only: starts replicating to `peer`, assuming nothing about its log. */
   track(peer: string, next: number): void {
     const { inflightMessagesMax, inflightBytesMax } = this.limits;
     this.progress.set(peer, new Progress(0, next, inflightMessagesMax, inflightBytesMax));
@@ -313,7 +311,6 @@ export class RaftState {
     this.reads = this.reads.filter((read) => read.target === null);
   }
 
-  /** Counts a fast retry, and returns to the normal timeout after a few failures. */
   #countFastElection(): void {
     this.fastElections = this.fastElections < FAST_ELECTIONS_MAX ? this.fastElections + 1 : 0;
     this.#randomizeElectionTimeout();

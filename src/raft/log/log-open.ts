@@ -1,6 +1,5 @@
 /** Creates and opens a server's log. Any repair is made durable in one batch before the log is used. */
-import type { Journal } from '../../store/journal.ts';
-import type { Write } from '../../store/storage.ts';
+import type { Journal, Write } from '../../store/storage.ts';
 import { encodeConfiguration, jointVoteResult } from '../model/configuration.ts';
 import { BlockEncoder, chainEntry, clusterHash } from '../model/log-record.ts';
 import { votesAlone } from '../model/membership.ts';

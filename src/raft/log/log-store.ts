@@ -10,8 +10,7 @@
  */
 import { strict as assert } from 'node:assert';
 import { CodedError } from '../../base/errors.ts';
-import type { Journal } from '../../store/journal.ts';
-import type { Write } from '../../store/storage.ts';
+import type { Journal, Write } from '../../store/storage.ts';
 import { limitBytes } from '../core/log.ts';
 import { encodePeerIndexes, PEER_INDEXES_KEY, readPeerIndexes } from '../core/rollback-detection.ts';
 import { fromBase, type IndexedConfiguration, withEntries } from '../model/configuration.ts';
@@ -21,7 +20,6 @@ import { type BallotFile, encodeBallot } from './ballot.ts';
 import { encodeHead, encodeInstallMarker, HEAD_KEY, INSTALL_MARKER_KEY, type LogHead } from './log-head.ts';
 import { type LogRecordInfo, LogRecords, recordKey, type StableEntries } from './stable-entries.ts';
 
-/** The log's content after opening and any repair. */
 export interface LogContent {
   readonly head: LogHead;
   readonly records: readonly LogRecordInfo[];
@@ -84,7 +82,6 @@ export class LogStore implements StableLog {
     return this.#isWounded;
   }
 
-  /** The persisted peer indexes, for rollback detection. */
   get peerIndexes(): PeerIndexes {
     return readPeerIndexes(this.#journal.get(PEER_INDEXES_KEY));
   }

@@ -14,7 +14,6 @@ import { type LogRecordInfo, RECORD_PREFIX, StableEntries } from './stable-entri
 /** Feed it the records in key order. */
 export class LogVerifier {
   readonly head: LogHead;
-  /** The verified records, in index order. */
   readonly records: LogRecordInfo[] = [];
   /** The verified entries. */
   readonly entries: StableEntries;
@@ -152,7 +151,6 @@ function lossText(found: string, kept: string): string {
   return `raft log: ${found}, although it was acknowledged; ${kept}`;
 }
 
-/** The error for a log that cannot be recovered. */
 export function unrecoverableLogError(what: string): CodedError {
   const advice = 'this server must not vote: replace it (carillon cluster replace), or restore its data directory';
   return new CodedError('directory-unusable', `raft log: ${what}; ${advice}`);

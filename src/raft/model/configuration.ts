@@ -5,7 +5,6 @@ import { ByteReader, ByteWriter } from './bytes.ts';
 import { byNode, serversOf } from './membership.ts';
 import type { Configuration, Entry, Learner } from './raft-protocol.ts';
 
-/** A configuration with the index of its log entry. */
 export interface IndexedConfiguration {
   readonly configuration: Configuration;
   /** 0 if no configuration has been received yet; the configuration is then empty. */
@@ -34,7 +33,6 @@ export class Configurations {
     this.#update(indexed);
   }
 
-  /** The configuration in effect. */
   get latest(): IndexedConfiguration {
     return this.#latest;
   }
@@ -62,7 +60,6 @@ export class Configurations {
     if (indexed !== this.#history) this.#update(fromBase(indexed, baseIndex));
   }
 
-  /** Resets the history after a snapshot. */
   restart(indexed: IndexedConfiguration): void {
     this.#update([indexed]);
   }

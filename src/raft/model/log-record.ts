@@ -157,7 +157,6 @@ interface CachedBlock {
   readonly chainBefore: number;
   readonly first: number;
   readonly last: number;
-  /** The chain hash of the last entry. */
   readonly chain: number;
   readonly bytes: Buffer;
 }

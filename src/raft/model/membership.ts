@@ -13,7 +13,6 @@ import type { Configuration, ConfigurationChange, Learner } from './raft-protoco
 
 export type ChangeResult =
   | { readonly type: 'changed'; readonly configuration: Configuration }
-  /** The configuration already satisfies the request. */
   | { readonly type: 'unchanged' }
   /** Retrying will not help. `message` is shown to the operator. */
   | { readonly type: 'invalid'; readonly message: string };
@@ -109,7 +108,6 @@ export function votesAlone({ voters, outgoing }: Configuration, node: string): b
   return voters.length > 0 && [...voters, ...outgoing].every((voter) => voter === node);
 }
 
-/** Returns the node IDs of all voters and learners, sorted. */
 export function serversOf({ voters, outgoing, learners }: Configuration): readonly string[] {
   return [...new Set([...voters, ...outgoing, ...learners.map(({ node }) => node)])].sort();
 }

@@ -58,7 +58,6 @@ export type RaftRequest =
       /** No other server awaits the commit, so followers can learn of it with the next append or heartbeat. */
       readonly isQuiet?: boolean;
     }
-  /** A frame from another server's raft actor. */
   | { readonly type: 'frame'; readonly from: string; readonly channel: 'raft' | 'bulk'; readonly body: Uint8Array }
   /** The state is durable up to `index`, so the log may be compacted that far. */
   | { readonly type: 'stored'; readonly index: number }
@@ -123,7 +122,6 @@ export interface RaftStatus {
   readonly role: Role;
   readonly term: number;
   readonly leader: string | null;
-  /** The latest configuration in the log. */
   readonly configuration: Configuration;
   readonly isConfigurationCommitted: boolean;
   readonly lastIndex: number;
@@ -141,7 +139,6 @@ export interface PeerStatus {
   /** The last index known to match the leader's log. */
   readonly matchIndex: number;
   readonly state: 'probe' | 'replicate' | 'snapshot';
-  /** Whether it has responded recently. */
   readonly isActive: boolean;
   readonly isWounded: boolean;
 }
@@ -162,7 +159,6 @@ export interface RoleStatus {
   readonly silentVoters?: readonly string[];
 }
 
-/** Events that the raft actor sends to its listener, the state actor. */
 export type RaftEvent =
   /** `commitIndex` is beyond these entries while the state machine is behind. */
   | { readonly type: 'committed'; readonly entries: readonly Entry[]; readonly commitIndex: number }

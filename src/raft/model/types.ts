@@ -7,7 +7,6 @@ export interface EntryId {
   readonly term: number;
 }
 
-/** A log position with the chain hash of all entries up to it. */
 export interface LogPoint extends EntryId {
   readonly chain: number;
 }
@@ -169,7 +168,6 @@ export interface AppendWork {
   readonly hardState: HardState | null;
   readonly answers: readonly Message[];
   readonly receipt: Receipt;
-  /** Peer indexes to persist, if any. */
   readonly peerIndexes?: PeerIndexes;
 }
 
@@ -188,9 +186,7 @@ export interface ReadResult {
   readonly index: number | null;
 }
 
-/** How much work the actor can accept right now. */
 export interface ReadyCapacity {
-  /** Whether another write may be issued. */
   readonly append: boolean;
   readonly committedBytes: number;
   readonly committedEntries: number;

@@ -28,7 +28,6 @@ export class SnapshotReceiver {
     this.#onInstalled = onInstalled;
   }
 
-  /** Handles a chunk from the current leader. */
   take(from: string, chunk: SnapshotChunk): void {
     const present = this.#transfer;
     const isSame =

@@ -2,12 +2,11 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { readBackupFile } from '../../../backup/backup-file.ts';
+import { BackupContents, readBackupFile } from '../../../backup/backup-file.ts';
 import { readBackupName } from '../../../backup/backup-store.ts';
-import { BackupContents } from '../../../backup/contents.ts';
 import { readBackup } from '../../../backup/read-backup.ts';
-import { writeFileAtomically } from '../../../backup/system-atomic-file.ts';
 import { openStore } from '../../../backup/system-backup-location.ts';
+import { writeFileAtomically } from '../../../backup/system-folder-store.ts';
 import { isS3 } from '../../../backup/system-s3-store.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { ClientFile } from '../../../client/client.ts';

@@ -1,5 +1,5 @@
 /** Formats a backup's contents and the list of backups, as text and as JSON. */
-import type { BackupContents } from '../../../backup/contents.ts';
+import type { BackupContents } from '../../../backup/backup-file.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { relativeTime, table } from '../common/output.ts';
 

@@ -1,8 +1,6 @@
-/** The data and callbacks that every client receives. */
 import type { ExecutorConfig } from '../../../jobs/options/option-reader.ts';
 import type { Task } from '../../executor.ts';
 
-/** The input of `client-call.worker.ts`. */
 export interface ClientWork {
   readonly executor: string;
   readonly config: ExecutorConfig;
@@ -31,7 +29,6 @@ export interface ClientContext {
   readonly messageId: string;
   /** Aborted when the attempt must stop. The thread then has at most the job's `grace` to finish. */
   readonly signal: AbortSignal;
-  /** Appends a line to the output. */
   readonly log: (...values: readonly unknown[]) => void;
   /** Appends raw text to the output. */
   readonly write: (text: string) => void;

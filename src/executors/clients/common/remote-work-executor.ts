@@ -6,7 +6,6 @@ import { Tail } from '../../tail.ts';
 export interface RemoteWorkOptions {
   /** Runs the client, on a thread that may end before the remote work does. */
   readonly clients: Executor;
-  /** Removes the remote resources of an attempt. */
   readonly remove: (task: Task) => Promise<void>;
   /** Removes the remote resources left by earlier boots of this node. By default, later attempts do that. */
   readonly removeOld?: () => Promise<void>;
@@ -17,7 +16,6 @@ export interface RemoteWorkOptions {
 /** Suffix on an execution ID that tells the client only to remove that attempt's remote resources. */
 export const REMOVAL = '-removal';
 
-/** Removes remote resources by calling the client again, on another thread. */
 export function removeByClient(clients: Executor): RemoteWorkOptions['remove'] {
   return (task) =>
     new Promise((resolve) => clients.start({ ...task, execution: `${task.execution}${REMOVAL}` }, () => resolve()));

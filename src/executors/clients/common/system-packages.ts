@@ -8,7 +8,6 @@ export function installCommand(packages: string, file: string): string {
   return `npm install ${isGlobal === undefined ? '' : '--global '}--prefix ${folder || '/'} ${packages}`;
 }
 
-/** Whether an import in `file` would resolve the package. */
 export function isInstalled(name: string, file: string): boolean {
   const folder = dirname(file);
   return existsSync(join(folder, 'node_modules', name)) || (folder !== file && isInstalled(name, folder));

@@ -1,4 +1,3 @@
-/** Labels that identify a container's owner. */
 import type { ClientContext } from '../common/client-context.ts';
 
 type Labels = Readonly<Record<string, string>>;
@@ -37,7 +36,6 @@ export function ofExecution(execution: string): Labels {
   return { 'carillon.execution': execution };
 }
 
-/** Returns the labels for the node and for its current boot. */
 export function nodeLabels(environment: Readonly<Record<string, string | undefined>>): {
   readonly node: Labels;
   readonly life: Labels;

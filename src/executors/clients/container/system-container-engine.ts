@@ -4,14 +4,16 @@ import type { IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { StringDecoder } from 'node:string_decoder';
 import { messageOf } from '../../../base/errors.ts';
 import { http } from '../../../base/net/system-http.ts';
 import { KEEP_ALIVE_PROBE_MS } from '../../../base/net/system-outgoing.ts';
 import { AttemptFailure } from '../../attempt-failure.ts';
+import type { RemoteWorkOptions } from '../common/remote-work-executor.ts';
+import { BOOT_LABEL, nodeLabels, ofExecution } from './container-labels.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A Unix socket or a TCP address. */
 export interface EngineAddress {
   readonly text: string;
   readonly socketPath?: string;
@@ -72,7 +74,6 @@ function readAddress(text: string, certificates: string | undefined): EngineAddr
 /** The engine is unreachable. Its containers may still be running. */
 export class EngineUnreachable extends AttemptFailure {}
 
-/** Extracts the message from an error response. */
 export function messageIn(body: string): string | undefined {
   const message = /"message":\s*("(?:[^"\\]|\\.)*")/.exec(body)?.[1];
   return message === undefined ? undefined : String(JSON.parse(message));
@@ -176,7 +177,6 @@ export class ContainerEngine {
     });
   }
 
-  /** Kills and removes all containers that have these labels and match the predicate. */
   async removeAll(
     labels: Readonly<Record<string, string>>,
     matches: (labels: Readonly<Record<string, string>>) => boolean = () => true,
@@ -209,4 +209,43 @@ export class ContainerEngine {
 function filesIn(folder: string) {
   const [ca, cert, key] = ['ca', 'cert', 'key'].map((name) => readFileSync(join(folder, `${name}.pem`)));
   return { ca, cert, key };
+}
+
+/** Demultiplexes Docker's output stream until it ends. Each frame has an 8-byte header that ends with its length. */
+export async function copyOutput(stream: AsyncIterable<Buffer>, write: (text: string) => void): Promise<void> {
+  const decoders = new Map<number, StringDecoder>();
+  let rest: Buffer = Buffer.alloc(0);
+  let [left, kind] = [0, 0];
+  try {
+    for await (const chunk of stream) {
+      rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+      while (rest.length >= (left === 0 ? 8 : 1)) {
+        if (left === 0) {
+          [kind, left, rest] = [rest[0] ?? 0, rest.readUInt32BE(4), rest.subarray(8)];
+          continue;
+        }
+        const part = rest.subarray(0, left);
+        const decoder = decoders.get(kind) ?? new StringDecoder();
+        decoders.set(kind, decoder);
+        write(decoder.write(part));
+        [left, rest] = [left - part.length, rest.subarray(part.length)];
+      }
+    }
+  } catch {
+    // The engine is gone. The wait for the container also fails and reports the cause.
+  }
+  for (const decoder of decoders.values()) write(decoder.end());
+}
+
+/** Returns the node's container cleanup functions. `environment` is the client host's environment. */
+export function containerRemoval(
+  environment: Readonly<Record<string, string | undefined>>,
+): Required<Pick<RemoteWorkOptions, 'remove' | 'removeOld'>> {
+  const { node, life } = nodeLabels(environment);
+  const isOld = (labels: Readonly<Record<string, string>>): boolean => labels[BOOT_LABEL] !== life[BOOT_LABEL];
+  return {
+    remove: async ({ execution }) =>
+      ContainerEngine.find(environment).removeAll({ ...ofExecution(execution), ...node }),
+    removeOld: async () => ContainerEngine.find(environment).removeAll(node, isOld),
+  };
 }

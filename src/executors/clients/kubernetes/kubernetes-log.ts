@@ -1,7 +1,6 @@
 import { messageOf } from '../../../base/errors.ts';
 import { retryWhileUnavailable } from './system-kubernetes-api.ts';
 
-/** Streams a container's log, reconnecting as needed. */
 export class ContainerLog {
   /** Opens the log from a timestamp, or from the start if it is empty. Each line starts with its timestamp. */
   readonly #open: (after: string) => AsyncIterable<string>;

@@ -91,7 +91,6 @@ function failureOf({ message = 'the Job has failed' }: Condition, pods: readonly
   return ends.at(-1) ?? { outcome: 'failed', reason: message, exitCode: null };
 }
 
-/** Returns undefined if the pod has not failed. */
 function podFailure(pod: Pod): JobEnd | undefined {
   const { reason = '', message = '', initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
   const failed = [...initContainerStatuses, ...containerStatuses].find(({ state }) => state?.terminated?.exitCode);
@@ -114,7 +113,6 @@ export interface Obstacle {
   readonly isInPod: boolean;
 }
 
-/** Normal waiting reasons during pod startup. */
 const STARTUP_REASONS = new Set(['', 'ContainerCreating', 'PodInitializing']);
 const PERMANENT_REASONS = /^(InvalidImageName|ErrImageNeverPull)$/;
 /** Kubernetes keeps retrying and a registry may be down temporarily, so only these messages count as permanent. */
@@ -147,7 +145,6 @@ export function hasStarted({ state }: Container): boolean {
   return state?.running !== undefined || state?.terminated !== undefined;
 }
 
-/** Returns the name of the first container, which does the work. */
 export function mainContainerOf({ spec }: Job): string {
   return spec.template.spec.containers[0]?.name ?? '';
 }

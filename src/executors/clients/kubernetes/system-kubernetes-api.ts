@@ -1,21 +1,22 @@
+import { existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
+import { homedir } from 'node:os';
+import { delimiter, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { KubeConfig } from '@kubernetes/client-node';
+import { KubeConfig } from '@kubernetes/client-node';
 import { messageOf } from '../../../base/errors.ts';
 import { http } from '../../../base/net/system-http.ts';
 import { KEEP_ALIVE_PROBE_MS } from '../../../base/net/system-outgoing.ts';
 import { retryAfterMs } from '../../../base/net/system-retry-after.ts';
 import { AttemptFailure } from '../../attempt-failure.ts';
-import { findCluster } from './system-kubeconfig.ts';
 
 /** Request timeout. Logs and watches have none, because they last as long as the work. */
 const REQUEST_TIMEOUT_MS = 30_000;
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 60_000;
 
-/** The API server rejected the request with this status. */
 export class ApiRejection extends AttemptFailure {
   readonly status: number;
 
@@ -125,4 +126,53 @@ export class KubernetesApi {
 /** Kubernetes sends whole seconds. */
 function retryMsOf(header: string | undefined): number {
   return Math.min(RETRY_MS_MAX, Math.max(RETRY_MS, retryAfterMs(header, Date.now()) ?? 0));
+}
+
+/** Present in every pod that has a service account. */
+const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount/token';
+
+/** Finds the cluster as `kubectl` does. Throws an `AttemptFailure` if there is none; the library would use localhost. */
+export function findCluster({ kubeconfig, context }: { readonly kubeconfig: string; readonly context: string }): {
+  readonly config: KubeConfig;
+  readonly server: URL;
+} {
+  const named = kubeconfig || process.env['KUBECONFIG'] || join(homedir(), '.kube', 'config');
+  try {
+    const files = named.split(delimiter).filter((path) => existsSync(path));
+    if (files.length === 0 && (kubeconfig !== '' || !existsSync(ACCOUNT))) throw new Error(`there is no ${named}`);
+    const config = files.length === 0 ? ofThisPod() : merged(files);
+    if (context !== '') config.setCurrentContext(context);
+    const server = config.getCurrentCluster()?.server;
+    if (server === undefined) throw new Error(`${named} has no context ${config.getCurrentContext() || '(current)'}`);
+    return { config, server: new URL(server) };
+  } catch (error) {
+    throw new AttemptFailure('no cluster', `kubernetes: no cluster is configured: ${messageOf(error)}`);
+  }
+}
+
+function ofThisPod(): KubeConfig {
+  const config = new KubeConfig();
+  config.loadFromCluster();
+  return config;
+}
+
+/** Merges kubeconfig files. The first one to define a name or the current context wins. */
+function merged(files: readonly string[]): KubeConfig {
+  const all = files.map((file) => {
+    const config = new KubeConfig();
+    config.loadFromFile(file);
+    return config;
+  });
+  const config = new KubeConfig();
+  config.loadFromOptions({
+    clusters: firstOfName(all.flatMap(({ clusters }) => clusters)),
+    users: firstOfName(all.flatMap(({ users }) => users)),
+    contexts: firstOfName(all.flatMap(({ contexts }) => contexts)),
+    currentContext: all.map((one) => one.getCurrentContext()).find(Boolean) ?? '',
+  });
+  return config;
+}
+
+function firstOfName<Item extends { readonly name: string }>(items: readonly Item[]): Item[] {
+  return items.filter(({ name }, at) => items.findIndex((item) => item.name === name) === at);
 }

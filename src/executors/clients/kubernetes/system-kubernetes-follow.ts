@@ -5,9 +5,9 @@
  *                                    └ no: what is blocking it? ─► output; the reason, if it never starts
  */
 import { AttemptFailure } from '../../attempt-failure.ts';
+import { endAsReported } from '../../report-text.ts';
 import { isDoneWithin } from '../common/abortable.ts';
 import type { ClientContext } from '../common/client-context.ts';
-import { endAsReported } from '../common/reported-end.ts';
 import { ContainerLog } from './kubernetes-log.ts';
 import { endOf, hasStarted, type Job, type JobEnd, mainContainerOf, type Pod, reportOf } from './kubernetes-status.ts';
 import { type KubernetesApi, retryWhileUnavailable } from './system-kubernetes-api.ts';
@@ -85,7 +85,6 @@ function failureOf({ outcome, reason, exitCode }: JobEnd, signal: AbortSignal): 
   return new AttemptFailure(reason, text, exitCode, outcome);
 }
 
-/** Streams the logs of the main container and of failed init and sidecar containers. */
 class PodLogs {
   readonly #open: (pod: string, container: string, after: string) => AsyncIterable<string>;
   readonly #write: (text: string) => void;

@@ -16,7 +16,6 @@ const POLL_MS = 1_000;
 /** How long to wait for an earlier attempt's pods to disappear. Those on a dead machine may never do so. */
 const GONE_MS = 600_000;
 
-/** Manages the Jobs of this and earlier attempts for one target of a run. */
 export class AttemptJobs {
   readonly #api: KubernetesApi;
   readonly #context: JobContext & Pick<ClientContext, 'signal' | 'write'>;
@@ -104,7 +103,6 @@ export class AttemptJobs {
   }
 }
 
-/** True if the Job is running or has succeeded. */
 function isReusable(job: Job): boolean {
   const end = endOf(job, [], false);
   return job.metadata.deletionTimestamp === undefined && (end === undefined || end.outcome === 'succeeded');

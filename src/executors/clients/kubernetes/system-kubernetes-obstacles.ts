@@ -23,7 +23,6 @@ interface Event extends Named {
   readonly eventTime?: string | null;
 }
 
-/** Reports in the output what is blocking a Job. */
 export class Obstacles {
   readonly #api: KubernetesApi;
   readonly #events: string;

@@ -42,7 +42,6 @@ export class WatchedObjects<Item extends Named> {
     }
   }
 
-  /** Refreshes the cache now and returns the list's resource version. */
   async list(): Promise<string> {
     const list = await this.#api.ask<List<Item>>('GET', this.#path);
     const items = list?.items ?? [];
