@@ -13,10 +13,7 @@ import { type BackupEnd, type BackupItem, type BackupRow, readItem } from './bac
 const LINE_BYTES_MAX = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
-/**
- * Yields the head, rows, outputs and end in batches. Throws `invalid` with a description of any problem. The checksum
- * and counts are verified only at the end.
- */
+/** Yields items in batches. Throws `invalid` on any problem; checksum and counts are verified only at the end. */
 export async function* readBackup(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<readonly BackupItem[]> {
   const hash = createHash('sha256');
   const seen = { rows: 0, outputs: 0, missing: 0 };

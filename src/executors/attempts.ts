@@ -181,9 +181,7 @@ export class Attempts {
     }
   }
 
-  /**
-   * Refuses queued attempts that are past their start deadline or have waited too long for a slot. Call periodically.
-   */
+  /** Call periodically. Refuses queued attempts past their start deadline or their maximum wait for a slot. */
   refuseOverdue(): void {
     const fromMs = this.#context.clock.monotonic() - SLOT_WAIT_MS;
     const isFull = this.#running.size >= this.#options.slots;

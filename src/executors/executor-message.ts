@@ -25,9 +25,7 @@ export type ExecutorMessage =
   | { readonly type: 'leave-running' }
   /** The drain has timed out: cancels running attempts. Replies `ending`. */
   | { readonly type: 'end-running' }
-  /**
-   * After `drained`: closes the session so that the leader need not wait for it to expire. Replies `left` within 1.5 s.
-   */
+  /** After `drained`: closes the session so that the leader need not await expiry. Replies `left` within 1.5 s. */
   | { readonly type: 'leave' }
   | { readonly type: 'inspect' }
   // Internal messages.

@@ -126,9 +126,7 @@ export interface Executor {
   start(task: Task, ended: (ending: Ending) => void): void;
   /** Sends TERM to the process group (or aborts a function), then KILL after `graceMs`. Ignores unknown executions. */
   cancel(execution: string, graceMs: number): void;
-  /**
-   * Calls `answer` exactly once, with null if the execution is not running here and no output is kept from that offset.
-   */
+  /** Calls `answer` exactly once; with null if the execution is not running here and has no output from that offset. */
   read?(wanted: OutputRange, answer: (part: OutputPart | null) => void): void;
   /** Finds the runs that survived the node's restart. Called once, before any other method. */
   resume?(): Promise<readonly ResumedRun[]>;

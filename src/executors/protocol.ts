@@ -38,9 +38,7 @@ export type ToNode =
       readonly echoMs: number;
       /** Cluster time. Older builds omit this. */
       readonly nowMs?: number;
-      /**
-       * No leader expires the session until this long after `echoMs`. Older builds omit it; the shorter lease applies.
-       */
+      /** The session lasts at least this long after `echoMs`. Older builds omit it; the shorter lease applies. */
       readonly keptMs?: number;
     }
   | { readonly type: 'execute'; readonly leader: string; readonly items: readonly ExecuteItem[] }

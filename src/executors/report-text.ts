@@ -56,9 +56,7 @@ export function reportedProgress({ progress }: Report): WorkProgress | null {
   return progressOf(percent === undefined ? null : Number(percent), text);
 }
 
-/**
- * Returns what the report adds to the ending, and a note for the output (may be empty). It cannot change the outcome.
- */
+/** Returns what the report adds to the ending, and a note for the output, if any. It cannot change the outcome. */
 export function reportedEnd(
   report: Report,
   hasSucceeded: boolean,

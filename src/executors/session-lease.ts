@@ -8,9 +8,7 @@
  */
 import type { ToNode } from './protocol.ts';
 
-/**
- * Fraction of the lease during which it counts as fresh. With the default of 5 s, every other heartbeat is answered.
- */
+/** Fraction of the lease during which it is fresh. With the default of 5 s, every other heartbeat is answered. */
 const FRESH_FRACTION = 0.3;
 
 export class SessionLease {

@@ -6,10 +6,7 @@ import { codeOf, openError } from './open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
 import { GroupCommit } from './system-group-commit.ts';
 
-/**
- * Opens or creates the LevelDB in `directory`. Opening it again from any thread of this process shares the database;
- * another process is refused.
- */
+/** Opens or creates a LevelDB. All threads of this process share the open database; other processes are refused. */
 export async function openLevelStorage(directory: string, memoryBytes = MEMORY_BYTES): Promise<Storage> {
   const level = new ClassicLevel<string, Uint8Array>(directory, {
     keyEncoding: 'utf8',

@@ -18,10 +18,7 @@ export interface SystemDiskOptions {
   readonly lock?: 'take' | 'shared';
 }
 
-/**
- * Opens or creates a data directory and locks it. Throws `directory-unusable`, or `storage-failed` for a transient
- * error such as a full disk.
- */
+/** Opens or creates a data directory and locks it. Throws `directory-unusable` or, if transient, `storage-failed`. */
 export async function openSystemDisk(directory: string, { lock = 'take' }: SystemDiskOptions = {}): Promise<Disk> {
   const path = resolve(directory);
   try {

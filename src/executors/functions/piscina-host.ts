@@ -57,9 +57,7 @@ const MIB = 1024 * 1024;
  */
 const YOUNG_GENERATION_MIB = 12;
 
-/**
- * Calls functions on a piscina thread pool. Whatever a function does, its call ends exactly once and others continue.
- */
+/** Calls functions on a thread pool. Whatever a function does, its call ends exactly once and others continue. */
 export class FunctionHost {
   readonly #options: FunctionHostOptions;
   readonly #modules: FunctionModules;
@@ -231,9 +229,7 @@ export class FunctionHost {
     }
   }
 
-  /**
-   * A terminating thread's memory must not be blamed on other calls, and native code may delay its exit for seconds.
-   */
+  /** A terminating thread's memory must not be blamed on other calls. Native code can delay its exit for seconds. */
   #isThreadEnding(): boolean {
     const { threads } = this.#pool;
     for (const thread of threads) {

@@ -50,10 +50,7 @@ export function closePipe({ readEnd, writeEnd }: Pipe): void {
   closeSync(writeEnd);
 }
 
-/**
- * Returns a descriptor that reads `bytes` and can be reopened as `/dev/stdin`, or null if no temporary file can be
- * written.
- */
+/** Returns a descriptor for `bytes` that can be reopened as `/dev/stdin`; null if no temporary file is writable. */
 export function openBytes(bytes: Uint8Array): number | null {
   return inTemporaryDirectory((directory) => {
     const file = join(directory, 'input');

@@ -12,9 +12,7 @@ import { type Hop, isSafeMethod } from './http-redirect.ts';
 const IDLE_SOCKETS_MAX = 16;
 /** Idle timeout, shorter than the time after which firewalls silently drop connections. */
 const IDLE_MS = 30_000;
-/**
- * One agent per distinct set of TLS options. An evicted agent finishes its requests, and its idle connections expire.
- */
+/** One agent per set of TLS options. An evicted agent finishes its requests, and its idle connections expire. */
 const TLS_AGENTS_MAX = 64;
 /** Go's limit. Node's default of 16 KiB is too small for some cookies and policies. */
 const HEADER_BYTES_MAX = 10 * 1024 * 1024;

@@ -76,10 +76,7 @@ export class TailCopies {
     return this.#tails.get(execution)?.storedBy.size ?? Number.POSITIVE_INFINITY;
   }
 
-  /**
-   * Returns due tails up to about `bytesMax` and marks them as sent. New and resent tails alternate, so neither
-   * starves.
-   */
+  /** Takes due tails up to about `bytesMax`, marking them sent. New and resent tails alternate, so neither starves. */
   takeDue(nowMs: number, servers: readonly string[], copiesWanted: number, bytesMax: number): readonly TailDue[] {
     if (nowMs < this.#fromMs) return [];
     const due = [...this.#tails.values()].filter(({ nextMs }) => nextMs <= nowMs);

@@ -175,10 +175,7 @@ export class ChildRun implements LaunchListener {
     if (this.#survivors.length === 0 && this.#openOutputs.size === 0 && this.#exit !== null) this.#end(this.#exit);
   }
 
-  /**
-   * Returns the process that holds the output open after the leader's exit; undefined before the exit and after the
-   * end.
-   */
+  /** The process that holds the output open. Undefined before the leader's exit and after the run's end. */
   waitsFor(): OutputHolder | undefined {
     if (this.#exit === null || this.#isOver || this.#openOutputs.size === 0) return undefined;
     const nowMs = performance.now();
@@ -285,9 +282,7 @@ export class ChildRun implements LaunchListener {
     else this.#end(this.#exit);
   }
 
-  /**
-   * After the leader's exit, ends the run unless more output is expected. `isInHurry` waits only for pipeline readers.
-   */
+  /** After the leader's exit, ends the run unless output is expected. `isInHurry` awaits only pipeline readers. */
   #settle(processes: readonly ProcessInfo[], isInHurry = false): void {
     const exit = this.#exit;
     if (this.#isOver || this.#isDraining || exit === null) return;

@@ -7,10 +7,7 @@ import { isShell } from '../../jobs/options/shell-syntax.ts';
 import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 
-/**
- * Chooses the interpreter for a command: `/bin/sh`, a shell that supports `pipefail`, or the one in the script's
- * shebang line. `next` starts it.
- */
+/** Picks a command's interpreter (`/bin/sh`, a shell with `pipefail`, or its shebang's) and has `next` start it. */
 export class InterpreterLauncher implements Launcher {
   readonly #next: Launcher;
   #pipefailShell: readonly string[] | undefined;

@@ -8,9 +8,7 @@ import { executionOf, JOB_OOM_SCORE, listProcesses, type ProcessInfo } from '../
 /** Scans are batched because listing all processes takes several milliseconds. */
 const SCAN_DELAY_MS = 1_000;
 
-/**
- * Finds services after runs have ended. Daemons leave the run's session, so only a scan of all processes finds them.
- */
+/** Finds services after runs end. Daemons leave the run's session, so only a scan of all processes finds them. */
 export class Services {
   readonly #isRunning: (execution: string) => boolean;
   #nodePid = '';

@@ -154,9 +154,7 @@ export class Helper {
  */
 const HELPER_SCRIPT = `echo ${JOB_OOM_SCORE} >/proc/self/oom_score_adj; exec 2>&3; unset PWD OLDPWD\n`;
 
-/**
- * Wraps a command in a subshell, which becomes the child. Must be one line, since the shell runs each as it arrives.
- */
+/** Wraps a command in a subshell, which becomes the child. Must be one line: the shell runs each as it arrives. */
 function scriptOf(line: string): string {
   // Run in the foreground, because background children ignore SIGINT. The child therefore has to find its own PID.
   const child = `set -- /proc/self/task/*;echo "p \${1##*/}">&3;exec 3>&- 4<&-;${line}`;

@@ -117,10 +117,7 @@ export class RemoteRuns implements Executor {
     this.#end(execution, { outcome: 'succeeded', ...kept });
   }
 
-  /**
-   * Ends resumed attempts that the worker no longer lists. Another server has confirmed them, but they occupy slots
-   * here.
-   */
+  /** Ends resumed attempts that the worker no longer lists: another server confirmed them, but they hold slots here. */
   loseForgotten(named: readonly WorkerRun[]): void {
     for (const [execution, { task }] of this.#runs) {
       if (task === null && !named.some((run) => run.execution === execution)) this.#end(execution, FORGOTTEN);

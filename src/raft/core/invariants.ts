@@ -2,10 +2,7 @@ import { strict as assert } from 'node:assert';
 import { VOTERS_MAX } from '../model/membership.ts';
 import type { RaftState } from './state.ts';
 
-/**
- * Checked after every step, in production too: a violation stops the server. Covers invariants I8 (index order) and I11
- * (the leader's view of its followers).
- */
+/** Checks I8 (index order) and I11 (follower progress) after every step. A violation stops a production server too. */
 export function checkInvariants(state: RaftState): void {
   const { log } = state;
   assert(log.applied <= log.delivered, 'raft: applied beyond what was handed on');

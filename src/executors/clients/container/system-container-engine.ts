@@ -28,10 +28,7 @@ export interface EngineResponse {
   readonly body: string;
 }
 
-/**
- * The latest API version that this code was checked against:
- * https://docs.docker.com/reference/api/engine/version-history/
- */
+/** The latest API version that was checked: https://docs.docker.com/reference/api/engine/version-history/ */
 const API_MINOR = 55;
 /** Maximum response size. A container list with labels is far smaller. */
 const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
@@ -99,9 +96,7 @@ export class ContainerEngine {
     throw new AttemptFailure('no container engine', `container: ${text}`);
   }
 
-  /**
-   * Throws `EngineUnreachable` if the engine is unreachable. `body` is sent as JSON, or as a tar archive if it is a `Buffer`.
-   */
+  /** Sends `body` as JSON, or as a tar archive if it is a `Buffer`. May throw `EngineUnreachable`. */
   async ask(method: string, path: string, body?: unknown): Promise<EngineResponse> {
     const response = await this.open(method, path, body);
     const chunks: Buffer[] = [];

@@ -45,10 +45,7 @@ export function followProgress(
   return { end: () => clearInterval(timer) };
 }
 
-/**
- * Returns the first regular file, skipping extended headers:
- * https://pubs.opengroup.org/onlinepubs/9699919799/utilities/pax.html
- */
+/** Skips extended headers: https://pubs.opengroup.org/onlinepubs/9699919799/utilities/pax.html */
 function firstFile(archive: Buffer): string {
   for (let at = 0; at + BLOCK_BYTES <= archive.length; ) {
     const size = Number.parseInt(archive.toString('latin1', at + 124, at + 136), 8) || 0;

@@ -13,9 +13,7 @@ export interface JobManifest extends Fields {
   readonly metadata: Fields & { readonly name: string; readonly namespace?: string };
 }
 
-/**
- * TTL of a finished Job, overriding the manifest. Keeps the outcome readable, and cleans up if the node never returns.
- */
+/** TTL of a finished Job; overrides the manifest. Keeps the outcome readable, and cleans up after a lost node. */
 const KEPT_SECONDS = 3_600;
 /**
  * Kubernetes creates this file in every container and reports 4 KiB of it on termination:

@@ -16,10 +16,7 @@ export class ContainerLog {
     this.#signal = signal;
   }
 
-  /**
-   * Call periodically. Resumes after a disconnect, and once more after the container exits. Resolves when the stream
-   * ends.
-   */
+  /** Call periodically. Resumes after a disconnect and once after the exit. Resolves when the stream ends. */
   async follow(isRunning: boolean): Promise<void> {
     if (this.#isWhole && !isRunning) return;
     this.#reading ??= retryWhileUnavailable(this.#signal, () => this.#copy()).then(

@@ -40,9 +40,7 @@ export class ApiUnavailable extends AttemptFailure {
   }
 }
 
-/**
- * Retries while the API server is unavailable, until `signal` aborts. `isPassing` decides if a failure is transient.
- */
+/** Retries until `signal` aborts. `isPassing` decides whether a failure is transient. */
 export async function retryWhileUnavailable<Answer>(
   signal: AbortSignal,
   ask: () => Promise<Answer>,
