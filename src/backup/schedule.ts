@@ -25,7 +25,7 @@ export interface ScheduleOptions {
   readonly log: Log;
   readonly metrics: SeriesSets;
   /** Called once per series of consecutive failures. */
-  readonly tellPeople: (text: string) => void;
+  readonly notify: (text: string) => void;
 }
 
 const POLL_MS = 5_000;
@@ -49,7 +49,7 @@ export function startBackupSchedule(options: ScheduleOptions): () => void {
       POLL_MS,
       () => {
         timer = later();
-        void schedule.look();
+        void schedule.poll();
       },
       POLL_MS / 10,
     );
@@ -77,7 +77,7 @@ export class BackupSchedule {
   }
 
   /** Takes a backup if one is due, and resolves when it is done. Never rejects. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const { isLeader, hadJobs, clock } = this.#options;
     if (!isLeader() || !hadJobs()) {
       this.#newest = undefined;
@@ -132,11 +132,11 @@ export class BackupSchedule {
 
   #fail(error: unknown): void {
     if (this.#signal.aborted) return;
-    const { store, cluster, clock, log, tellPeople } = this.#options;
+    const { store, cluster, clock, log, notify } = this.#options;
     this.#retryAtMs = clock.now() + RETRY_MS;
     const text = `The backup of cluster ${cluster} to ${store.place} failed: ${messageOf(error)}`;
     log.error(`${text}; the next try ${this.#isWorking ? 'comes once this one has ended' : 'is in 5 minutes'}`);
-    if (!this.#hasNotified) tellPeople(text);
+    if (!this.#hasNotified) notify(text);
     this.#hasNotified = true;
   }
 

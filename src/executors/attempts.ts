@@ -282,7 +282,7 @@ export class Attempts {
     if (item.session !== membership.session) return 'session';
     if (this.#isTooLate(item)) return 'start-by';
     if (membership.isDraining) return 'draining';
-    if (!membership.hasRoom) return 'storage-low';
+    if (!membership.hasDiskSpace) return 'storage-low';
     if (!outbox.makeRoom()) return 'outbox-full';
     return this.size < slots + queueMax ? null : 'no-slot';
   }

@@ -104,7 +104,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
   }
 
   #onBeacon(leader: string, term: number): void {
-    if (this.#membership.hear(leader, term) === 'new-leader') this.#outbox.sendAllAgain();
+    if (this.#membership.onBeacon(leader, term) === 'new-leader') this.#outbox.sendAllAgain();
   }
 
   #onWelcome(message: Extract<ExecutorMessage, { type: 'welcome' }>): void {
@@ -138,8 +138,8 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
     this.#scheduleTick();
     this.#outbox.tidy();
     this.#attempts.releaseStored();
-    this.#membership.lookAtRoom();
-    if (!this.#membership.hasRoom) this.#attempts.refuseWaiting('storage-low', () => true);
+    this.#membership.pollDiskSpace();
+    if (!this.#membership.hasDiskSpace) this.#attempts.refuseWaiting('storage-low', () => true);
     this.#membership.beat(this.#load);
     // If the leader answered, `#onWelcome` has already passed on the lease.
     if (!this.#isAnswered) this.#forwardLease();

@@ -81,7 +81,7 @@ export interface ExecutorActorOptions
   /** On a server: forwards messages to the workers that it proxies. */
   readonly toWorkers?: (message: Extract<ExecutorMessage, { readonly type: 'beacon' | 'for-worker' }>) => void;
   /** Checks free disk space and returns null if there is enough. Default: always enough. */
-  readonly lookAtRoom?: () => Shortage | null;
+  readonly pollDiskSpace?: () => Shortage | null;
   /** Default 5,000. */
   readonly leaseMs?: number;
   /** Maximum number of queued attempts. Default 10,000. */

@@ -48,7 +48,7 @@ export class Membership {
     this.#context = context;
     this.#isIdle = isIdle;
     this.#lease = new SessionLease({ boot: options.boot, leaseMs: options.leaseMs ?? 5_000 });
-    this.lookAtRoom();
+    this.pollDiskSpace();
   }
 
   get leader(): string | null {
@@ -63,7 +63,7 @@ export class Membership {
     return this.#isDraining;
   }
 
-  get hasRoom(): boolean {
+  get hasDiskSpace(): boolean {
     return this.#shortage?.isScarce !== true;
   }
 
@@ -82,8 +82,8 @@ export class Membership {
     return this.#lease.clusterMs(clock.monotonic()) ?? clock.now();
   }
 
-  hear(leader: string, term: number): 'old' | 'same-leader' | 'new-leader' {
-    const status = this.#lease.hear(leader, term);
+  onBeacon(leader: string, term: number): 'old' | 'same-leader' | 'new-leader' {
+    const status = this.#lease.onBeacon(leader, term);
     if (status === 'old') return status;
     if (this.#lease.isHelloDue(this.#awakeMs())) this.#sendHello(leader);
     if (status === 'new-leader') this.#sendLeave();
@@ -98,8 +98,8 @@ export class Membership {
   }
 
   /** Call periodically. */
-  lookAtRoom(): void {
-    this.#shortage = this.#options.lookAtRoom?.() ?? null;
+  pollDiskSpace(): void {
+    this.#shortage = this.#options.pollDiskSpace?.() ?? null;
   }
 
   beat({ held, outbox, isTriedAgain }: Load): void {

@@ -32,8 +32,8 @@ export function readReport(text: string): Report {
     return [part.slice(0, at), part.slice(at + 1).trim()] as const;
   });
   const ignored = ignoredLine(text);
-  const said = Object.fromEntries(parts.filter(([key]) => KEYS.some((known) => known === key)));
-  return { ...said, ...(ignored === undefined ? {} : { ignored }) };
+  const reported = Object.fromEntries(parts.filter(([key]) => KEYS.some((known) => known === key)));
+  return { ...reported, ...(ignored === undefined ? {} : { ignored }) };
 }
 
 /** Finds the first stray line. Results and errors may span lines, unless a line looks like a misspelled key. */
@@ -60,22 +60,22 @@ export function reportedProgress({ progress }: Report): WorkProgress | null {
 export function reportedEnd(
   report: Report,
   hasSucceeded: boolean,
-): { readonly said: Partial<Ending>; readonly note: string } {
-  const { said, note } = hasSucceeded ? reportedResult(report) : reportedFailure(report);
-  return { said, note: `${ignoredNote(report)}${note}` };
+): { readonly reported: Partial<Ending>; readonly note: string } {
+  const { reported, note } = hasSucceeded ? reportedResult(report) : reportedFailure(report);
+  return { reported, note: `${ignoredNote(report)}${note}` };
 }
 
 function reportedResult({ result }: Report) {
-  if (result === undefined) return { said: {}, note: '' };
-  const { note, ...said } = isJson(result) ? keepRawResult(result) : keepResult(() => JSON.stringify(result));
-  return { said, note };
+  if (result === undefined) return { reported: {}, note: '' };
+  const { note, ...reported } = isJson(result) ? keepRawResult(result) : keepResult(() => JSON.stringify(result));
+  return { reported, note };
 }
 
 function reportedFailure({ error = '', retry }: Report) {
   const retryInMs = readRetryHint(retry);
   const isUnclear = retry !== undefined && retryInMs === undefined;
   return {
-    said: {
+    reported: {
       ...(error === '' ? {} : { reason: error.slice(0, REASON_CHARACTERS_MAX) }),
       ...(retryInMs === undefined ? {} : { retryInMs }),
     },
@@ -95,15 +95,15 @@ export function endAsReported(
   failure: AttemptFailure | undefined,
   write: (text: string) => void,
 ): unknown {
-  const { said, note } = reportedEnd(readReport(text), failure === undefined);
+  const { reported, note } = reportedEnd(readReport(text), failure === undefined);
   if (note !== '') write(note);
-  if (failure === undefined) return said.result == null ? undefined : new RawJsonResult(said.result);
+  if (failure === undefined) return reported.result == null ? undefined : new RawJsonResult(reported.result);
   const { reason, message, exitCode, how, retryInMs } = failure;
   throw new AttemptFailure(
-    said.reason ?? reason,
+    reported.reason ?? reason,
     message,
     exitCode,
     how,
-    said.retryInMs === undefined ? retryInMs : said.retryInMs,
+    reported.retryInMs === undefined ? retryInMs : reported.retryInMs,
   );
 }

@@ -74,7 +74,7 @@ export class SessionLease {
   }
 
   /** Handles a beacon, ignoring those from older terms. */
-  hear(leader: string, term: number): 'old' | 'same-leader' | 'new-leader' {
+  onBeacon(leader: string, term: number): 'old' | 'same-leader' | 'new-leader' {
     if (term < this.#term) return 'old';
     const isNew = leader !== this.#leader || term !== this.#term;
     this.#leader = leader;

@@ -181,7 +181,7 @@ export class HostedWorker {
     this.#jobs = call.jobs;
     for (const run of call.runs) {
       if (this.#runs.has(run.execution)) this.#uncommitted.add(run.execution);
-      this.#runs.hear(run);
+      this.#runs.applyReport(run);
     }
     const place = encodeLocation(this.place);
     // A request with a different `place` may predate the attempts.

@@ -111,7 +111,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
       storage,
       stored,
       resumed,
-      lookAtRoom: () => room.look(),
+      pollDiskSpace: () => room.poll(),
       leaseMs: timing.leaseMs,
       toLeader,
       toServer,

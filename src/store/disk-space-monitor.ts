@@ -20,14 +20,14 @@ export class DiskSpaceMonitor {
 
   constructor(options: DiskSpaceMonitorOptions) {
     this.#options = options;
-    this.look();
+    this.poll();
   }
 
   get shortage(): Shortage | null {
     return this.#shortage;
   }
 
-  look(): Shortage | null {
+  poll(): Shortage | null {
     if (this.#pollsToSkip > 0) this.#pollsToSkip -= 1;
     else if (!this.#isMeasuring) {
       this.#isMeasuring = true;
@@ -39,12 +39,12 @@ export class DiskSpaceMonitor {
   async #measure(): Promise<void> {
     const { disk, metrics } = this.#options;
     try {
-      const room = await disk.room();
-      metrics.gauge('carillon_disk_free_bytes', room.freeBytes);
-      if (room.sizeBytes !== undefined) metrics.gauge('carillon_disk_size_bytes', room.sizeBytes);
-      if (room.freeFiles !== undefined) metrics.gauge('carillon_disk_free_files', room.freeFiles);
-      this.#update(room);
-      if (shortageOf(room, this.#options.minFreeBytes + AMPLE_BYTES, null) === null) this.#pollsToSkip = SKIPPED_POLLS;
+      const space = await disk.room();
+      metrics.gauge('carillon_disk_free_bytes', space.freeBytes);
+      if (space.sizeBytes !== undefined) metrics.gauge('carillon_disk_size_bytes', space.sizeBytes);
+      if (space.freeFiles !== undefined) metrics.gauge('carillon_disk_free_files', space.freeFiles);
+      this.#update(space);
+      if (shortageOf(space, this.#options.minFreeBytes + AMPLE_BYTES, null) === null) this.#pollsToSkip = SKIPPED_POLLS;
     } catch {
       // Keep the last measurement. A failing disk stops the node on its next write.
     } finally {
@@ -52,14 +52,14 @@ export class DiskSpaceMonitor {
     }
   }
 
-  #update(room: DiskSpace): void {
+  #update(space: DiskSpace): void {
     const { disk, minFreeBytes, log } = this.#options;
     const last = this.#shortage;
-    this.#shortage = shortageOf(room, minFreeBytes, last);
+    this.#shortage = shortageOf(space, minFreeBytes, last);
     if (last?.isScarce === this.#shortage?.isScarce) return;
     const place = `on the disk of ${disk.label}`;
     if (this.#shortage === null) {
-      log.info(`there is enough space again ${place}: ${formatFreeSpace({ freeBytes: room.freeBytes })} are free`);
+      log.info(`there is enough space again ${place}: ${formatFreeSpace({ freeBytes: space.freeBytes })} are free`);
       return;
     }
     const free = `only ${formatFreeSpace(this.#shortage)} are free ${place}`;

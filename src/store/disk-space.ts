@@ -20,12 +20,12 @@ const HYSTERESIS_FACTOR = 1.25;
 const FILE_BYTES = 100 * 1024;
 
 /** Returns null if there is enough space. `last` is the previous result; a `minFreeBytes` of 0 disables the check. */
-export function shortageOf(room: DiskSpace, minFreeBytes: number, last: Shortage | null): Shortage | null {
-  const { freeFiles = Number.POSITIVE_INFINITY } = room;
-  const freeBytes = Math.min(room.freeBytes, freeFiles * FILE_BYTES);
+export function shortageOf(space: DiskSpace, minFreeBytes: number, last: Shortage | null): Shortage | null {
+  const { freeFiles = Number.POSITIVE_INFINITY } = space;
+  const freeBytes = Math.min(space.freeBytes, freeFiles * FILE_BYTES);
   if (!isBelow(freeBytes, minFreeBytes, last !== null)) return null;
   const isScarce = isBelow(freeBytes, minFreeBytes / 2, last?.isScarce === true);
-  return freeBytes < room.freeBytes ? { freeBytes, freeFiles, isScarce } : { freeBytes, isScarce };
+  return freeBytes < space.freeBytes ? { freeBytes, freeFiles, isScarce } : { freeBytes, isScarce };
 }
 
 function isBelow(freeBytes: number, thresholdBytes: number, wasBelow: boolean): boolean {

@@ -14,13 +14,13 @@ export class SystemDiskSpace {
     this.#directory = directory;
   }
 
-  async look(): Promise<DiskSpace> {
+  async measure(): Promise<DiskSpace> {
     const { bavail, blocks, bsize, files, ffree } = await statfs(this.#directory);
     this.#unitBytes ??= readUnitBytes(this.#directory);
     const unitBytes = (await this.#unitBytes) ?? bsize;
-    const room = { freeBytes: bavail * unitBytes, sizeBytes: blocks * unitBytes };
+    const space = { freeBytes: bavail * unitBytes, sizeBytes: blocks * unitBytes };
     // A file system that allocates inodes on demand reports a total of 0.
-    return files === 0 ? room : { ...room, freeFiles: ffree };
+    return files === 0 ? space : { ...space, freeFiles: ffree };
   }
 }
 
@@ -57,7 +57,7 @@ export class DataSize {
     this.#metrics = metrics;
   }
 
-  look(): void {
+  refresh(): void {
     if (performance.now() - this.#measuredMs < INTERVAL_MS) return;
     this.#measuredMs = performance.now();
     // Keep the last measurement. A failing disk stops the node on its next write.

@@ -142,7 +142,7 @@ class SystemDisk implements Disk {
 
   async room(): Promise<DiskSpace> {
     this.#path();
-    return this.#space.look();
+    return this.#space.measure();
   }
 
   async close(): Promise<void> {

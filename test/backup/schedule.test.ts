@@ -11,10 +11,10 @@ describe('backups on a schedule', () => {
   test('are made at once if there is none, and then at the times that count from midnight', async () => {
     const { clock, files, look } = setup(Date.UTC(2026, 0, 1, 11, 17, 5));
 
-    await look();
+    await poll();
     for (let minute = 0; minute < 13 * 60; minute += 1) {
       clock.advance(60_000);
-      await look();
+      await poll();
     }
 
     assert.deepEqual(
@@ -30,17 +30,17 @@ describe('backups on a schedule', () => {
 
   test('go on where the last leader stopped, and a follower makes none', async () => {
     const { clock, files, look, other } = setup(Date.UTC(2026, 0, 1, 6, 10));
-    await look();
+    await poll();
     const next = other();
     clock.advance(HOUR_MS);
 
-    await next.look();
+    await next.poll();
     next.lead();
-    await next.look();
+    await next.poll();
     assert.equal(files.size, 1);
 
     clock.advance(5 * HOUR_MS);
-    await next.look();
+    await next.poll();
     assert.equal(files.size, 2);
   });
 
@@ -48,7 +48,7 @@ describe('backups on a schedule', () => {
     const { clock, files, look, told, stall } = setup(Date.UTC(2026, 0, 5));
     stall();
 
-    const looked = look();
+    const looked = poll();
     await new Promise(setImmediate);
     clock.advance(6 * HOUR_MS);
     await looked;
@@ -61,20 +61,20 @@ describe('backups on a schedule', () => {
     const { clock, files, look, told, shown, hang } = setup(Date.UTC(2026, 0, 5));
     const answer = hang();
 
-    const looked = look();
+    const looked = poll();
     clock.advance(HOUR_MS);
-    await look();
+    await poll();
     assert.equal(shown('carillon_backup_late_seconds'), 3_600);
     clock.advance(5 * HOUR_MS);
     await looked;
     clock.advance(HOUR_MS);
-    await look();
+    await poll();
 
     assert.deepEqual(told, ['The backup of cluster dev to memory failed: it timed out after 6 hours']);
     assert.equal(answer.calls, 1);
     answer.give();
     await new Promise(setImmediate);
-    await look();
+    await poll();
     assert.equal(files.size, 1);
     assert.equal(shown('carillon_backup_late_seconds'), 0);
   });
@@ -83,13 +83,13 @@ describe('backups on a schedule', () => {
     const { clock, files, look, putJob } = setup(Date.UTC(2026, 0, 5), { keep: 1, hadJobs: false });
     files.set('carillon-dev-20260104T000000Z.jsonl.gz', 1);
 
-    await look();
+    await poll();
     clock.advance(12 * HOUR_MS);
-    await look();
+    await poll();
     assert.deepEqual([...files.keys()], ['carillon-dev-20260104T000000Z.jsonl.gz']);
 
     putJob();
-    await look();
+    await poll();
     assert.deepEqual([...files.keys()], ['carillon-dev-20260105T120000Z.jsonl.gz']);
   });
 
@@ -103,7 +103,7 @@ describe('backups on a schedule', () => {
     for (const name of others) files.set(name, 1);
 
     for (let round = 0; round < 5; round += 1) {
-      await look();
+      await poll();
       clock.advance(6 * HOUR_MS);
     }
 
@@ -116,24 +116,24 @@ describe('backups on a schedule', () => {
 
   test('that fail are tried again, told to people once, and shown as late', async () => {
     const { clock, files, look, told, shown, fail } = setup(Date.UTC(2026, 0, 5, 1));
-    await look();
+    await poll();
     fail(new Error('no space left'));
     clock.advance(6 * HOUR_MS);
 
     for (let minute = 0; minute < 60; minute += 1) {
-      await look();
+      await poll();
       clock.advance(60_000);
     }
 
     assert.deepEqual(told, ['The backup of cluster dev to memory failed: no space left']);
-    await look();
+    await poll();
     assert.equal(shown('carillon_backup_late_seconds'), 2 * 3_600);
     assert.equal(shown('carillon_backup_age_seconds'), 7 * 3_600);
     assert.equal(shown('carillon_backup_bytes'), 5);
 
     fail(null);
     clock.advance(5 * 60_000);
-    await look();
+    await poll();
     assert.equal(files.size, 2);
     assert.equal(shown('carillon_backup_late_seconds'), 0);
   });
@@ -178,12 +178,12 @@ function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
         isLeader: () => isLeader,
         hadJobs: () => hadJobs,
         metrics: { replace: (name, samples) => void metrics.set(name, samples) },
-        tellPeople: (text) => void told.push(text),
+        notify: (text) => void told.push(text),
       },
       new AbortController().signal,
     );
     return {
-      look: () => schedule.look(),
+      poll: () => schedule.poll(),
       lead: () => {
         isLeader = true;
       },

@@ -278,7 +278,7 @@ test('a full outbox refuses new work and takes it again after acknowledgements',
 
 test('a node whose disk is nearly full says so, gives back what waits, and starts nothing until there is room', async () => {
   let shortage: Shortage | null = null;
-  const world = await ExecutorWorld.welcomed({ slots: 1, lookAtRoom: () => shortage });
+  const world = await ExecutorWorld.welcomed({ slots: 1, pollDiskSpace: () => shortage });
   world.execute(world.item('runs'), world.item('waits'));
   world.advance(10);
 

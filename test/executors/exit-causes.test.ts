@@ -18,7 +18,7 @@ const world = new ShellWorld();
 function newHost(options: Pick<ShellHostOptions, 'send'> & Partial<ShellHostOptions>): ShellHost {
   return new ShellHost({
     launcher: new SpawnLauncher(),
-    room: new OutputBudget({ directory: '', minFreeBytes: 0 }),
+    budget: new OutputBudget({ directory: '', minFreeBytes: 0 }),
     lease: new NodeLease(),
     ...options,
   });

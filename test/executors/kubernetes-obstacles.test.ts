@@ -54,7 +54,7 @@ test('a pod that cannot begin on its machine fails once that has lasted too long
   const lookAt = (atMs: number, reason: string) => {
     nowMs = atMs;
     const pod: Pod = { metadata, status: { containerStatuses: [{ name: 'job', state: { waiting: { reason } } }] } };
-    return obstacles.look(job, [pod]);
+    return obstacles.check(job, [pod]);
   };
 
   await lookAt(0, 'ErrImagePull');

@@ -15,9 +15,9 @@ after(() => rmSync(folder, { recursive: true }));
 const END = { writtenBytes: 0, changes: [] };
 
 function setup(change: Partial<OutputBudgetOptions> = {}) {
-  const room = new OutputBudget({ directory: folder, minFreeBytes: 0, ...change });
+  const budget = new OutputBudget({ directory: folder, minFreeBytes: 0, ...change });
   const directory = mkdtempSync(join(folder, 'run-'));
-  return { room, directory, files: new OutputFiles(directory, 1_000, room) };
+  return { budget, directory, files: new OutputFiles(directory, 1_000, budget) };
 }
 
 function piece(from: number, text: string) {
@@ -30,10 +30,10 @@ async function textAt(files: OutputFiles, from: number): Promise<string | undefi
 }
 
 test('outputs that grow share a bound: what comes beyond it is missing, until another one has ended', async () => {
-  const { room, files, directory } = setup({ bytesMax: 10 });
-  const other = new OutputFiles(mkdtempSync(join(folder, 'run-')), 1_000, room);
+  const { budget, files, directory } = setup({ bytesMax: 10 });
+  const other = new OutputFiles(mkdtempSync(join(folder, 'run-')), 1_000, budget);
   other.write(piece(0, '0123456789'));
-  await until('it is written', async () => ((await room.isLeft()) ? undefined : true));
+  await until('it is written', async () => ((await budget.isLeft()) ? undefined : true));
 
   files.write(piece(0, 'lost'));
   await until('it is given up', async () => ((await textAt(files, 0)) === undefined ? true : undefined));
@@ -43,7 +43,7 @@ test('outputs that grow share a bound: what comes beyond it is missing, until an
 
   assert.equal(await textAt(files, 0), '4 kept');
   assert.deepEqual(readdirSync(directory), ['000000000000004', 'end']);
-  assert.equal(await room.isLeft(), true);
+  assert.equal(await budget.isLeft(), true);
 });
 
 test('the oldest files of an output make room for its next ones', async () => {
@@ -68,10 +68,10 @@ test('on a disk that is nearly full nothing is kept', async () => {
 });
 
 test('what the disk does not give back is missing, and what follows is read', async () => {
-  const { room, directory } = setup();
+  const { budget, directory } = setup();
   // A directory can be opened as a file can, and fails when it is read.
   mkdirSync(join(directory, '000000000000000'));
-  const output = new RunOutput({ outputBytesMax: 4, kept: { directory, bytesMax: 1_000 }, room });
+  const output = new RunOutput({ outputBytesMax: 4, kept: { directory, bytesMax: 1_000 }, budget });
   output.write(Buffer.from('01234567'));
 
   const part = await until('it is written', async () => {
@@ -83,8 +83,8 @@ test('what the disk does not give back is missing, and what follows is read', as
 });
 
 test('a file that fails when it is closed keeps no run from its end', async () => {
-  const { room, directory } = setup();
-  const output = new RunOutput({ outputBytesMax: 4, kept: { directory, bytesMax: 1_000 }, room });
+  const { budget, directory } = setup();
+  const output = new RunOutput({ outputBytesMax: 4, kept: { directory, bytesMax: 1_000 }, budget });
   output.write(Buffer.from('01234567'));
   const file = join(directory, '000000000000000');
   await until('it is written', async () => (existsSync(file) && statSync(file).size === 8 ? true : undefined));

@@ -9,7 +9,7 @@ test('a worker that another server has taken over is answered soon, as what it r
   const ending = runs.follow({ execution: 'e', graceMs: 1_000, outputBytesMax: 100, startedAtMs: 0, timeoutMs: null });
 
   assert.equal(runs.isTriedAgain, true);
-  runs.hear({ execution: 'e', output: '', progress: null, end: { result: null, error: null } });
+  runs.applyReport({ execution: 'e', output: '', progress: null, end: { result: null, error: null } });
   assert.equal((await ending).outcome, 'succeeded');
   assert.equal(runs.isTriedAgain, false);
 });

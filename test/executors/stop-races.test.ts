@@ -36,7 +36,7 @@ function finishedRun(command: string): Promise<FinishedRun> {
   return new Promise((resolve, reject) => {
     const ended = new Promise<Ending>((resolveEnding) => {
       const host: ShellHost = new ShellHost({
-        room: new OutputBudget({ directory: '', minFreeBytes: 0 }),
+        budget: new OutputBudget({ directory: '', minFreeBytes: 0 }),
         lease: new NodeLease(),
         send: (message) => message.type === 'ended' && resolveEnding(message.ending),
         launcher: {

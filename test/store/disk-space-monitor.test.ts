@@ -11,12 +11,12 @@ test('the free room is told as it was when it was asked for last; a disk that ha
   const metrics = { gauge: (name: string, value: number) => told.push([name, value]) };
   const room = new DiskSpaceMonitor({ disk, minFreeBytes: 0, metrics, log: silentLog });
 
-  room.look();
-  room.look();
+  room.poll();
+  room.poll();
   assert.equal(answers.length, 1);
   answers[0]?.({ freeBytes: 5_000, freeFiles: 70 });
   await new Promise(setImmediate);
-  room.look();
+  room.poll();
 
   assert.deepEqual(told, [
     ['carillon_disk_free_bytes', 5_000],
@@ -40,7 +40,7 @@ test('each change of a shortage is one line that names disk and room', async () 
   for (const free of [300, 90, 80, 40, 55, 70, 110, 130]) {
     await new Promise(setImmediate);
     freeBytes = free * mib;
-    room.look();
+    room.poll();
     await new Promise(setImmediate);
     seen.push(room.shortage?.isScarce ?? null);
   }

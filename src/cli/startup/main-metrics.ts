@@ -29,7 +29,7 @@ export class MainMetrics {
   /** Call once the node is running. Only servers pass `state`. */
   begin(node: RunningNode, state?: StateMetrics): void {
     this.#node = node;
-    this.#size.look();
+    this.#size.refresh();
     this.#state = state;
   }
 
@@ -44,7 +44,7 @@ export class MainMetrics {
 
   /** Returns the Prometheus text format. */
   async text(): Promise<string> {
-    this.#size.look();
+    this.#size.refresh();
     this.#node?.system.sample();
     reportLoopDelay(this.#metrics, 'main');
     // A state read error stops the node elsewhere; until then, keep the last values.

@@ -183,7 +183,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
         hadJobs: () => (reader.get<MetaRow>(keys.meta)?.namesIndex ?? 0) > 0,
         cluster: settings.cluster,
         clock: node.system.clock,
-        tellPeople: (text) => void sender.notify(text),
+        notify: (text) => void sender.notify(text),
       });
       return async () => {
         endBackups();

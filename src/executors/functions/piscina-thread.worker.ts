@@ -42,8 +42,8 @@ class ThreadSink {
     if (this.#text === '' && progress === null) return;
     this.messages += 1;
     this.progress = null;
-    const said = progress === null ? {} : { progress };
-    parentPort?.postMessage({ execution: this.#execution, text: this.take(), ...said } satisfies ThreadOutput);
+    const reported = progress === null ? {} : { progress };
+    parentPort?.postMessage({ execution: this.#execution, text: this.take(), ...reported } satisfies ThreadOutput);
   }
 
   take(): string {
@@ -70,7 +70,7 @@ class LazyAbort {
   }
 
   /** Aborts the signal if the host has requested a stop, and returns whether it has. */
-  look(): boolean {
+  poll(): boolean {
     if (!this.#isAborted && Atomics.load(this.#gauge, GAUGE.stop) === 1) {
       this.#isAborted = true;
       this.#controller?.abort();
@@ -121,7 +121,7 @@ export async function run(call: ThreadCall): Promise<ThreadResult> {
     Atomics.add(gauge, GAUGE.beats, 1);
     Atomics.store(gauge, GAUGE.memoryKib, memoryBytes() / 1_024);
     callSink.flush();
-    controller.look();
+    controller.poll();
   }, BEAT_MS);
   try {
     const outcome = await callFunction(call, controller, callSink);
@@ -145,7 +145,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       throw new Error(`function: module ${call.module} exports no function named ${call.exportName}`);
     }
     // The abort event fires only once, so the function would never see it.
-    if (abort.look()) return { isSuccess: false, result: null, reason: 'stopped before it began' };
+    if (abort.poll()) return { isSuccess: false, result: null, reason: 'stopped before it began' };
     const input: unknown = call.input === '' ? undefined : JSON.parse(call.input);
     const log = (...values: readonly unknown[]): void => callSink.write(`${format(...values)}\n`);
     const value: unknown = await target(input, {

@@ -12,7 +12,7 @@ export interface Host<Work> {
 /** Lifecycle hooks of a host whose work can outlive the node. */
 export interface DetachHooks<Work> {
   given(work: Work): void;
-  told(message: FromHost): void;
+  onSent(message: FromHost): void;
   /** The node has persisted these outcomes. */
   stored(executions: readonly string[]): void;
   /** The node has disconnected without sending `end`. */
@@ -36,7 +36,7 @@ export function openHost<Work>(
   closeInheritedFiles();
   let outgoing: FromHost[] = [];
   const host = open((message) => {
-    hooks?.told(message);
+    hooks?.onSent(message);
     outgoing.push(message);
     if (outgoing.length > 1) return;
     setImmediate(() => {

@@ -32,7 +32,7 @@ export class OutputBudget {
   async isLeft(): Promise<boolean> {
     if (this.#usedBytes >= this.#bytesMax) return false;
     if (this.#minFreeBytes === 0) return true;
-    this.#shortage = shortageOf(await this.#disk.look(), this.#minFreeBytes, this.#shortage);
+    this.#shortage = shortageOf(await this.#disk.measure(), this.#minFreeBytes, this.#shortage);
     return this.#shortage === null;
   }
 

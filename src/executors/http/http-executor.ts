@@ -180,13 +180,13 @@ class Exchange {
   #evaluate(status: number): void {
     const { codesExpected, bodyPattern } = this.#options;
     const retryInMs = retryOfResponse(status, this.#response?.headers ?? {});
-    const said = retryInMs === undefined ? {} : { retryInMs };
+    const extra = retryInMs === undefined ? {} : { retryInMs };
     if (codesExpected.size > 0 && !codesExpected.has(status))
-      return this.#end('failed', `status ${status}, expected ${[...codesExpected].join(' or ')}`, said);
+      return this.#end('failed', `status ${status}, expected ${[...codesExpected].join(' or ')}`, extra);
     if (bodyPattern !== null) {
       const match = matchesBody(bodyPattern, this.#bodyStart.text());
       if (match === 'too-slow') return this.#end('failed', 'expectBody takes too long');
-      if (!match) return this.#end('failed', 'body does not match expectBody', said);
+      if (!match) return this.#end('failed', 'body does not match expectBody', extra);
     }
     const { note, reason, result } = this.#result();
     if (note !== '') this.#write(`\n${note}`);
@@ -232,10 +232,10 @@ class Exchange {
     this.#end('failed', 'request failed');
   }
 
-  #end(outcome: Ending['outcome'], reason: string, said: Pick<Partial<Ending>, 'result' | 'retryInMs'> = {}): void {
+  #end(outcome: Ending['outcome'], reason: string, extra: Pick<Partial<Ending>, 'result' | 'retryInMs'> = {}): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#ended(endingOf(this.tail.end(), { outcome, reason, ...said }, this.#mask));
+    this.#ended(endingOf(this.tail.end(), { outcome, reason, ...extra }, this.#mask));
   }
 
   /** Includes only the origin, because the path and credentials may be secret. */

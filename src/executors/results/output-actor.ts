@@ -123,11 +123,11 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
       case 'find':
         return this.#search.find(message, (bytes) => reply({ type: 'output', bytes }));
       case 'from-server':
-        return this.#search.hear(message.server, message.message);
+        return this.#search.receive(message.server, message.message);
       case 'read':
         return this.#parts.ask(message.node, message.wanted, (part) => reply({ type: 'part', part }));
       case 'part':
-        return this.#parts.hear(message);
+        return this.#parts.receive(message);
       case 'turn':
         return message.run();
       default:
@@ -227,7 +227,7 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
   }
 
   #scan(range: ScanRange, then: (rows: readonly Row[]) => void): void {
-    this.#options.storage.scan(range, (error, rows) => this.#inTurn(error, () => then(rows)));
+    this.#options.storage.scan(range, (error, rows) => this.#runInActor(error, () => then(rows)));
   }
 
   #write(writes: readonly Write[], then: () => void): void {
@@ -237,14 +237,14 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
       then();
       this.#next();
     };
-    this.#options.storage.write(writes, (error) => this.#inTurn(error, written));
+    this.#options.storage.write(writes, (error) => this.#runInActor(error, written));
   }
 
   #after(delayMs: number, run: () => void): void {
     this.#context.after(delayMs, { type: 'turn', run });
   }
 
-  #inTurn(error: Error | null, then: () => void): void {
+  #runInActor(error: Error | null, then: () => void): void {
     const run = () => {
       // The supervisor stops the process: nothing may be acknowledged after a storage error.
       if (error !== null) throw error;

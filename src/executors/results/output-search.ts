@@ -49,7 +49,7 @@ export class OutputSearch {
     this.#search(question, this.#options.others(), done);
   }
 
-  hear(server: string, message: OutputPeerMessage): void {
+  receive(server: string, message: OutputPeerMessage): void {
     const { execution } = message;
     switch (message.type) {
       case 'output-wanted': {
@@ -135,7 +135,7 @@ export class PartRequests {
     toNode(node, { type: 'part-wanted', server, question, ...wanted });
   }
 
-  hear({ type: _type, question, isThere, ...part }: PartResponse): void {
+  receive({ type: _type, question, isThere, ...part }: PartResponse): void {
     this.#end(question, isThere ? part : null);
   }
 

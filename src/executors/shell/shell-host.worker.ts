@@ -21,6 +21,6 @@ const budget = new OutputBudget({ directory, minFreeBytes: Number(minFreeBytes) 
 const lease = new NodeLease();
 openHost(
   Number(niceness),
-  (send) => new ShellHost({ launcher, room: budget, lease, send }),
+  (send) => new ShellHost({ launcher, budget, lease, send }),
   (host) => (folder === '' ? null : new HostDetachment(host, { folder, lease, aloneMs: Number(aloneMs) })),
 );

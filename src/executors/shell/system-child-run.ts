@@ -19,7 +19,7 @@ import { discardOutput, makeService } from './system-services.ts';
 export interface ChildRunOptions extends ChildWork {
   readonly launcher: Launcher;
   readonly throttle: OutputThrottle;
-  readonly room: OutputBudget;
+  readonly budget: OutputBudget;
   readonly listProcesses: () => readonly ProcessInfo[];
   /** Whether listing all processes just for this run is cheap enough. */
   readonly mayScanNow: () => boolean;
@@ -226,7 +226,7 @@ export class ChildRun implements LaunchListener {
     const nowMs = performance.now();
     if (this.#report === null || nowMs < this.#reportFromMs) return;
     this.#reportFromMs = nowMs + REPORT_MS;
-    const progress = reportedProgress(this.#report.look() ?? {});
+    const progress = reportedProgress(this.#report.poll() ?? {});
     if (progress !== null) this.#setProgress(progress);
   }
 
@@ -339,7 +339,7 @@ export class ChildRun implements LaunchListener {
   }
 
   #reported(hasSucceeded: boolean): Partial<Ending> {
-    const { said: reported, note } = reportedEnd(this.#report?.take() ?? {}, hasSucceeded);
+    const { reported, note } = reportedEnd(this.#report?.take() ?? {}, hasSucceeded);
     if (note !== '') this.output.write(Buffer.from(note));
     return reported;
   }

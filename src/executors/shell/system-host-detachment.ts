@@ -58,7 +58,7 @@ export class HostDetachment implements DetachHooks<ChildWork> {
   }
 
   /** Observes every message that the host sends, whether or not a node is connected. */
-  told(message: FromHost): void {
+  onSent(message: FromHost): void {
     if (message.type === 'part') this.#node?.write(encodeLine(message));
     if (message.type !== 'ended') return;
     const { execution, ending } = message;

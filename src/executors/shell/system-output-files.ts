@@ -45,10 +45,10 @@ export class OutputFiles {
   /** Set after a disk error; later output is dropped. */
   #isBroken = false;
 
-  constructor(directory: string, bytesMax: number, room: OutputBudget) {
+  constructor(directory: string, bytesMax: number, budget: OutputBudget) {
     this.#directory = directory;
     this.#bytesMax = bytesMax;
-    this.#budget = room;
+    this.#budget = budget;
   }
 
   write(piece: Piece): void {
@@ -80,11 +80,11 @@ export class OutputFiles {
   async #write(): Promise<void> {
     try {
       while (this.#waiting.length > 0) {
-        const hasRoom = await this.#budget.isLeft();
+        const hasDiskSpace = await this.#budget.isLeft();
         const pieces = this.#nextPieces();
         const bytes = Buffer.concat(pieces.map((piece) => piece.bytes));
         // Without disk space the pieces are dropped, but later ones may be stored again.
-        if (hasRoom) await this.#append(pieces[0]?.from ?? 0, bytes);
+        if (hasDiskSpace) await this.#append(pieces[0]?.from ?? 0, bytes);
         // Removed only now so that readers can find them during the write.
         this.#waiting.splice(0, pieces.length);
         this.#waitingBytes -= bytes.length + PIECE_BYTES * pieces.length;

@@ -16,7 +16,7 @@ export class ReportFile {
   #stamp = '';
 
   /** Returns null if the file has not changed since the last call. */
-  look(): Report | null {
+  poll(): Report | null {
     const stamp = this.#stampNow();
     if (stamp === this.#stamp) return null;
     this.#stamp = stamp;

@@ -14,7 +14,7 @@ export interface RunOutputOptions {
   readonly outputBytesMax: number;
   readonly kept: KeptOutput | null;
   /** The disk budget shared by all runs. */
-  readonly room: OutputBudget;
+  readonly budget: OutputBudget;
   /** Redacts secrets before anything is kept. */
   readonly mask?: Mask;
 }
@@ -33,11 +33,11 @@ export class RunOutput {
   readonly #mask: Mask | undefined;
   readonly #masking = new Map<StreamName, MaskStream | undefined>();
 
-  constructor({ outputBytesMax, kept, room, mask }: RunOutputOptions) {
+  constructor({ outputBytesMax, kept, budget, mask }: RunOutputOptions) {
     this.#mask = mask;
     this.tail = new Tail(outputBytesMax);
     this.#keptBytesMax = kept?.bytesMax ?? outputBytesMax;
-    this.#files = kept === null ? null : new OutputFiles(kept.directory, kept.bytesMax, room);
+    this.#files = kept === null ? null : new OutputFiles(kept.directory, kept.bytesMax, budget);
   }
 
   get progress(): WorkProgress | null {

@@ -13,7 +13,7 @@ import { Services } from './system-services.ts';
 
 export interface ShellHostOptions {
   readonly launcher: Launcher;
-  readonly room: OutputBudget;
+  readonly budget: OutputBudget;
   readonly lease: NodeLease;
   readonly send: (message: FromHost) => void;
   /** Returns the OOM kill count. Default: read from the kernel. */
@@ -67,7 +67,7 @@ export class ShellHost {
       ...message.work,
       launcher: this.#options.launcher,
       throttle: this.#throttle,
-      room: this.#options.room,
+      budget: this.#options.budget,
       listProcesses: () => this.#listProcesses(),
       killsBefore: this.#killsBefore(),
       kernelKills: this.#kernelKills,

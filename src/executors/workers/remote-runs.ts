@@ -101,7 +101,7 @@ export class RemoteRuns implements Executor {
   }
 
   /** Applies the worker's report about one attempt. */
-  hear({ execution, output, progress, end }: WorkerRun): void {
+  applyReport({ execution, output, progress, end }: WorkerRun): void {
     const run = this.#runs.get(execution);
     if (run === undefined) return;
     if (output !== '') run.tail.write(Buffer.from(output));

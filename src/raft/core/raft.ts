@@ -104,15 +104,15 @@ export class Raft {
   }
 
   /** Returns the pending work. Each item is returned once, so the caller must carry out all of it. */
-  ready(room: ReadyCapacity): Ready {
+  ready(capacity: ReadyCapacity): Ready {
     const { state } = this;
     startReadRound(state);
     // Notify followers only after applying locally: local clients are answered first, and the next append may carry the
     // commit index.
     if (state.log.applied === state.log.committed)
       broadcastCommit(state, Math.min(state.awaitedIndex, state.log.committed));
-    const append = room.append ? takeAppend(state) : null;
-    const committed = takeCommitted(state, room);
+    const append = capacity.append ? takeAppend(state) : null;
+    const committed = takeCommitted(state, capacity);
     const { messages, reads, snapshots, readResults, rollback, hasHealed } = state;
     if (messages.length > 0) state.messages = [];
     if (reads.length > 0) state.reads = [];

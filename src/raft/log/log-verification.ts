@@ -21,7 +21,7 @@ export class LogVerifier {
   /** Keys of the records that are not part of the verified log. */
   readonly unverified: string[] = [];
   /** The first problem found below the durable point, or null. */
-  fault: string | null;
+  problem: string | null;
   /** The chain hash at the state's applied index, if any intact record contains that entry. */
   stateChain: number | null = null;
   readonly isHeadLost: boolean;
@@ -34,7 +34,7 @@ export class LogVerifier {
     this.#state = state;
     this.head = head ?? EMPTY_HEAD;
     this.isHeadLost = head === null;
-    this.fault = head === null ? 'its head is lost' : null;
+    this.problem = head === null ? 'its head is lost' : null;
     this.entries = new StableEntries(this.head.base, cacheBytesMax);
     this.configurations = [this.head.configuration];
   }
@@ -43,9 +43,9 @@ export class LogVerifier {
     const first = Number(key.slice(RECORD_PREFIX.length));
     const block = decodeBlock(this.#cluster, value);
     if (block !== undefined) this.#findStateChain(block);
-    if (this.fault === null && first > this.head.base.index && first <= this.head.durable.index) {
-      this.fault = this.#problemOf(first, block, value.length);
-      if (this.fault === null && block !== undefined) {
+    if (this.problem === null && first > this.head.base.index && first <= this.head.durable.index) {
+      this.problem = this.#problemOf(first, block, value.length);
+      if (this.problem === null && block !== undefined) {
         this.#accept(first, block);
         return;
       }
@@ -55,16 +55,16 @@ export class LogVerifier {
 
   /** Call after the last record. */
   finish(): void {
-    if (this.fault !== null) return;
+    if (this.problem !== null) return;
     const { durable } = this.head;
     const { lastIndex } = this.entries;
     if (lastIndex < durable.index) {
-      this.fault = `entry ${lastIndex + 1} is missing`;
+      this.problem = `entry ${lastIndex + 1} is missing`;
     } else if (
       this.entries.term(durable.index) !== durable.term ||
       this.entries.chain(durable.index) !== durable.chain
     ) {
-      this.fault = `entry ${durable.index} is not the one that was written`;
+      this.problem = `entry ${durable.index} is not the one that was written`;
     }
   }
 
@@ -118,16 +118,16 @@ export interface LogAssessment {
  */
 export function assessLog(reader: LogVerifier, { state, note, lostEnd, configurations }: LogEvidence): LogAssessment {
   const { base, durable } = reader.head;
-  const fault = reader.fault ?? lostEnd;
+  const problem = reader.problem ?? lostEnd;
   const isAnnounced = note?.point.index === state.index && note.point.term === state.term;
   const isOnLog = reader.entries.has(state.index) && reader.entries.term(state.index) === state.term;
   const isVerified = isOnLog && !reader.isHeadLost;
   // If the state is behind the log's base, it needs a snapshot but the log is fine.
-  if (fault === null && (isOnLog || state.index < base.index)) return { wound: null, reset: null };
+  if (problem === null && (isOnLog || state.index < base.index)) return { wound: null, reset: null };
   // The state contains everything that was acknowledged.
-  const isAhead = state.index >= base.index && (fault === null || (lostEnd === null && state.index > durable.index));
+  const isAhead = state.index >= base.index && (problem === null || (lostEnd === null && state.index > durable.index));
   if (note !== undefined && isAnnounced && isAhead && !reader.isHeadLost) return { wound: null, reset: note };
-  const found = fault ?? mismatchText(reader, state);
+  const found = problem ?? mismatchText(reader, state);
   if (isVerified) {
     return {
       wound: lossText(found, `entries ${base.index + 1} to ${reader.entries.lastIndex} are kept`),

@@ -28,8 +28,8 @@ export function labelsOf(
   environment: Readonly<Record<string, string | undefined>>,
 ): ContainerLabels {
   const ofTarget = { 'carillon.target': execution.slice(0, -`-${task.attempt}`.length) };
-  const { node, life } = nodeLabels(environment);
-  return { ofTarget, all: { ...ofTarget, ...ofExecution(execution), ...node, ...life, 'carillon.job': task.job } };
+  const { node, boot } = nodeLabels(environment);
+  return { ofTarget, all: { ...ofTarget, ...ofExecution(execution), ...node, ...boot, 'carillon.job': task.job } };
 }
 
 export function ofExecution(execution: string): Labels {
@@ -38,10 +38,10 @@ export function ofExecution(execution: string): Labels {
 
 export function nodeLabels(environment: Readonly<Record<string, string | undefined>>): {
   readonly node: Labels;
-  readonly life: Labels;
+  readonly boot: Labels;
 } {
   return {
     node: { [NODE_LABEL]: environment[OWNER_VARIABLE] ?? '' },
-    life: { [BOOT_LABEL]: environment[BOOT_VARIABLE] ?? '' },
+    boot: { [BOOT_LABEL]: environment[BOOT_VARIABLE] ?? '' },
   };
 }

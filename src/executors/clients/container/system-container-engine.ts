@@ -236,8 +236,8 @@ export async function copyOutput(stream: AsyncIterable<Buffer>, write: (text: st
 export function containerRemoval(
   environment: Readonly<Record<string, string | undefined>>,
 ): Required<Pick<RemoteWorkOptions, 'remove' | 'removeOld'>> {
-  const { node, life } = nodeLabels(environment);
-  const isOld = (labels: Readonly<Record<string, string>>): boolean => labels[BOOT_LABEL] !== life[BOOT_LABEL];
+  const { node, boot } = nodeLabels(environment);
+  const isOld = (labels: Readonly<Record<string, string>>): boolean => labels[BOOT_LABEL] !== boot[BOOT_LABEL];
   return {
     remove: async ({ execution }) =>
       ContainerEngine.find(environment).removeAll({ ...ofExecution(execution), ...node }),

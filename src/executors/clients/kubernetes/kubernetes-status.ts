@@ -94,7 +94,7 @@ function failureOf({ message = 'the Job has failed' }: Condition, pods: readonly
 function podFailure(pod: Pod): JobEnd | undefined {
   const { reason = '', message = '', initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
   const failed = [...initContainerStatuses, ...containerStatuses].find(({ state }) => state?.terminated?.exitCode);
-  const { exitCode = null, reason: why = '', message: said } = failed?.state?.terminated ?? {};
+  const { exitCode = null, reason: why = '', message: detail } = failed?.state?.terminated ?? {};
   const disruption = conditionOf(pod, 'DisruptionTarget');
   const location = { pod: pod.metadata.name, ...(failed === undefined ? {} : { container: failed.name }) };
   const end = (summary: string): JobEnd => ({ outcome: 'failed', reason: summary, exitCode, ...location });
@@ -102,7 +102,7 @@ function podFailure(pod: Pod): JobEnd | undefined {
   if (reason !== '') return end(formatReason(reason, message));
   if (disruption !== undefined) return end(formatReason(disruption.reason, disruption.message));
   if (exitCode === null) return undefined;
-  return end(EXIT_REASONS.has(why) ? `exit status ${exitCode}` : formatReason(why, said));
+  return end(EXIT_REASONS.has(why) ? `exit status ${exitCode}` : formatReason(why, detail));
 }
 
 export interface Obstacle {

@@ -54,7 +54,7 @@ export async function follow(
   const watches = Promise.all([jobs.follow(over.signal), pods.follow(over.signal)]);
   try {
     for (;;) {
-      await Promise.race([changes.rung(POLL_MS), watches]);
+      await Promise.race([changes.wait(POLL_MS), watches]);
       if (signal.aborted && obstacles.last !== '') throw new AttemptFailure(obstacles.last, '', null, 'held');
       const job = jobs.all.at(-1);
       const hasEnded = endOf(job, pods.all, jobs.isGone) !== undefined;
@@ -63,7 +63,7 @@ export async function follow(
       const reads = logs.read(pods.all, job === undefined ? '' : mainContainerOf(job));
       const end = endOf(job, pods.all, jobs.isGone);
       if (end === undefined) {
-        await obstacles.look(job, pods.all);
+        await obstacles.check(job, pods.all);
         continue;
       }
       if (!(await isDoneWithin(limits.logEndMs, signal, reads)))
@@ -130,7 +130,7 @@ class ChangeSignal {
   };
 
   /** Resolves on the next notification, or after `ms`. */
-  async rung(ms: number): Promise<void> {
+  async wait(ms: number): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
       this.#wake = resolve;

@@ -43,7 +43,7 @@ export class Obstacles {
   }
 
   /** Call periodically. Throws an `AttemptFailure` if the work will not start. */
-  async look(job: Job | undefined, pods: readonly Pod[]): Promise<void> {
+  async check(job: Job | undefined, pods: readonly Pod[]): Promise<void> {
     const obstacle = obstacleOf(job, pods);
     const text = obstacle?.text ?? (await this.#warningOf(job, pods));
     const nowMs = performance.now();
