@@ -6,7 +6,6 @@ import { Ring } from './ring.ts';
 
 export type AskFailureCode = Extract<AskOutcome<never>, { readonly type: 'failed' }>['code'];
 
-/** The pending asks to one target (a local actor or a thread link), by ID. */
 export type AskGroup = Map<number, PendingAsk>;
 
 type Done = (outcome: AskOutcome<never>) => void;

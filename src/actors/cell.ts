@@ -18,7 +18,6 @@ export interface CellHost extends ActorServices {
   stopProcess(error: unknown, address: string): void;
 }
 
-/** A mailbox item: the message, its ask if any, and its arrival time. */
 interface Envelope {
   readonly message: unknown;
   readonly ask: PendingAsk | undefined;

@@ -1,7 +1,6 @@
 /** Must be a power of two. */
 const INITIAL_CAPACITY = 16;
 
-/** A FIFO queue on a growing ring buffer. Its owner must limit its size. */
 export class Ring<Item> {
   #items: (Item | undefined)[] = new Array<Item | undefined>(INITIAL_CAPACITY);
   #head = 0;

@@ -145,7 +145,6 @@ export class ActorSystem {
     if (this.#runnable.size > 0 || this.#turnEnds.size > 0 || this.asks.settledCount > 0) this.#wake();
   };
 
-  /** Runs the cells round-robin, one burst each. */
   #deliver(): void {
     this.#turnNowMs = this.clock.monotonic();
     const endMs = this.#turnNowMs + TURN_MS;

@@ -82,7 +82,6 @@ export class ThreadLink {
     this.#port.on('message', (batch) => this.receive(batch));
   }
 
-  /** Also used to drain the port of a dead thread. */
   receive({ messages, takenCount }: LinkBatch): void {
     if (this.#endReason !== null) return;
     this.#credit += takenCount;

@@ -2,7 +2,6 @@
 import { parseInstant, writeInstant } from '../jobs/schedule/time/instant.ts';
 
 export interface BackupStore {
-  /** The location for messages, without credentials. */
   readonly place: string;
   list(prefix: string): Promise<readonly StoredFile[]>;
   /** Stores a file, which becomes visible only once it is complete. Returns its size. */

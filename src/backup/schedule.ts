@@ -63,7 +63,6 @@ export function startBackupSchedule(options: ScheduleOptions): () => void {
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
   readonly #signal: AbortSignal;
-  /** Undefined until this leader has listed the store. */
   #newest: Newest | undefined;
   /** When the next missing backup is or was due; null if not computed. */
   #dueMs: number | null = null;

@@ -46,8 +46,7 @@ export async function requestS3(account: S3Account, request: S3Request): Promise
     });
     if (reply !== undefined) {
       const { status, body } = reply;
-      // S3 can report a failed write in the body of a 200 response. A GET's body may contain anything, so it is not
-      // checked.
+      // S3 can report a failed write in the body of a 200. A GET's body may contain anything, so it is not checked.
       const isDone = status < 300 && (request.method === 'GET' || !body.includes('<Error>'));
       if (isDone) return reply;
       const isTransient =

@@ -137,8 +137,7 @@ function parseS3Location(
   } = environment;
   const region = AWS_REGION || AWS_DEFAULT_REGION || 'us-east-1';
   const endpoint = (AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL || '').replace(/\/+$/, '');
-  // Use path-style URLs for bucket names with a dot, which Amazon's certificates do not cover, and for custom
-  // endpoints.
+  // Use path-style URLs for custom endpoints and for dotted bucket names, which Amazon's certificates do not cover.
   const ownHost = bucket.includes('.') ? '' : `${bucket}.`;
   const amazon = `https://${ownHost}s3.${region}.amazonaws.com${ownHost === '' ? `/${bucket}` : ''}`;
   const account = {

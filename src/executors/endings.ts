@@ -20,7 +20,6 @@ export function timeLimitStop(timeoutMs: number): Stop {
   return { outcome: 'timed-out', reason: `time limit of ${timeoutMs} ms` };
 }
 
-/** Adds to a timeout the reason why the work never started. */
 export function blockedStop(stop: Stop, reason: string): Stop {
   return { ...stop, reason: `${stop.reason}: ${reason}` };
 }

@@ -14,7 +14,6 @@ import type { RunState } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import type { StreamChange } from './streams.ts';
 
-/** A run that triggered this one, or that this one waited for. */
 export interface ParentRun {
   readonly job: string;
   readonly run: string;

@@ -17,7 +17,6 @@ const LEAVE_RESEND_MS = 200;
 const LEAVE_TIMEOUT_MS = 1_500;
 
 export interface Load {
-  /** Number of running and waiting executions. */
   readonly held: number;
   readonly outbox: number;
   /** True if a running attempt would be retried elsewhere should this node become unreachable. */
@@ -27,7 +26,6 @@ export interface Load {
 export class Membership {
   readonly #options: ExecutorActorOptions;
   readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
-  /** True if there are no attempts and nothing is left to deliver. */
   readonly #isIdle: () => boolean;
   readonly #lease: SessionLease;
   readonly #sleep = new SuspendDetector();

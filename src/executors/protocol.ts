@@ -87,7 +87,6 @@ export interface NodeFacts {
 export interface NodeState {
   /** The node starts no more attempts during this boot. */
   readonly isDraining: boolean;
-  /** Set when disk space is low. */
   readonly shortage?: Shortage;
   /** The node's monotonic clock. Opaque to the leader, which echoes it back. */
   readonly sentAtMs: number;

@@ -17,7 +17,6 @@ export interface LiveOutput {
 interface Waiting {
   readonly wanted: OutputRange;
   readonly output: LiveOutput;
-  /** Progress at the time of the request. */
   readonly progress: WorkProgress | null;
   readonly progressFromMs: number;
   readonly untilMs: number;

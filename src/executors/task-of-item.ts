@@ -9,7 +9,6 @@ import type { ExecuteItem } from './protocol.ts';
 export const OUTPUT_BYTES_MAX = 256_000;
 
 export interface TaskOptions {
-  /** Decrypts the secrets that jobs refer to. Without it, none can be decrypted. */
   readonly secretBox?: SecretOpener;
   /** Pass a trace context to attempts. Default: false. */
   readonly isTraced?: boolean;

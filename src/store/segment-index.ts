@@ -11,7 +11,6 @@ export interface RowLocation {
 
 export class SegmentIndex {
   readonly #locations = new Map<string, RowLocation>();
-  /** The number of live rows in each segment. */
   readonly #rows = new Map<number, number>();
   #liveBytes = 0;
 
@@ -36,7 +35,6 @@ export class SegmentIndex {
     return [...this.#locations].filter(([, location]) => location.segment === segment);
   }
 
-  /** Applies a durable record that begins at offset `start` in its segment. */
   apply(segment: number, start: number, operations: readonly SegmentOperation[]): void {
     let end = start + RECORD_HEADER_BYTES;
     for (const operation of operations) {

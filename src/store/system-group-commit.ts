@@ -52,7 +52,6 @@ export abstract class GroupCommit {
     return new CodedError('stopped', `${what} ${this.label} is closed`);
   }
 
-  /** Records a failure and returns the first one recorded. */
   protected fail(action: 'read' | 'write', cause: unknown): CodedError {
     const message = `cannot ${action} ${this.label}: ${messageOf(cause)}`;
     this.#failure ??= new CodedError('storage-failed', message, { cause });

@@ -50,8 +50,7 @@ async function readSegments(directory: string, replay: SegmentReplay): Promise<M
     const path = segmentPath(directory, number);
     const bytes = await readFile(path);
     const header = decodeSegmentHeader(bytes);
-    // A corrupt header is harmless, since records have their own checksums. A valid header that does not match is an
-    // error.
+    // A corrupt header is harmless, since records have their own checksums. A valid but mismatched one is an error.
     if (header !== undefined && header.version !== SEGMENT_VERSION) {
       throw new CodedError('newer-directory', `${path} was written by a newer build; use that one`);
     }
@@ -202,6 +201,5 @@ class SystemJournal extends GroupCommit implements Journal {
   }
 }
 
-/** Journals that are open in this thread. */
 const OPEN = new Set<string>();
 const SEGMENT_BYTES = 16 * 1024 * 1024;

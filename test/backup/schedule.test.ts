@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000;
 
 describe('backups on a schedule', () => {
   test('are made at once if there is none, and then at the times that count from midnight', async () => {
-    const { clock, files, look } = setup(Date.UTC(2026, 0, 1, 11, 17, 5));
+    const { clock, files, poll } = setup(Date.UTC(2026, 0, 1, 11, 17, 5));
 
     await poll();
     for (let minute = 0; minute < 13 * 60; minute += 1) {
@@ -29,7 +29,7 @@ describe('backups on a schedule', () => {
   });
 
   test('go on where the last leader stopped, and a follower makes none', async () => {
-    const { clock, files, look, other } = setup(Date.UTC(2026, 0, 1, 6, 10));
+    const { clock, files, poll, other } = setup(Date.UTC(2026, 0, 1, 6, 10));
     await poll();
     const next = other();
     clock.advance(HOUR_MS);
@@ -45,7 +45,7 @@ describe('backups on a schedule', () => {
   });
 
   test('are given up if their place takes hours for them', async () => {
-    const { clock, files, look, told, stall } = setup(Date.UTC(2026, 0, 5));
+    const { clock, files, poll, told, stall } = setup(Date.UTC(2026, 0, 5));
     stall();
 
     const looked = poll();
@@ -58,7 +58,7 @@ describe('backups on a schedule', () => {
   });
 
   test('whose place does not even answer are shown as late and told to people, and asked for once at a time', async () => {
-    const { clock, files, look, told, shown, hang } = setup(Date.UTC(2026, 0, 5));
+    const { clock, files, poll, told, shown, hang } = setup(Date.UTC(2026, 0, 5));
     const answer = hang();
 
     const looked = poll();
@@ -80,7 +80,7 @@ describe('backups on a schedule', () => {
   });
 
   test('of a new cluster begin with its first job, so that those of the cluster before are there to be restored', async () => {
-    const { clock, files, look, putJob } = setup(Date.UTC(2026, 0, 5), { keep: 1, hadJobs: false });
+    const { clock, files, poll, putJob } = setup(Date.UTC(2026, 0, 5), { keep: 1, hadJobs: false });
     files.set('carillon-dev-20260104T000000Z.jsonl.gz', 1);
 
     await poll();
@@ -94,7 +94,7 @@ describe('backups on a schedule', () => {
   });
 
   test('are kept as many as asked for, and nothing else in their place is touched', async () => {
-    const { clock, files, look } = setup(Date.UTC(2026, 0, 5), { keep: 2 });
+    const { clock, files, poll } = setup(Date.UTC(2026, 0, 5), { keep: 2 });
     const others = [
       'carillon-dev-2-20260101T000000Z.jsonl.gz',
       'carillon-dev-notes.txt',
@@ -115,7 +115,7 @@ describe('backups on a schedule', () => {
   });
 
   test('that fail are tried again, told to people once, and shown as late', async () => {
-    const { clock, files, look, told, shown, fail } = setup(Date.UTC(2026, 0, 5, 1));
+    const { clock, files, poll, told, shown, fail } = setup(Date.UTC(2026, 0, 5, 1));
     await poll();
     fail(new Error('no space left'));
     clock.advance(6 * HOUR_MS);

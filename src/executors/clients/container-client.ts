@@ -72,7 +72,6 @@ async function failureOf(engine: ContainerEngine, id: string, exitCode: number):
   return new AttemptFailure(isMemory ? 'memory limit' : `exit status ${exitCode}`, '', exitCode);
 }
 
-/** Resolves once attached. `end` resolves when the output ends. */
 async function attach(
   engine: ContainerEngine,
   id: string,

@@ -12,7 +12,6 @@ export interface Storing {
   readonly subject: string;
   /** Per response, in ms. */
   readonly timeout: number;
-  /** Sends the message with these headers and returns the response. */
   readonly send: (headers: Readonly<Record<string, string>>) => Promise<Msg>;
 }
 

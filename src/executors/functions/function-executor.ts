@@ -33,7 +33,6 @@ const RESIDENT_BYTES_MAX = 768 * 1024 * 1024;
 /** The host enforces its own limit. The node kills it only at this multiple. */
 const REPLACE_FACTOR = 1.5;
 
-/** Calls JavaScript functions on the threads of a dedicated run host. */
 export class FunctionExecutor extends RunHost<FunctionCall> {
   constructor(options: FunctionExecutorOptions) {
     const directory = options.directory === '' ? '' : resolve(options.directory);

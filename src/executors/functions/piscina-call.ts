@@ -59,7 +59,6 @@ export class RunningCall {
     return performance.now() - this.#lastBeatAtMs;
   }
 
-  /** Marks the call as submitted to the pool and starts its timeout. */
   start(): void {
     this.startedAtMs = performance.now();
     const { timeoutMs, graceMs, begunAtMs } = this.call;

@@ -15,7 +15,6 @@ export interface ChildWork {
   readonly outputBytesMax: number;
   /** The attempt is retried elsewhere if its node is lost. */
   readonly isTriedAgain: boolean;
-  /** Terminate background processes when the attempt ends. */
   readonly endsBackground: boolean;
   /** It continues after its first process has exited, until no process holds its output open. */
   readonly waitsForOutput: boolean;
@@ -27,7 +26,6 @@ export interface ChildWork {
   readonly command: ChildCommand;
 }
 
-/** Where output is stored when the job keeps more than the tail or splits its streams. */
 export interface KeptOutput {
   readonly directory: string;
   readonly bytesMax: number;
@@ -128,7 +126,6 @@ export const MEMORY_EXIT_CODE = 77;
 export interface ChildCommand extends ShellOptions {
   /** Time between TERM and KILL whenever it is terminated early. */
   readonly graceMs: number;
-  /** Give stdout and stderr separate pipes. */
   readonly isSplit: boolean;
 }
 

@@ -9,17 +9,13 @@ export interface Host<Work> {
   readonly runCount: number;
 }
 
-/** Lifecycle hooks of a host whose work can outlive the node. */
 export interface DetachHooks<Work> {
   given(work: Work): void;
   onSent(message: FromHost): void;
-  /** The node has persisted these outcomes. */
   stored(executions: readonly string[]): void;
   /** The node has disconnected without sending `end`. */
   left(): void;
-  /** The host has received SIGTERM. */
   terminated(): void;
-  /** Terminates running work, then exits. */
   end(): void;
 }
 

@@ -11,7 +11,6 @@ export interface Pipe {
 }
 
 const PREFIX = 'carillon-pipes-';
-/** Matches how /proc shows a pipe created here. */
 const OWN_PIPE = new RegExp(`/${PREFIX}[^/]+/output-[0-9]+ \\(deleted\\)$`);
 /** The /proc names of pipes that other processes created and this one is reading. */
 const foreignPipes = new Set<string>();

@@ -50,7 +50,6 @@ export function membersOf(leader: number, processes: readonly ProcessInfo[]): re
   return [...members.values()].filter((process) => !process.isZombie);
 }
 
-/** Whether this node's `execution` started the process, directly or indirectly. */
 export function isStartedBy(process: ProcessInfo, execution: string, nodePid: string): boolean {
   return executionOf(process, nodePid) === execution;
 }

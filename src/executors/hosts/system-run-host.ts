@@ -25,7 +25,6 @@ export interface UserWorkOptions {
 }
 
 export interface RunHostOptions<Work> {
-  /** Name for log messages, such as `shell host`. */
   readonly name: string;
   readonly entry: URL;
   /** Arguments for the entry module. The first is the niceness. */

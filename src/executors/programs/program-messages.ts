@@ -32,7 +32,6 @@ interface Message {
 export class ProgramMessages {
   readonly #write: (bytes: Uint8Array) => void;
   readonly #onProgress: (progress: WorkProgress) => void;
-  /** The buffered start of a line that may be a message. */
   #buffered: Uint8Array[] = [];
   #bufferedBytes = 0;
   #isMidLine = false;

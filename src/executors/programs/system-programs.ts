@@ -67,9 +67,7 @@ function readProgram(directory: string, name: string): Program | string {
   }
 }
 
-/** A custom executor: a program installed on this node. */
 export interface Program extends ProgramManifest {
-  /** The manifest's directory, in which the program runs. */
   readonly directory: string;
 }
 

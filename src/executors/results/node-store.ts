@@ -11,7 +11,6 @@ import { CodedError } from '../../base/errors.ts';
 import { endOfPrefix, type PutWrite, type Row, type Storage } from '../../store/storage.ts';
 import type { ExecuteItem, Finish } from '../protocol.ts';
 
-/** Records that this node started an attempt. */
 export interface StartRecord {
   readonly execution: string;
   readonly fence: number;
@@ -23,7 +22,6 @@ export interface StartRecord {
   readonly item?: ExecuteItem;
 }
 
-/** The state left by an earlier boot. */
 export interface NodeStoreState {
   /** Attempts without a result. Their processes are gone, so they are lost. */
   readonly marks: readonly StartRecord[];

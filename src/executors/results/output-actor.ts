@@ -95,7 +95,6 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
   /** Tails that are not durable yet, by execution. The first ones may be in the batch being written. */
   readonly #pending = new Map<string, Pending>();
   #pendingBytes = 0;
-  /** Jobs to trim, with the number of bytes that each may keep. */
   readonly #trims = new Map<string, number>();
   #isBusy = false;
   readonly #search: OutputSearch;

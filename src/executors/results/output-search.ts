@@ -15,7 +15,6 @@ export interface OutputRequest {
   readonly execution: string;
   /** How long to wait for the tail to arrive from its node. */
   readonly waitMs: number;
-  /** Overall timeout. */
   readonly forMs: number;
 }
 

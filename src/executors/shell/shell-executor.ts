@@ -33,7 +33,6 @@ export interface ShellExecutorOptions extends UserWorkOptions {
 export class ShellExecutor extends RunHost<ChildWork> {
   readonly #hostsFolder: string;
   readonly #log: Log;
-  /** Hosts left by earlier boots of this node. They take no new work. */
   #detachedHosts: readonly DetachedHost[] = [];
   readonly #kept: KeptOutputs | null;
 

@@ -76,7 +76,6 @@ export class ChildRun implements LaunchListener {
   #survivors: readonly ProcessInfo[] = [];
   #exit: Exit | null = null;
   #late: LateOutput | null = null;
-  /** Names of the processes left running. */
   #leftRunning = '';
   /** The run ends as soon as the output that is already in its pipes has been read. */
   #isDraining = false;

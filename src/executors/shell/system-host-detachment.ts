@@ -31,7 +31,6 @@ export class HostDetachment implements DetachHooks<ChildWork> {
   readonly #options: HostDetachmentOptions;
   readonly #runs = new RetainedRuns<DetachedRun>();
   readonly #server = createServer((socket) => this.#onConnection(socket));
-  /** The connection to the restarted node. */
   #node: Socket | null = null;
   #aloneTimer: NodeJS.Timeout | undefined;
   #isListening = false;

@@ -36,7 +36,6 @@ export async function connectTo(folder: string, name: string): Promise<Socket | 
   return isConnected ? socket : null;
 }
 
-/** Reads messages from a socket, and destroys it on malformed input. */
 export function readMessages<Message extends FromDetachedHost | ToDetachedHost>(
   socket: Socket,
   onMessage: (message: Message) => void,

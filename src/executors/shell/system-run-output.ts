@@ -72,7 +72,6 @@ export class RunOutput {
     return { from: start, bytes, writtenBytes, ...(streams.length === 0 ? {} : { streams }) };
   }
 
-  /** Flushes buffered bytes at the end of the output. */
   end(): Tail {
     for (const [stream, masking] of this.#masking) if (masking !== undefined) this.#take(masking.end(), stream);
     this.#masking.clear();

@@ -67,7 +67,6 @@ export class Starter {
     this.#order(this.#lastRun, run.text, run.command.words.length, run.variables);
   }
 
-  /** Stops the starter and its children. */
   close(): void {
     this.#process.stdin?.end();
   }

@@ -60,7 +60,6 @@ export class RaftDriver {
     });
   }
 
-  /** Call when the core may have work. */
   scheduleFlush(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;

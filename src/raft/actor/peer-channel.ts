@@ -20,7 +20,6 @@ export class PeerChannel {
     send(message.to, 'raft', encodeMessage(message, logStore.encoder));
   }
 
-  /** Logs a warning and returns undefined if the frame is malformed. */
   read(from: string, body: Uint8Array): Message | undefined {
     const { nodeId, logStore, log } = this.#driver.options;
     const message = decodeMessage(body, from, nodeId, logStore.encoder);

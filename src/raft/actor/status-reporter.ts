@@ -102,7 +102,6 @@ export function statusOf(state: RaftState): RaftStatus {
   };
 }
 
-/** Lists members only, not servers that are being removed. */
 function peersOf({ id, progress, log }: RaftState): PeerStatus[] {
   const peers: PeerStatus[] = [];
   for (const node of log.configurations.members) {

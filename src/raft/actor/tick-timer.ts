@@ -9,7 +9,6 @@ export class TickTimer {
   readonly tickMs: number;
   readonly #clock: Clock;
   readonly #after: (delayMs: number) => Timer;
-  /** When the last tick was due. */
   #lastMs: number;
   /** How late the next tick may be. */
   #slackMs = 0;

@@ -20,8 +20,7 @@ export function handleAppend(state: RaftState, message: Append): void {
     reject(state, message.from, previous.index, hint);
     return;
   }
-  // The same index and term imply the same prefix (invariant I3). A mismatch means that safety is already violated, so
-  // stop.
+  // The same index and term imply the same prefix (invariant I3). On a mismatch safety is already violated, so stop.
   const chain = log.point(previous.index).chain;
   // After a log loss the chain hash at the base may be unknown. Adopt the leader's.
   if (chain === UNKNOWN_CHAIN) log.restore(previous, log.configurations.at(previous.index));
@@ -35,8 +34,7 @@ export function handleAppend(state: RaftState, message: Append): void {
 }
 
 export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
-  // The leader never sends a commit index beyond what we acknowledged, so one beyond our log means that we lost
-  // entries.
+  // The leader sends no commit index beyond what we acknowledged, so one beyond our log means that we lost entries.
   detectRollback(state, message.from, message.commit);
   if (!state.isWounded) state.log.commitTo(message.commit);
   if (state.isDiskHanging) return;

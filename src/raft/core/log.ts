@@ -43,7 +43,6 @@ export class RaftLog {
     return { index: this.lastIndex, term: this.term(this.lastIndex) as number };
   }
 
-  /** The last index that is durable on this server. */
   get stableIndex(): number {
     return this.unstable.snapshot === null ? this.unstable.offset - 1 : 0;
   }

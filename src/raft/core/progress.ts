@@ -15,7 +15,6 @@ export class Progress {
   state: ProgressState = 'probe';
   match: number;
   next: number;
-  /** The highest commit index sent to this follower. */
   sentCommit = 0;
   /** Whether it has responded since the last quorum check. */
   isRecentlyActive = false;
@@ -35,7 +34,6 @@ export class Progress {
   ticksToLeave: number | null = null;
   /** No appends are sent until the follower responds to a heartbeat or an append. */
   isPaused = false;
-  /** Entries for this follower are being read from disk. */
   isReading = false;
   readonly inflights: Inflights;
 
@@ -157,7 +155,6 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Frees every message whose last index is at most `index`. */
   freeUpTo(index: number): void {
     while ((this.#messages.head?.lastIndex ?? Number.POSITIVE_INFINITY) <= index) {
       this.#bytes -= this.#messages.shift()?.bytes ?? 0;

@@ -179,7 +179,6 @@ export class Raft {
     this.state.wound = null;
   }
 
-  /** Handles a hint that `peer` is unreachable or that a frame to it was lost. */
   unreachable(peer: string): void {
     const { state } = this;
     handleUnreachable(state, peer);
@@ -223,7 +222,6 @@ export class Raft {
     handleSnapshotSent(this.state, peer, index, isDone);
   }
 
-  /** True if a snapshot at `point` would advance this server. */
   wants(point: LogPoint): boolean {
     const { log, needsState } = this.state;
     return point.index > (needsState ? log.base.index : log.committed);

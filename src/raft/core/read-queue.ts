@@ -26,7 +26,6 @@ export class ReadQueue {
     return this.#round;
   }
 
-  /** True if requests are waiting and no round is in progress. */
   get isDue(): boolean {
     return this.#round === null && this.#queued.length > 0;
   }

@@ -35,8 +35,7 @@ export function startRead(state: RaftState, id: number = state.nextReadId): Star
 /** Leader only. If the queue is full, the request is dropped; the follower retries and eventually times out. */
 export function handleReadRequest(state: RaftState, message: ReadRequest): void {
   const progress = state.progress.get(message.from);
-  // Discard its acknowledgements before choosing the read index, so that lost entries commit nothing above it (decision
-  // 0016).
+  // Discard its acknowledgements before choosing the read index: lost entries must not commit above it (decision 0016).
   if (progress !== undefined && message.isWounded === true) restartPeerRecovery(progress);
   state.readQueue.add({ node: message.from, id: message.id });
 }

@@ -42,8 +42,7 @@ export function continueReconfiguration(state: RaftState): void {
     // Append nothing during a transfer: the successor's log must stay up to date.
     if (state.transfer === null) appendConfiguration(state, leaveJoint(configuration));
   } else if (state.isLeaving && state.log.committed === state.log.lastIndex) {
-    // A removed leader steps down now. Send the commit index first, so that clients on other servers get their
-    // responses.
+    // A removed leader steps down now. Send the commit index first, so that other servers can answer their clients.
     broadcastCommit(state, state.log.committed);
     handOverToSuccessor(state);
     state.becomeFollower(state.term, null);

@@ -147,7 +147,6 @@ export function handleUnreachable(state: RaftState, peer: string): void {
   if (progress?.state === 'replicate') progress.becomeProbe();
 }
 
-/** Called when the transfer of a snapshot at `index` has finished or failed. */
 export function handleSnapshotSent(state: RaftState, peer: string, index: number, isDone: boolean): void {
   const progress = state.progress.get(peer);
   if (progress !== undefined && isDone) progress.needsState = false;

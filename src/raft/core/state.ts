@@ -145,7 +145,6 @@ export class RaftState {
   readResults: ReadResult[] = [];
   hasHealed = false;
   rollback: Rollback | null = null;
-  /** The term, vote and commit index of the last issued write. */
   issuedHardState: HardState;
   /** Committed entries read from disk, to be delivered next. */
   readEntries: readonly LogEntry[] = [];

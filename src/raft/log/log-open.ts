@@ -182,8 +182,7 @@ function contentAfter(
   if (reset !== null) return contentAfterReset(found, reset, reader, wound);
   if (wound === null) return { head: found, records, entries, configurations };
   const durable = entries.at(entries.lastIndex);
-  // The surviving entries may predate a conflict that overwrote them. Only what the state has applied is known to be
-  // committed.
+  // Surviving entries may predate a conflict that overwrote them. Only applied entries are known to be committed.
   return { head: { ...found, commit: state.index, durable, wound }, records, entries, configurations };
 }
 

@@ -29,7 +29,6 @@ export interface LogContent {
 
 interface LogWrite {
   readonly batch: readonly Write[];
-  /** The new ballot file, or null if it is unchanged. */
   readonly ballot: Buffer | null;
   /** Updates the in-memory view once the write is durable. */
   readonly show: () => void;

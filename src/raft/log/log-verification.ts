@@ -18,7 +18,6 @@ export class LogVerifier {
   /** The verified entries. */
   readonly entries: StableEntries;
   configurations: readonly IndexedConfiguration[];
-  /** Keys of the records that are not part of the verified log. */
   readonly unverified: string[] = [];
   /** The first problem found below the durable point, or null. */
   problem: string | null;

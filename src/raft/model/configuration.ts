@@ -97,7 +97,6 @@ export function withEntries(
   return next;
 }
 
-/** Returns the configuration in effect at `baseIndex` and all later ones. */
 export function fromBase(indexed: readonly IndexedConfiguration[], baseIndex: number): readonly IndexedConfiguration[] {
   const effective = indexed.findLastIndex(({ index }) => index <= baseIndex);
   return effective > 0 ? indexed.slice(effective) : indexed;

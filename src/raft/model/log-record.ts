@@ -137,7 +137,6 @@ export class BlockEncoder {
     return bytes;
   }
 
-  /** Like `decodeBlock`, but `bytes` must contain exactly one block. */
   decode(bytes: Buffer): EntryBlock | undefined {
     const block = decodeBlock(this.cluster, bytes);
     if (block?.end !== bytes.length) return undefined;

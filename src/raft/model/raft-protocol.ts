@@ -42,7 +42,6 @@ export interface Learner {
 export type ConfigurationChange =
   /** Adds the node as a learner, or updates an existing learner. */
   | { readonly type: 'add'; readonly node: string; readonly becomesVoter: boolean; readonly replaces: string | null }
-  /** Makes a learner a voter once it has caught up. */
   | { readonly type: 'promote'; readonly node: string }
   /** Removes a voter or a learner. A leader that removes itself steps down once the change is committed. */
   | { readonly type: 'remove'; readonly node: string };

@@ -33,7 +33,6 @@ export interface JobContext extends Pick<ClientContext, 'execution' | 'task'> {
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Selects the Jobs and pods of all attempts for one target of a run. */
 export function targetSelector(context: JobContext): string {
   return `${TARGET}=${targetOf(context)}`;
 }

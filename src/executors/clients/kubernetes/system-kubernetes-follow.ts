@@ -15,7 +15,6 @@ import { Obstacles } from './system-kubernetes-obstacles.ts';
 import { WatchedObjects } from './system-kubernetes-watch.ts';
 
 export interface FollowLimits {
-  /** How long to wait for the rest of a log after the Job has finished. */
   readonly logEndMs: number;
   /** How long a scheduled pod may keep failing to start the work. */
   readonly beginMs: number;
@@ -119,7 +118,6 @@ class PodLogs {
   }
 }
 
-/** Coalesces change notifications into a single wake-up. */
 class ChangeSignal {
   #hasRung = false;
   #wake = (): void => {};

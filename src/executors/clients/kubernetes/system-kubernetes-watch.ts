@@ -12,7 +12,6 @@ interface Change<Item> {
   readonly object: Item;
 }
 
-/** Caches the last known state of Kubernetes objects, including deleted ones. */
 export class WatchedObjects<Item extends Named> {
   readonly #api: KubernetesApi;
   readonly #path: string;
