@@ -32,7 +32,6 @@ function isBelow(freeBytes: number, thresholdBytes: number, wasBelow: boolean): 
   return freeBytes < (wasBelow ? HYSTERESIS_FACTOR : 1) * thresholdBytes;
 }
 
-/** Formats free space in MiB, or in inodes if those run out first. */
 export function formatFreeSpace({ freeBytes, freeFiles }: DiskSpace): string {
   return freeFiles === undefined ? `${Math.floor(freeBytes / 2 ** 20)} MiB` : `${freeFiles} files (inodes)`;
 }

@@ -3,7 +3,6 @@ import { create, createFileRegistry, type FileRegistry, fromBinary } from '@bufb
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 
-/** Sends one request to the reflection service and returns its response. */
 export type QueryReflection = (question: Uint8Array) => Promise<Uint8Array>;
 
 /** Field numbers in `reflection.proto`, identical in v1 and v1alpha. */

@@ -30,7 +30,6 @@ export interface ClientContext {
   /** Aborted when the attempt must stop. The thread then has at most the job's `grace` to finish. */
   readonly signal: AbortSignal;
   readonly log: (...values: readonly unknown[]) => void;
-  /** Appends raw text to the output. */
   readonly write: (text: string) => void;
   readonly progress: (percent: number | null, text?: string) => void;
 }

@@ -61,7 +61,6 @@ export class KubernetesApi {
   readonly #config: KubeConfig;
   readonly #server: URL;
 
-  /** Throws an `AttemptFailure` if no cluster is configured. */
   constructor(options: Parameters<typeof findCluster>[0]) {
     const { config, server } = findCluster(options);
     this.#config = config;
