@@ -64,7 +64,7 @@ test('a time that ran is told from its schedule to its end', async () => {
 
   assert.equal(told.answer, 'it ran: failed');
   assert.deepEqual(told.steps, [
-    'fired, 20ms after its time',
+    'fired, 20ms after its scheduled time',
     'attempt 1 was sent to n1',
     'it started on n1',
     'it ended on n1 after 3.99s: failed (exit code 3)',
@@ -78,7 +78,7 @@ test('a time that ran is told from its schedule to its end', async () => {
 test('a wait names what it was for wherever that is known, and else was for its turn', () => {
   const lack = { matching: 2, full: 2, drained: 0 };
   const cases: readonly (readonly [changes: Partial<RunView>, step: string])[] = [
-    [{ state: 'cancelled', reason: 'overlap' }, 'waited 3s for the other runs of the job to end'],
+    [{ state: 'cancelled', reason: 'overlap' }, 'waited 3s for other runs of the job to finish'],
     [{ state: 'cancelled', lack }, 'waited 3s for a node with a free slot'],
     [{ state: 'pending', finishedMs: null }, 'waits for a node with a free slot'],
     [{ state: 'missed' }, 'waited 3s for a node with a free slot'],
@@ -156,7 +156,7 @@ test('a time that was missed for lack of nodes says how many there were', async 
   const { answer } = await why();
 
   const words = 'it did not run: no node had a free slot for it in time (start_within)';
-  assert.equal(answer, `${words}: 3 nodes had its tags, 1 full, 1 drained and 1 without its executor`);
+  assert.equal(answer, `${words}: 3 nodes matched, 1 full, 1 drained and 1 without its executor`);
 });
 
 test('a time at which a job was not due is answered with those around it', async () => {
@@ -183,7 +183,7 @@ test('a time that a calendar has moved is answered with the calendar', async () 
 
   const { answer } = await why('2026-01-02T08:00:00Z');
 
-  const moved = 'times of days that are closed by uk move to the next business day';
+  const moved = 'times on days excluded by uk move to the next business day';
   assert.equal(answer, `it will not be due then; ${moved}; the next one is 2026-01-03T09:00:00+01:00`);
 });
 
@@ -210,7 +210,7 @@ test('a time that the present pause has skipped says why the job is paused, and 
   const ending = await pausedUntil(NOON_MS + 90 * MINUTE_MS);
 
   const paused = 'the job is paused until';
-  assert.equal((await open()).answer, `it did not run: ${paused} somebody resumes it (the move)`);
+  assert.equal((await open()).answer, `it did not run: ${paused} it is resumed (the move)`);
   assert.equal((await ending()).answer, `it did not run: ${paused} 2026-01-01T14:30:00+01:00 (the move)`);
   assert.match(String((await open('2026-01-01T14:00:00Z')).answer), /^it is due in 59m0s; the job is paused until/);
 });
@@ -239,7 +239,7 @@ test('a time that was skipped for another run names it', async () => {
 
   const { answer } = await why();
 
-  assert.match(String(answer), /two run at once: run 0-2-s1767272400000, from 2026-01-01T14:00:00\+01:00 on$/);
+  assert.match(String(answer), /forbids overlaps: run 0-2-s1767272400000, since 2026-01-01T14:00:00\+01:00$/);
 });
 
 test('a child has no times, and says what keeps it from running after its parent', async () => {
@@ -311,7 +311,7 @@ test('a run by hand that waits for the end of a blackout is told of beside the n
 
   const { answer } = await why();
 
-  const words = `; run ${run} waits for the end of a blackout, in which its job must not run`;
+  const words = `; run ${run} waits for a blackout to end`;
   assert.ok(String(answer).endsWith(words), String(answer));
 });
 
@@ -329,4 +329,15 @@ test('a delayed run that was withdrawn did not run', async () => {
   assert.match(String(answer), /: it did not run: it was cancelled before it started$/);
   assert.deepEqual(steps.slice(0, 2), ['fired', 'delayed by 1h']);
   assert.match(steps.slice(2).join(), /^the run has ended: cancelled[^,]*(, stopped [^,]*)?$/);
+});
+
+test('an @at time that had passed when the job was created is reported as such', async () => {
+  const why = await hourly({ schedule: '@at 2025-12-01T00:00:00Z' }, () => {});
+
+  const { answer } = await why();
+
+  assert.equal(
+    answer,
+    'it will not run: its time (@at 2025-12-01T00:00:00Z) had already passed when the job was created',
+  );
 });

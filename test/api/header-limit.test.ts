@@ -11,7 +11,7 @@ test('the warning about a range of seconds is short', async () => {
 
   assert.equal(
     reply.headers['carillon-warning'],
-    "'* 5-49 * * * SUN' fires every second from :05 to :49:59 of every hour, every Sunday; " +
+    "'* 5-49 * * * SUN' fires every second in minutes 5 to 49 of every hour, every Sunday; " +
       "'0 5-49 * * * SUN' fires every minute from :05 to :49 of every hour, every Sunday",
   );
 });

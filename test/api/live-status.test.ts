@@ -32,7 +32,7 @@ test('an execution that waits for a process which holds its output open names th
   assert.deepEqual(at(one.json, 'executions.1.waits_for'), holder);
   assert.match(
     String(at(why.json, 'answer')),
-    /^it is running now; run 0-2a-hrun0 goes on at alpha: its first process has ended, but sleep \(process 4711\) still holds/,
+    /^it is running now; run 0-2a-hrun0 is still running on alpha: its main process has exited, but sleep \(process 4711\) still holds/,
   );
 });
 

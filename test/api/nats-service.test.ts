@@ -286,7 +286,7 @@ test('a NATS that goes in the moment in which it is there is away', async () => 
   const service = startNatsService({ context, cluster: 'x', nodeName: 'a', version: '0.1.0', door });
   after(() => service.stop(0));
 
-  await log.has('NATS is away');
+  await log.has('NATS is unreachable');
   await own.stop();
 });
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { jobView, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 
-test('the failures of a job say how many nodes had its tags at the time that was missed', async () => {
+test('the failures of a job say how many nodes matched at the time that was missed', async () => {
   const { call, backend } = setup();
   const missed = { failed: 0, missed: 3, isLasting: true, lastMs: 7_000, run: null, missReason: 'no-target' };
   const item = { ...missed, countedFromMs: null, intervalMs: 1, execution: null };
@@ -22,5 +22,5 @@ test('the failures of a job say how many nodes had its tags at the time that was
 
   const { json } = await call('GET', '/v1/failures');
 
-  assert.match(String(at(json, 'items.0.reason')), /\(start_within\): 2 nodes had its tags, 1 full and 1 drained$/);
+  assert.match(String(at(json, 'items.0.reason')), /\(start_within\): 2 nodes matched, 1 full and 1 drained$/);
 });

@@ -70,7 +70,7 @@ test('a run that waits for the rate of a shared limit names the rate, though uni
 
   const { json } = await call('GET', '/v1/runs/r1');
 
-  assert.equal(at(json, 'why'), 'waits for the rate of the limit mail, 2/minute');
+  assert.equal(at(json, 'why'), 'waits for the rate limit mail, 2/minute');
 });
 
 test('a run of a job without limits does not wait for those of other jobs', async () => {
@@ -90,7 +90,7 @@ test('a run whose work nobody could do says so from the start', async () => {
 
   const { json } = await call('GET', '/v1/runs/r1');
 
-  assert.equal(at(json, 'why'), 'waits for a node: no program that works for the job was there');
+  assert.equal(at(json, 'why'), 'waits for a node: no worker program was connected for the job');
 });
 
 test('a failed run is listed with how its attempt ended and the last line that it printed', async () => {
@@ -125,9 +125,9 @@ test('why names the parents that a time has waited for, and no slots', async () 
   const inTime = await why({ parents: [load] }, NOW_MS + 7_020);
   const crowded = await why({ parents: [load] }, NOW_MS + 10_000);
 
-  assert.match(missed.answer, /had not ended as it should in time: load$/);
-  assert.deepEqual(missed.waits, ['waited 1.5s for the end of load']);
-  assert.deepEqual(inTime.waits, ['waited 7.02s for the end of load']);
-  assert.equal(crowded.waits[0], 'waited 7s for the end of load');
+  assert.match(missed.answer, /did not finish with the required outcome in time: load$/);
+  assert.deepEqual(missed.waits, ['waited 1.5s for load to finish']);
+  assert.deepEqual(inTime.waits, ['waited 7.02s for load to finish']);
+  assert.equal(crowded.waits[0], 'waited 7s for load to finish');
   assert.match(crowded.waits[1] ?? '', /^waited 3s for a node with a free slot/);
 });

@@ -23,11 +23,11 @@ test('without a leader the check says what an operator can do about it', () => {
   assert.equal(heard('n1', 'n2'), 'no leader is known: an election takes about a second');
   assert.equal(
     heard('n1'),
-    'no leader is known: it takes 2 of 3 servers to elect a leader, and nothing is heard of name-of-n2, name-of-n3',
+    'no leader is known: it takes 2 of 3 servers to elect a leader, and this server cannot reach name-of-n2, name-of-n3',
   );
   assert.match(
     textOf(new Set(VOTERS), { isWounded: true }),
-    /: the log of this server has lost entries, so it gives no vote until/,
+    /: the log of this server has lost entries, so it cannot vote until/,
   );
   assert.equal(
     textOf(new Set(VOTERS), { silentVoters: ['n2', 'n3'] }),
@@ -49,10 +49,8 @@ test('a server that has a leader warns of those that it does not hear, and says 
   };
 
   assert.deepEqual(warnings(new Set('abcde')), []);
-  assert.deepEqual(warnings(new Set('abce')), ['servers: nothing is heard of d']);
-  assert.deepEqual(warnings(new Set('ace')), [
-    'servers: nothing is heard of b, d; if one more server fails, no job fires',
-  ]);
+  assert.deepEqual(warnings(new Set('abce')), ['servers: cannot reach d']);
+  assert.deepEqual(warnings(new Set('ace')), ['servers: cannot reach b, d; if one more server fails, no job fires']);
   assert.deepEqual(warnings('nats:4222'), []);
 });
 

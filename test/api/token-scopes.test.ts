@@ -270,6 +270,7 @@ test('a token that only runs jobs gives none of them a secret', async () => {
 
   assert.deepEqual([text.status, secret.status], [200, 403]);
   assert.match(String(at(secret.json, 'detail')), /'run' with secret:db-app needs the role operator/);
+  assert.match(String(at(secret.json, 'detail')), /as literal text, write \$secret:db-app\. /);
 });
 
 test("the node list shows a worker's jobs only to the tokens for them", async () => {

@@ -47,3 +47,15 @@ test('the API token follows from the key, however an editor has saved that', asy
   assert.equal(tokens[0]?.out, tokens[1]?.out);
   assert.deepEqual([refused.code, /has only 7 bytes/.test(refused.error)], [125, true]);
 });
+
+test('a named publisher comes with a reminder that the servers must list it', async () => {
+  const file = join(await temporaryDirectory(), 'key');
+  await writeFile(file, 'a-key-that-nobody-can-guess\n');
+
+  const named = await carillon(['cluster', 'publisher', file, 'shop']);
+  const standard = await carillon(['cluster', 'publisher', file]);
+
+  assert.match(named.out, /^(NATS_\w+=\S+\n){3}$/);
+  assert.match(named.error, /--nats-publishers shop\n$/);
+  assert.equal(standard.error, '');
+});

@@ -37,8 +37,8 @@ test('a server that the leader does not hear is not listed as alive, though its 
   const nodes = await cli(['node', 'list']);
   const json = await cli(['cluster', 'members', '--json']);
 
-  assert.match(members.out, /^s1 +leader +alive .*\ns2 +server +alive .*\ns3 +server +not heard /m);
-  assert.match(nodes.out, /^s2 +alive .*\ns3 +not heard /m);
+  assert.match(members.out, /^s1 +leader +alive .*\ns2 +server +alive .*\ns3 +server +unreachable /m);
+  assert.match(nodes.out, /^s2 +alive .*\ns3 +unreachable /m);
   assert.equal(JSON.parse(json.out)[2].statusText, 'alive');
   assert.deepEqual([withoutStatus.code, withoutStatus.error], [0, '']);
   assert.match(withoutStatus.out, /^s3 +server +alive /m);
@@ -57,7 +57,7 @@ test('the status does not say that a server lacks the whole log which the leader
 
   const { out } = await cli(['cluster', 'status']);
 
-  assert.match(out, /^s2 +voter +not heard +unknown .*\ns3 +voter +not heard +7 /m);
+  assert.match(out, /^s2 +voter +unreachable +unknown .*\ns3 +voter +unreachable +7 /m);
 });
 
 test('the status says how many entries each follower is behind, and which one heals or gets the state', async () => {

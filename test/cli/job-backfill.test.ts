@@ -174,7 +174,7 @@ test('backfill of a stretch without a time of the job says which one it is, and 
   const words = 'has no scheduled time from 2026-11-25T21:02:30+09:00 to 2026-11-25T21:03:00+09:00; it runs';
   assert.deepEqual([scheduled.code, byHand.code], [0, 0]);
   assert.ok(scheduled.error.includes(`job a ${words} every 2 minutes`), scheduled.error);
-  assert.ok(byHand.error.includes(`job hand ${words} only by hand`), byHand.error);
+  assert.ok(byHand.error.includes(`job hand ${words} only on demand`), byHand.error);
 });
 
 test('backfill refuses a --to that is before --from', async () => {

@@ -334,3 +334,12 @@ test('a run without the delay of its job is waited for', async () => {
 
   assert.deepEqual([code, out], [0, 'hello\n']);
 });
+
+test('--at and --delay cannot be used together', async () => {
+  const { cli } = await serve();
+
+  const { code, error } = await cli(['job', 'run', 'a', '--at', '18:00', '--delay', '1h']);
+
+  assert.equal(code, 125);
+  assert.match(error, /--at and --delay cannot be used together\n$/);
+});

@@ -32,7 +32,7 @@ test('why shows all times on the clock of the job', async () => {
 
   assert.deepEqual(out.split('\n'), [
     'job a at 2026-11-25T13:00:00+01:00: it ran: failed',
-    '  13:00:00.000  fired, 0s after its time',
+    '  13:00:00.000  fired, 0s after its scheduled time',
     '  13:00:00.000  attempt 1 was sent to alpha',
     '  13:00:00.020  it started on alpha',
     '  13:00:02.020  it ended on alpha after 2s: failed (exit code 3)',
@@ -70,7 +70,10 @@ test('why takes each time that a command prints, also one within a run', async (
   const answers = await Promise.all(times.map((time) => cli(['job', 'why', 'a', ...time.split(' ')])));
 
   for (const { out } of answers)
-    assert.match(out, /^job a at 2026-11-25T13:00:00\+01:00, whose run went on at 2026-11-25T13:00:02\+01:00: it ran/);
+    assert.match(
+      out,
+      /^job a at 2026-11-25T13:00:00\+01:00, whose run was active at 2026-11-25T13:00:02\+01:00: it ran/,
+    );
 });
 
 test('why names the run by hand that went on at a time that no schedule has', async () => {
@@ -84,7 +87,7 @@ test('why names the run by hand that went on at a time that no schedule has', as
 
   assert.match(
     during.out,
-    /run 0-2a-h1, started by hand, went on then: succeeded; its output: carillon run logs 0-2a-h1/,
+    /run 0-2a-h1, started by hand, was active then: succeeded; its output: carillon run logs 0-2a-h1/,
   );
   assert.match(after.out, /it was not due then; the previous time is 2026-11-25T13:00:00\+01:00\n$/);
 });
@@ -115,7 +118,7 @@ test('why says what a retry waits for whose time has come', async () => {
 
   const { out } = await cli(['job', 'why', 'a']);
 
-  assert.match(out, /ended as failed, and will be retried; it waits for a free slot on a1, which alone may run it\n/);
+  assert.match(out, /ended as failed, and will be retried; it waits for a free slot on a1, to which it is pinned\n/);
 });
 
 test('times of several jobs are on the clock of the terminal, those of one job on its own', async () => {

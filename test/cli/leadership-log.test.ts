@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { LeadershipLog } from '../../src/cli/startup/server-node.ts';
 
-const WHY = 'it takes 2 of 3 servers to elect a leader, and nothing is heard of s2, s3';
+const WHY = 'it takes 2 of 3 servers to elect a leader, and this server cannot reach s2, s3';
 const DETAIL = `no leader is known: ${WHY}`;
 
 function setup() {

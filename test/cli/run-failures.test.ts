@@ -45,3 +45,15 @@ test('run failures says who is on a job that still fails, so that nobody else be
 
   assert.match(out, /^backup +1 run failed +still; ann is on it for 1h 59m more /m);
 });
+
+test('run failures shows how to release a quarantined job', async () => {
+  const { cli, backend } = await serve();
+  const counts = { failed: 0, missed: 0, isLasting: true, lastMs: NOW_MS, countedFromMs: null, intervalMs: 1 };
+  const view = { ...jobView('backup'), quarantine: { sinceMs: NOW_MS, index: 1, commands: ['fire'] } };
+  const item = { ...counts, run: null, missReason: 'quarantined', execution: null, job: 'backup', view };
+  backend.failuresPage = { items: [item], isCut: false };
+
+  const { out } = await cli(['run', 'failures']);
+
+  assert.match(out, /\nto release a quarantined job: carillon job unquarantine backup\n$/);
+});

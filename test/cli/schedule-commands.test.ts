@@ -28,7 +28,7 @@ test('a preview of what has no times of its own says when it runs, and nothing e
   backend.stored.set('child', { ...jobView('child'), job: fullJob({ name: 'child', parentJob: 'tick' }) });
 
   assert.equal((await cli(['schedule', 'preview', 'child'])).out, 'after each success of tick\n');
-  assert.equal((await cli(['schedule', 'preview', '@manually'])).out, '@manually: only by hand\n');
+  assert.equal((await cli(['schedule', 'preview', '@manually'])).out, '@manually: only on demand\n');
 });
 
 test('a preview takes the name of a job, and refuses what is neither a job nor a schedule', async () => {

@@ -42,7 +42,7 @@ test('who waits for a run whose shared limit is used up is told so, with the rea
 
   assert.match(
     await said([{ ...pending, reason: 'limit' }]),
-    /^run r2 waits for a limit that it shares with other runs; see: carillon limit list --url nats:\/\/host$/,
+    /^run r2 waits for a shared limit; see: carillon limit list --url nats:\/\/host$/,
   );
   assert.match(
     await said([{ ...pending, why, blocked_by: 'limit' }]),
@@ -54,10 +54,7 @@ test('who waits for a run is sent to the command that shows more of the reason, 
   const pending = { id: 'r2', cause: 'hand', state: 'pending' };
   const noted = (blocker: string, words: string) => said([{ ...pending, why: `waits ${words}`, blocked_by: blocker }]);
 
-  assert.match(
-    await noted('blackout', 'for the end of a blackout, in which its job must not run'),
-    /; see: carillon calendar list /,
-  );
+  assert.match(await noted('blackout', 'for a blackout to end'), /; see: carillon calendar list /);
   assert.match(await noted('executor', 'for a node: no program works for this job'), /; see: carillon node list /);
   assert.equal(
     await noted('paused', 'until the pause of its job is over'),
@@ -83,7 +80,7 @@ test('who waits for a run is told which process holds its output open', async ()
   waiting.end();
 
   const text =
-    'run r1 is still running on a1: its first process has ended, but sleep (process 7) still holds its output open; stop the run with: carillon run stop r1; or let that process write elsewhere';
+    'run r1 is still running on a1: its main process has exited, but sleep (process 7) still holds its output open; stop the run with: carillon run stop r1; or let that process write elsewhere';
   assert.deepEqual(notes, [text, text]);
 });
 

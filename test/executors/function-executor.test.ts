@@ -222,9 +222,9 @@ test('cancel ends the thread of one that does not listen', async () => {
 const faults: readonly { readonly config: Readonly<Record<string, string>>; readonly text: RegExp }[] = [
   { config: {}, text: /the function executor needs it/ },
   { config: { module: 'nothing.js' }, text: /there is no module nothing\.js/ },
-  { config: { module: '../running.js' }, text: /module \.\.\/running\.js lies outside the functions directory/ },
-  { config: { module: '/etc/hostname' }, text: /lies outside the functions directory/ },
-  { config: { module: '.' }, text: /lies outside/ },
+  { config: { module: '../running.js' }, text: /module \.\.\/running\.js is outside the functions directory/ },
+  { config: { module: '/etc/hostname' }, text: /is outside the functions directory/ },
+  { config: { module: '.' }, text: /is outside/ },
   { config: { module: 'sample.js', timeout: 'soon' }, text: /timeout "soon"/ },
   { config: { module: 'sample.js', mem_limit: 'much' }, text: /mem_limit "much"/ },
 ];
@@ -242,7 +242,7 @@ test('a link that leads out of the directory is refused', async () => {
 
   const ending = await run(written, taskOf({ module: 'link.js' }));
 
-  assert.match(textOf(ending), /lies outside the functions directory/);
+  assert.match(textOf(ending), /is outside the functions directory/);
 });
 
 test('a functions directory that is a link to another version runs its code, imported files too', async () => {

@@ -82,7 +82,7 @@ test('a Job that found no machine by the end of its time says why', async () => 
   assert.match(failure.reason, /^Unschedulable: 0\/1 nodes are available: /);
   const reason = blockedStop(timeLimitStop(2_000), failure.reason).reason;
   const words = describeEnding({ outcome: 'timed-out', reason, exit_code: null, signal: null });
-  assert.match(words, /^took too long and was ended: Unschedulable: 0\/1 nodes/);
+  assert.match(words, /^timed out: Unschedulable: 0\/1 nodes/);
 });
 
 // https://kubernetes.io/docs/concepts/policy/resource-quotas/

@@ -66,7 +66,7 @@ describe('servers that leave', { concurrency: true }, () => {
 
     assert.match(removed, new RegExp(`"server":"${first}"`));
     assert.doesNotMatch(withThree, new RegExp(`^${first} `, 'm'));
-    assert.match(withTwo, new RegExp(`^${second} +voter +not heard`, 'm'));
+    assert.match(withTwo, new RegExp(`^${second} +voter +unreachable`, 'm'));
     assert.equal(removals, 1);
   });
 

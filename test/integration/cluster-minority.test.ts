@@ -27,7 +27,7 @@ test('a server without a majority reads and refuses writes by NATS as by HTTP, a
 
   const [first = '', second = ''] = others;
   await cluster.stop(first, 'SIGKILL');
-  const warning = `warning: servers: nothing is heard of ${first}; if one more server fails, no job fires\n`;
+  const warning = `warning: servers: cannot reach ${first}; if one more server fails, no job fires\n`;
   await until('both doors warn of the server that is gone', async () => {
     const answers = await Promise.all([cluster.anyServer.cli('health'), byNats('health')]);
     return answers.every(({ code, error }) => code === 0 && error.endsWith(warning)) || undefined;

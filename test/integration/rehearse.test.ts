@@ -26,7 +26,7 @@ describe('carillon rehearse', () => {
     assert.equal(rehearsed.code, 0, rehearsed.error);
     assert.match(
       rehearsed.out,
-      /^\S+ to \S+: 3 runs now, 4 after the change\n(?:dump|sums): 1 late \(now 0\), by 1m at most: waited for a node with a free slot: 1 node had its tags, 1 full\n {2}\S+\n$/,
+      /^\S+ to \S+: 3 runs now, 4 after the change\n(?:dump|sums): 1 late \(now 0\), by 1m at most: waited for a node with a free slot: 1 node matched, 1 full\n {2}\S+\n$/,
     );
     assert.match(rehearsed.error, /these jobs are assumed to take 1m: dump, sums\n/);
     assert.deepEqual(

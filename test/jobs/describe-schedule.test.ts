@@ -44,7 +44,7 @@ test('a schedule is put into words as it was understood', () => {
     ['@yearly', 'at 00:00 on day 1 of the month in January'],
     ['@every 90m', 'every 1 hour 30 minutes, counted from when the job was first stored'],
     ['@at 2030-01-31T09:30:00+01:00', 'once, at 2030-01-31T08:30:00Z'],
-    ['@manually', 'only by hand'],
+    ['@manually', 'only on demand'],
   ];
   for (const [text, words] of table) assert.equal(wordsOf(text), words, text);
 });
@@ -64,7 +64,7 @@ test('what is often read otherwise than it is meant shows in the words', () => {
 
 test('ranges are described as ranges', () => {
   const table: readonly (readonly [string, string])[] = [
-    ['* 5-49 * * * SUN', 'every second from :05 to :49:59 of every hour, every Sunday'],
+    ['* 5-49 * * * SUN', 'every second in minutes 5 to 49 of every hour, every Sunday'],
     ['5-49 * * * *', 'every minute from :05 to :49 of every hour'],
     ['*/7 * * * *', 'every 7 minutes from :00 to :56 of every hour'],
     ['0-10,30,40-50 * * * *', 'at minutes 0 to 10, 30 and 40 to 50 of every hour'],

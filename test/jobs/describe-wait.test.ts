@@ -29,12 +29,12 @@ test('all tags are named where this server does not know the nodes yet, and none
     describeMiss('no-target', { lack: NONE, tags, nodes: null }),
     'no node matched the tags role=db and zone=eu',
   );
-  assert.equal(describeMiss('no-target', { lack: NONE, tags: null, nodes }), 'no node with slots was there');
+  assert.equal(describeMiss('no-target', { lack: NONE, tags: null, nodes }), 'no node with slots was online');
 });
 
 test('a time that only nodes without the executor of the job could run says so', () => {
   const lacking = { lack: { matching: 2, full: 0, drained: 0, incapable: 2 }, tags: null, nodes };
 
-  assert.equal(describeMiss('no-target', lacking), 'no node that was there had the executor of the job');
-  assert.equal(describeNodeShortage(lacking), ': no node that was there had the executor of the job');
+  assert.equal(describeMiss('no-target', lacking), 'no online node had the required executor');
+  assert.equal(describeNodeShortage(lacking), ': no online node had the required executor');
 });

@@ -122,7 +122,7 @@ test('a run names the process that holds its output open, and the nodes that it 
 
   await tab.goto(tab.url());
 
-  await tab.getByText(/On dev its first process has ended, but sleep \(process \d+\) still holds/).waitFor();
-  await tab.getByText('Left out, since an earlier run went on there: web-1, web-2 and 1 more.').waitFor();
+  await tab.getByText(/On dev its main process has exited, but sleep \(process \d+\) still holds/).waitFor();
+  await tab.getByText('Skipped on nodes where an earlier run was still active: web-1, web-2 and 1 more.').waitFor();
   await node.call('POST', `${path.replace(/\/jobs\/held/, '')}/stop`);
 });

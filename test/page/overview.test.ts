@@ -94,7 +94,7 @@ test('a run that waits for another run of its job says so', async () => {
 
   const tab = await openTab(`jobs/one-by-one/runs/${run.id}`);
 
-  await tab.getByText(/for the other runs of the job to end\. /).waitFor();
+  await tab.getByText(/for other runs of the job to finish\. /).waitFor();
 });
 
 test('runs that wait for a worker say so on the overview, in the list of runs, and on the page of their job', async () => {
@@ -102,7 +102,7 @@ test('runs that wait for a worker say so on the overview, in the list of runs, a
     body: { name: 'resize', schedule: '@manually', executor: 'worker', targets: 1 },
   });
   await node.call('POST', '/v1/jobs/resize/run?wait=false');
-  const why = 'no program that works for the job was there';
+  const why = 'no worker program was connected for the job';
 
   const overview = await openTab('');
   await overview.getByText(new RegExp(`^resize is waiting .*${why}`)).waitFor();
@@ -117,14 +117,14 @@ test('runs that wait for a worker say so on the overview, in the list of runs, a
 test('the page of a job without a schedule names its next delayed run', async () => {
   await node.call('POST', '/v1/jobs', { body: { name: 'remind', schedule: '@manually', command: 'true', targets: 1 } });
   const tab = await openTab('jobs/remind');
-  await tab.getByText(/^Only by hand, /).waitFor();
+  await tab.getByText(/^Only on demand, /).waitFor();
   assert.doesNotMatch(String(await tab.evaluate('document.body.textContent')), /No future runs/);
 
   await node.call('POST', '/v1/jobs/remind/run', { body: { delay: '2d' } });
 
   await tab
     .locator('.head p')
-    .filter({ hasText: /^Only by hand, .* Next: / })
+    .filter({ hasText: /^Only on demand, .* Next: / })
     .getByRole('link', { name: 'delayed run' })
     .click();
   await tab.locator('.history .time').getByRole('link', { name: /\d/ }).click();

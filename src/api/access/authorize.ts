@@ -113,10 +113,10 @@ function roleError(rights: CallerPermissions, operation: Operation, { query, bod
 }
 
 /** `what` names the action, such as `'put'`. */
-export function insufficientRole(rights: CallerPermissions, what: string, role: Role): CodedError {
+export function insufficientRole(rights: CallerPermissions, what: string, role: Role, hint = ''): CodedError {
   const limits = rights.token?.value.limits;
   const only = limits === undefined ? '' : `, for ${describeScope(limits)}`;
-  const why = `${what} needs the role ${role}, and ${callerOf(rights)} has the role ${rights.role}${only}`;
+  const why = `${what} needs the role ${role}, and ${callerOf(rights)} has the role ${rights.role}${only}${hint}`;
   return forbidden(why, ` <name> --role ${role}`);
 }
 

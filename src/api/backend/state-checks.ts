@@ -33,7 +33,7 @@ export function serversCheck(reader: DiskReader, { voters, heard }: Reachability
   const unreachable = typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
   const risk =
     voters.length - unreachable.length > majority(voters.length) ? '' : '; if one more server fails, no job fires';
-  const detail = unreachable.length === 0 ? '' : `nothing is heard of ${namesOf(reader, unreachable)}${risk}`;
+  const detail = unreachable.length === 0 ? '' : `cannot reach ${namesOf(reader, unreachable)}${risk}`;
   return { name: 'servers', isOk: true, detail };
 }
 
@@ -48,11 +48,11 @@ function explainNoLeader(reader: DiskReader, { voters, heard, standing }: Reacha
   const needed = majority(voters.length);
   const rule = `it takes ${needed} of ${voters.length} servers to elect a leader`;
   if (voters.length - unreachable.length < needed)
-    return `${rule}, and nothing is heard of ${namesOf(reader, unreachable)}`;
+    return `${rule}, and this server cannot reach ${namesOf(reader, unreachable)}`;
   if (standing?.isWounded === true)
     return (
-      'the log of this server has lost entries, so it gives no vote until a leader has healed it; where that is so on most ' +
-      'servers they need a backup of all, each in an empty directory'
+      'the log of this server has lost entries, so it cannot vote until a leader has repaired it; if this affects most ' +
+      'servers, restore a full backup, with an empty directory on each server'
     );
   const { silentVoters = [] } = standing ?? {};
   if (voters.length - silentVoters.length >= needed) return 'an election takes about a second';

@@ -102,7 +102,9 @@ async function stuckRunText(context: ApiContext, job: string): Promise<string> {
   const said = [...(await fetchLiveStatus(context, executions))];
   const [id, { waitsFor: holder } = {}] = said.find(([, { waitsFor }]) => waitsFor !== undefined) ?? [];
   const held = executions.find((execution) => execution.id === id);
-  return holder && held ? `; run ${held.run} goes on at ${held.nodeName}: ${describeOutputHolder(holder)}` : '';
+  return holder && held
+    ? `; run ${held.run} is still running on ${held.nodeName}: ${describeOutputHolder(holder)}`
+    : '';
 }
 
 /** Describes the newest manual or enqueued run that is being held back, which the schedule does not account for. */
@@ -127,7 +129,8 @@ async function overlappingRunText({ backend }: ApiContext, subject: ExplainConte
   );
   if (open === undefined) return '';
   const { id, createdMs, finishedMs } = open;
-  return `: run ${id}, from ${formatInJobZone(subject, createdMs)} ${finishedMs === null ? 'on' : `to ${formatInJobZone(subject, finishedMs)}`}`;
+  const start = formatInJobZone(subject, createdMs);
+  return `: run ${id}, ${finishedMs === null ? `since ${start}` : `from ${start} to ${formatInJobZone(subject, finishedMs)}`}`;
 }
 
 interface ExplainContext {
@@ -151,6 +154,8 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: 
   }
   if (UNTIMED_SCHEDULES.has(job.schedule))
     return `it has no scheduled times: its schedule is ${job.schedule}${newestText(subject, run, lacking)}`;
+  if (atMs === null && time.nextMs === null && wasCreatedTooLate(subject.view))
+    return `it will not run: its time (${job.schedule}) had already passed when the job was created`;
   if (atMs === null) return `it has not been due yet${blockedText(subject)}${nearest(subject, time)}`;
   switch (outcome) {
     case 'not-due': {
@@ -173,10 +178,14 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: 
   }
 }
 
+function wasCreatedTooLate({ job, createdMs }: JobView): boolean {
+  return job.schedule.startsWith('@at ') && Date.parse(job.schedule.slice('@at '.length)) <= createdMs;
+}
+
 /** A time that a calendar has moved no longer counts as a scheduled time. */
 function movedText({ calendars, onClosed }: Job): string {
   if (!calendars || onClosed === 'skip') return '';
-  return `; times of days that are closed by ${calendars.join(', ')} move to the ${onClosed} business day`;
+  return `; times on days excluded by ${calendars.join(', ')} move to the ${onClosed} business day`;
 }
 
 function runText(job: Job, found: FinishedRun, lacking: WaitContext): string {
@@ -196,7 +205,7 @@ function newestText(subject: ExplainContext, run: FinishedRun | null, lacking: W
 
 function blackoutText({ run, executions }: FinishedRun): string {
   const isEnded = run.state !== 'succeeded' && executions.some(({ reason }) => reason === BLACKOUT);
-  return isEnded ? ', since a blackout began, in which it must not run' : '';
+  return isEnded ? ', because a blackout began' : '';
 }
 
 function lostText(job: Job, { run, executions }: FinishedRun): string {
@@ -233,7 +242,7 @@ function arrivedText(subject: ExplainContext): string {
   const left = parents.filter((parent) => !arrived.some((arrival) => arrival.job === parent));
   if (isOneEnough || left.length === parents.length) return '';
   const there = arrived.map((arrival) => `${arrival.job} (${formatInJobZone(subject, arrival.atMs)})`);
-  return `; ${there.join(' and ')} ${there.length === 1 ? 'has' : 'have'} ended so since its last run, and it waits for ${left.join(' and ')}`;
+  return `; ${there.join(' and ')} ${there.length === 1 ? 'has' : 'have'} finished as required since its last run, and it waits for ${left.join(' and ')}`;
 }
 
 function whyNoChild(subject: ExplainContext): string {
@@ -270,7 +279,7 @@ function pausedNow(subject: ExplainContext): string {
 }
 
 function pauseText(subject: ExplainContext, pause: Pause): string {
-  const end = pause.untilMs === null ? 'somebody resumes it' : formatInJobZone(subject, pause.untilMs);
+  const end = pause.untilMs === null ? 'it is resumed' : formatInJobZone(subject, pause.untilMs);
   const is = hasPauseEnded(pause, subject.clock.nowMs) ? 'was' : 'is';
   return `the job ${is} paused${byCallerSuffix(pause.by)} until ${end}${inParentheses(pause.reason)}`;
 }

@@ -28,7 +28,7 @@ import type { RunFilter } from '../reads/list-runs.ts';
 import type { ApiContext } from '../request.ts';
 import { isOpen } from '../view-json.ts';
 
-const TURN = 'waits for its turn: earlier runs with its concurrency key, or of its job, go on';
+const TURN = 'waits for its turn: earlier runs of its job, or with its concurrency key, are still active';
 
 type Waiting = Pick<RunView, 'job' | 'state' | 'reason' | 'lack' | 'change' | 'needsSinceMs'> &
   Partial<Pick<RunView, 'cause' | 'createdMs' | 'finishedMs' | 'holds'>>;

@@ -21,7 +21,7 @@ export function stepsOf({ run, executions }: FinishedRun, lacking: WaitContext):
   const shown = executions.toSorted((left, right) => left.assignedMs - right.assignedMs).slice(0, EXECUTIONS_MAX);
   const { leftOut, scheduledAtMs, createdMs } = run;
   const beginsMs = Math.max(createdMs, run.beginsMs ?? 0);
-  const late = scheduledAtMs === null ? '' : `, ${formatDuration(createdMs - scheduledAtMs)} after its time`;
+  const late = scheduledAtMs === null ? '' : `, ${formatDuration(createdMs - scheduledAtMs)} after its scheduled time`;
   const steps: Step[] = [{ atMs: createdMs, text: `fired${late}` }];
   if (leftOut !== undefined && leftOut.count > 0) steps.push({ atMs: createdMs, text: describeSkippedNodes(leftOut) });
   if (beginsMs > createdMs) steps.push({ atMs: createdMs, text: `delayed by ${shortDuration(beginsMs - createdMs)}` });

@@ -91,7 +91,9 @@ async function runWithoutOverrides(context: ApiContext, request: ApiRequest): Pr
 export function forbidSecretReferences({ rights }: ApiRequest, change: RunOverrides): void {
   if (rights === undefined || isAtLeast(rights.role, 'operator')) return;
   const [name] = secretsOfCaller(change);
-  if (name !== undefined) throw insufficientRole(rights, `'run' with secret:${name}`, 'operator');
+  if (name === undefined) return;
+  const hint = `. To pass it as literal text, write $secret:${name}`;
+  throw insufficientRole(rights, `'run' with secret:${name}`, 'operator', hint);
 }
 
 /** If the run has already finished, returns its outcome. */

@@ -158,7 +158,7 @@ class NatsApiService implements NatsService {
       case 'disconnect':
         this.#gauge(0);
         this.#subjects?.noteDisconnect();
-        if (!this.#isStopped) this.#log.warn('NATS is away', { server: status.server });
+        if (!this.#isStopped) this.#log.warn('NATS is unreachable', { server: status.server });
         return;
       case 'reconnect':
         this.#gauge(1);

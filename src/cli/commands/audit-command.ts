@@ -111,7 +111,7 @@ function jsonLines(items: readonly Audited[]): string {
 
 function auditTable(items: readonly Audited[], nowMs: number): string {
   const rows = items.map((item) => [relativeTime(item.at, nowMs), ...cellsOf(item)]);
-  return table(['TIME', 'BY', 'OPERATION', 'ABOUT', 'CHANGES'], rows, 'nothing was changed, run by hand or refused');
+  return table(['TIME', 'BY', 'OPERATION', 'ABOUT', 'CHANGES'], rows, 'no changes, manual runs or refused requests');
 }
 
 function lineOf(item: Audited): string {

@@ -100,7 +100,12 @@ export class Findings {
     const { uid, row } = this.#rowOf(run);
     const before = row?.older == null ? undefined : this.#state.get<RunRow>(keys.run(uid, row.older));
     if (before?.state === 'running')
-      this.#add({ uid, kind: 'overlapping', why: 'an earlier run of the job went on', atMs: timeOf(row as RunRow) });
+      this.#add({
+        uid,
+        kind: 'overlapping',
+        why: 'an earlier run of the job was still active',
+        atMs: timeOf(row as RunRow),
+      });
   }
 
   #late(run: string, beginsMs: number, why: string): void {

@@ -88,7 +88,7 @@ function eventPublisher(findEndpoint: () => Promise<NatsEndpoint | null>, name: 
       });
       const connection = await connecting;
       // While disconnected, the client would buffer the event and the dispatcher's retry would duplicate it.
-      if (signal.aborted || connection.info === undefined) throw new Error('NATS is away');
+      if (signal.aborted || connection.info === undefined) throw new Error('NATS is unreachable');
       connection.publish(subject, payload);
       await connection.flush();
     },

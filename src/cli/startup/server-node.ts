@@ -253,7 +253,7 @@ export class LeadershipLog {
     if (nowMs < this.#gap.warnAtMs) return;
     this.#gap.warnAtMs = nowMs + REPEAT_WARNING_MS;
     const seconds = Math.round((nowMs - this.#gap.sinceMs) / 1_000);
-    const reason = whyNoLeader(checks)?.replace(/^no leader is known: /, '') ?? 'none is heard';
+    const reason = whyNoLeader(checks)?.replace(/^no leader is known: /, '') ?? 'no leader is reachable';
     this.#log.warn(`this server knows no leader: ${reason}`, { seconds });
   }
 }

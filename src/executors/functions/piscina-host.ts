@@ -312,7 +312,7 @@ class FunctionModules {
     try {
       const file = realpathSync(resolve(directory, name));
       if (!file.startsWith(directory + sep))
-        return moduleError(`function: module ${name} lies outside the functions directory`);
+        return moduleError(`function: module ${name} is outside the functions directory`);
       const stats = statSync(file);
       if (!stats.isFile()) return moduleError(`function: module ${name} is not a file`);
       // Threads cache modules by URL, so an edited file needs a new one.

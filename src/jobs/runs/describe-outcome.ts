@@ -4,21 +4,21 @@ import type { FireReason } from '../fire.ts';
 
 /** Why a scheduled time did not run. */
 export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
-  '': 'nobody noted why',
-  overlap: 'another run of the job was open, and its concurrency does not let two run at once',
-  stopped: 'its run was stopped before it began',
+  '': 'no reason was recorded',
+  overlap: 'another run of the job was active, and its concurrency setting forbids overlaps',
+  stopped: 'its run was cancelled before it started',
   paused: 'the job was paused',
   disabled: 'the job was disabled',
-  'not-yet': 'it lies before the starts_at of the job',
-  calendar: 'one of its calendars is closed then',
-  expired: 'it lies after the end of the schedule (expires_at, max_runs)',
-  limit: 'too few units of a limit that it shares were free for it in time (start_within)',
-  'window-passed': 'no server could decide, or no node could be told, until it was more than a minute late',
-  parents: 'another job that it waits for (after) had not ended as it should in time',
+  'not-yet': 'it is before the start of the schedule (starts_at)',
+  calendar: 'one of its calendars excludes that time',
+  expired: 'it is after the end of the schedule (expires_at, max_runs)',
+  limit: 'a shared limit did not have enough free units in time (start_within)',
+  'window-passed': 'there was no leader, or no node was reachable, until it was more than a minute late',
+  parents: 'a job that it depends on (after) did not finish with the required outcome in time',
   'no-target': 'no node had a free slot for it in time (start_within)',
   restored: 'it was due after the backup that the cluster was restored from, or its run was waiting then',
   quarantined: 'the job was quarantined after an internal error',
-  shed: 'too many runs were waiting already, or the disks were nearly full',
+  shed: 'too many runs were waiting, or disk space was low',
 };
 
 export const BLOCKERS = [
@@ -29,11 +29,11 @@ export type Blocker = (typeof BLOCKERS)[number];
 
 /** What a pending run is waiting for, by reason. A run without a reason is waiting for a free slot. */
 export const WAIT_DESCRIPTIONS = {
-  overlap: 'for the other runs of the job to end',
-  limit: 'for a limit that it shares with other runs',
+  overlap: 'for other runs of the job to finish',
+  limit: 'for a shared limit',
   paused: 'until the pause of its job is over',
   disabled: 'until its job is enabled',
-  blackout: 'for the end of a blackout, in which its job must not run',
+  blackout: 'for a blackout to end',
   quarantined: 'until its job is released from quarantine',
 } as const;
 
@@ -65,7 +65,7 @@ export function decisiveAttempt<Attempt extends { readonly attempt: number }>(
 /** Describes how an attempt ended, such as `exit code 3`. */
 export function describeEnding({ outcome, exit_code: code, signal, reason }: AttemptEnding): string {
   if (reason === NODE_STOPPED) return 'its node stopped';
-  if (reason === BLACKOUT) return 'was ended, since its job must not run then (blackout)';
+  if (reason === BLACKOUT) return 'was terminated by a blackout';
   switch (outcome) {
     case null:
       return 'runs';
@@ -74,7 +74,7 @@ export function describeEnding({ outcome, exit_code: code, signal, reason }: Att
     case 'lost':
       return hasLostNode(reason) ? 'its node died' : reason;
     case 'timed-out':
-      return `took too long and was ended${/^time limit of \d+ ms(: .*)$/s.exec(reason)?.[1] ?? ''}`;
+      return `timed out${/^time limit of \d+ ms(: .*)$/s.exec(reason)?.[1] ?? ''}`;
     case 'cancelled':
       return 'was stopped';
     case 'refused':
@@ -96,7 +96,7 @@ export function hasLostNode(reason: string): boolean {
 /** Describes the process that keeps an attempt running after its main process has exited. */
 export function describeOutputHolder({ name, pid }: { readonly name: string; readonly pid: number | null }): string {
   const holder = pid === null ? 'another process, which has left the run,' : `${name} (process ${pid})`;
-  return `its first process has ended, but ${holder} still holds its output open`;
+  return `its main process has exited, but ${holder} still holds its output open`;
 }
 
 /** Describes the nodes that a run on all nodes skipped. `nodes` may list only the first few of `count`. */
@@ -108,7 +108,7 @@ export function describeSkippedNodes({
   readonly count: number;
 }): string {
   const others = count > nodes.length ? ` and ${count - nodes.length} more` : '';
-  return `left out, since an earlier run went on there: ${nodes.join(', ')}${others}`;
+  return `skipped on nodes where an earlier run was still active: ${nodes.join(', ')}${others}`;
 }
 
 /** Describes the reason of a run or a fire. A reason that is not a known code is already a sentence. */

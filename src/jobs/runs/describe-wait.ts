@@ -35,9 +35,9 @@ export interface ExhaustedLimit {
 export function describeWait(reason: string, context: WaitContext): string {
   const { limits = [], heldBy, parents = [], node, lack } = context;
   if (heldBy !== undefined) return WAIT_DESCRIPTIONS[heldBy];
-  if (parents.length > 0) return `for the end of ${parents.join(' and ')}`;
+  if (parents.length > 0) return `for ${parents.join(' and ')} to finish`;
   if (limits.length > 0) return limits.map(describeLimitWait).join(' and ');
-  if (node !== undefined && reason !== 'overlap') return `for a free slot on ${node}, which alone may run it`;
+  if (node !== undefined && reason !== 'overlap') return `for a free slot on ${node}, to which it is pinned`;
   const isNoneAble = lack !== undefined && lack.matching === (lack.incapable ?? 0);
   const place = isNoneAble ? 'for a node' : 'for a node with a free slot';
   return `${(WAIT_DESCRIPTIONS as Readonly<Record<string, string>>)[reason] ?? place}${describeNodeShortage(context)}`;
@@ -56,7 +56,7 @@ export function blockerOf(reason: string, { limits = [], heldBy, parents = [], l
 const HOLDERS_MAX = 3;
 
 function describeLimitWait({ name, rate, holders }: ExhaustedLimit): string {
-  if (rate !== undefined) return `for the rate of the limit ${name}, ${rate}`;
+  if (rate !== undefined) return `for the rate limit ${name}, ${rate}`;
   if (holders.length === 0) return `for units of the limit ${name}`;
   const shown = holders.slice(0, HOLDERS_MAX).map(({ run, job }) => `run ${run} of job ${job}`);
   const more = holders.length > HOLDERS_MAX ? [`${holders.length - HOLDERS_MAX} more`] : [];
@@ -73,7 +73,7 @@ export function describeMiss(reason: string, context: WaitContext): string {
     return `${describeReason(reason)}${parents.length === 0 ? '' : `: ${parents.join(' or ')}`}`;
   const [limit, ...others] = context.limits ?? [];
   if (reason === 'limit' && limit !== undefined && others.length === 0)
-    return `too few units of the limit ${limit.name} were free for it in time (start_within)`;
+    return `the limit ${limit.name} did not have enough free units in time (start_within)`;
   return `${describeReason(reason)}${describeNodeShortage(context)}`;
 }
 
@@ -88,21 +88,21 @@ export function describeNodeShortage(context: WaitContext): string {
     ...(drained === 0 ? [] : [`${drained} drained`]),
     ...(incapable === 0 ? [] : [`${incapable} without its executor`]),
   ];
-  const nodes = `${matching} ${matching === 1 ? 'node' : 'nodes'} had its tags`;
+  const nodes = `${matching} ${matching === 1 ? 'node' : 'nodes'} matched`;
   const last = parts.pop();
   return `: ${nodes}${last === undefined ? '' : `, ${parts.length === 0 ? '' : `${parts.join(', ')} and `}${last}`}`;
 }
 
 function noExecutor({ executor }: WaitContext): string {
-  if (executor === 'worker') return 'no program that works for the job was there';
-  return 'no node that was there had the executor of the job';
+  if (executor === 'worker') return 'no worker program was connected for the job';
+  return 'no online node had the required executor';
 }
 
 /** Lists only the tags that no node currently has, if there are any; otherwise all required tags. */
 function missingTags({ tags, nodes }: WaitContext): string {
   const parsed = parseTags(tags);
   const wanted = parsed.type === 'tags' ? Object.entries(parsed.conditions) : [];
-  if (wanted.length === 0) return 'no node with slots was there';
+  if (wanted.length === 0) return 'no node with slots was online';
   const missing = wanted.filter(([tag, value]) => !nodes?.some((node) => matchesTags(node, { [tag]: value })));
   const named = missing.length === 0 || nodes === null ? wanted : missing;
   const text = named.map(([tag, value]) => `${tag}=${value}`).join(' and ');

@@ -12,7 +12,7 @@ import { writeInstant } from './time/instant.ts';
 export function describeSchedule(schedule: Schedule): string {
   switch (schedule.type) {
     case 'manual':
-      return schedule.isOnBoot === true ? 'on each node whose machine has started' : 'only by hand';
+      return schedule.isOnBoot === true ? 'on each node whose machine has started' : 'only on demand';
     case 'at':
       return `once, at ${writeInstant(schedule.atMs)}`;
     case 'every':
@@ -71,8 +71,10 @@ function describeHour(inHour: readonly number[], minutes: readonly number[], sec
   if (step !== undefined && first === 0 && last + step === HOUR_SECONDS) return every(step);
   // Omits the hour, as in `:05`.
   const pastHour = (second: number): string => clock(second).slice(2);
-  if (step !== undefined && inHour.length > NAMED_MAX)
+  if (step !== undefined && inHour.length > NAMED_MAX) {
+    if (seconds.length === 60) return `${every(step)} in ${ranges('minute', minutes)}`;
     return `${every(step)} from ${pastHour(first)} to ${pastHour(last)}`;
+  }
   if (inHour.length <= LISTED_MAX) return `at ${list(inHour.map(pastHour))}`;
   if (seconds.length === 1 && seconds[0] === 0) return `at ${ranges('minute', minutes)}`;
   const secondStep = stepOf(seconds);

@@ -90,7 +90,7 @@ test('a run that waits for a slot is late, and says what it waited for', () => {
   );
   for (const { kind, why, latestByMs } of findings) {
     assert.equal(kind, 'late');
-    assert.equal(why, 'waited for a node with a free slot: 1 node had its tags, 1 full');
+    assert.equal(why, 'waited for a node with a free slot: 1 node matched, 1 full');
     assert.equal(latestByMs, 10 * MINUTE_MS);
   }
 });
@@ -102,8 +102,8 @@ test('a job that overruns is skipped, or overlaps, as its concurrency says', () 
   const rehearsed = play({ jobs, nodes: [node('a1', { slots: 9 })], tookMs: () => 40 * MINUTE_MS });
 
   assert.deepEqual(told(rehearsed), [
-    'alone skipped 11:30 12:30 13:30: another run of the job was open, and its concurrency does not let two run at once',
-    'beside overlapping 11:30 12:00 12:30 13:00 13:30: an earlier run of the job went on',
+    'alone skipped 11:30 12:30 13:30: another run of the job was active, and its concurrency setting forbids overlaps',
+    'beside overlapping 11:30 12:00 12:30 13:00 13:30: an earlier run of the job was still active',
   ]);
 });
 
@@ -164,7 +164,7 @@ test('a node that is taken away takes its run along, unless the job wants anothe
 test('a job that takes longer than its timeout is cut off', () => {
   const rehearsed = play({ jobs: [job('slow', { timeoutMs: 9 * MINUTE_MS, schedule: '0 12 * * *' })] });
 
-  assert.deepEqual(told(rehearsed), ['slow cut-off 11:00: took too long and was ended']);
+  assert.deepEqual(told(rehearsed), ['slow cut-off 11:00: timed out']);
 });
 
 test('an interval counts from when the job was put, also back to times before that', () => {
@@ -197,7 +197,7 @@ test('a time that waits for other jobs names them', () => {
   ];
 
   assert.deepEqual(told(play({ jobs: [...parents, ...children] })), [
-    'bills missed 11:00: another job that it waits for (after) had not ended as it should in time: hand',
-    'sums late 11:00: waited for the end of load',
+    'bills missed 11:00: a job that it depends on (after) did not finish with the required outcome in time: hand',
+    'sums late 11:00: waited for load to finish',
   ]);
 });

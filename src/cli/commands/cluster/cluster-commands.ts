@@ -64,7 +64,7 @@ function statusText(
   { id, statusText: status, is_drained: isDrained }: Fields,
   unreachable: readonly unknown[],
 ): string {
-  const shown = status === 'alive' && unreachable.includes(id) ? 'not heard' : cellText(status);
+  const shown = status === 'alive' && unreachable.includes(id) ? 'unreachable' : cellText(status);
   return `${shown}${isDrained === true ? ', drained' : ''}`;
 }
 

@@ -34,6 +34,8 @@ export function addKeyCommands(cluster: Command): void {
 function publisherVariables(name: string, key: Uint8Array): string {
   if (!PUBLISHER_NAME.test(name)) throw new CodedError('invalid', `a publisher name has ${PUBLISHER_NAMES}`);
   const { user, password, inboxPrefix } = publisherLogin(name, key);
+  if (name !== DEFAULT_PUBLISHER)
+    process.stderr.write(`this login works only if all servers are started with --nats-publishers ${name}\n`);
   return `NATS_USER=${user}\nNATS_PASSWORD=${password}\nNATS_INBOX_PREFIX=${inboxPrefix}\n`;
 }
 

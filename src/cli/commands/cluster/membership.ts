@@ -154,7 +154,7 @@ function describeCluster(view: Fields): string {
   const rows = serversOf(view).map((server) => [
     cellText(server['name'] === '' ? String(server['node']).slice(0, 8) : server['name']),
     server['is_leader'] === true ? 'leader' : roleText(server),
-    server['alive'] === null ? '-' : server['alive'] === true ? 'alive' : 'not heard',
+    server['alive'] === null ? '-' : server['alive'] === true ? 'alive' : 'unreachable',
     behindText(server, last),
     server['wounded'] === true
       ? 'heals: its log had lost entries'

@@ -155,6 +155,6 @@ function firesTable(items: readonly Row[], { name, where, zone }: Shown): string
     typeof item['lateness_ms'] === 'number' ? duration(item['lateness_ms']) : '-',
     cellText(item['run']),
   ]);
-  const none = `no fires in that time; what ran by hand or after a parent shows: carillon job executions ${name}${where}`;
+  const none = `no fires in that time; for manual and dependent runs, see: carillon job executions ${name}${where}`;
   return table(['SCHEDULED', 'UNTIL', 'COUNT', 'OUTCOME', 'REASON', 'LATE', 'RUN'], rows, none);
 }

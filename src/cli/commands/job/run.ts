@@ -113,6 +113,8 @@ async function runJob(session: Session, name: string, flags: RunFlags): Promise<
   const isLive = flags.follow === true || (process.stdout.isTTY === true && !session.isJson);
   if (flags.again === true && flags.requestId === undefined)
     throw new CodedError('invalid', '--again requires --request-id');
+  if (flags.at !== undefined && flags.delay !== undefined)
+    throw new CodedError('invalid', '--at and --delay cannot be used together');
   const mayExist = flags.requestId !== undefined || flags.key !== undefined;
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist);
   const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};

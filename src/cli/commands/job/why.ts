@@ -48,11 +48,11 @@ async function whyText(session: Session, name: string, why: Why): Promise<string
   const run = outcome === 'not-due' && time !== null ? await runAt(session, name, time) : undefined;
   if (run === undefined || time === null) return answerText(name, why);
   if (run.scheduled_at === null) {
-    const how = `run ${run.id}, started by ${run.cause}, went on then: ${run.state}`;
+    const how = `run ${run.id}, started by ${run.cause}, was active then: ${run.state}`;
     return answerText(name, { ...why, answer: `${how}; its output: carillon run logs ${run.id}${session.where}` });
   }
   const scheduledWhy = parseReply(await ask(session, name, run.scheduled_at)) as unknown as Why;
-  return answerText(name, scheduledWhy, `, whose run went on at ${formatTime(Date.parse(time), why.zone)}`);
+  return answerText(name, scheduledWhy, `, whose run was active at ${formatTime(Date.parse(time), why.zone)}`);
 }
 
 const RUNS_MAX = 1_000;

@@ -54,11 +54,11 @@ function failuresTable(items: readonly Document[], nowMs: number): string {
     cellText(item['run']),
     shorten(cellText(item['last_line']), LINE_MAX),
   ]);
-  return table(
-    ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'LAST LINE'],
-    rows,
-    'nothing failed and no time was missed',
-  );
+  const header = ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'LAST LINE'];
+  const hints = items
+    .filter((item) => item['quarantine'] !== undefined)
+    .map((item) => `to release a quarantined job: carillon job unquarantine ${cellText(item['job'])}\n`);
+  return `${table(header, rows, 'nothing failed and no time was missed')}${hints.join('')}`;
 }
 
 /** Says whether the job still fails, and who has acknowledged the failure. */
