@@ -8,8 +8,8 @@ const START_URL = new URL('../../src/cli/startup/node-commands.js', import.meta.
 test('a node whose first words nobody can read goes on', {
   skip: !existsSync('/dev/full') && 'needs /dev/full',
 }, () => {
-  const source = `import('${START_URL}').then(({ showStart }) => {
-    showStart('up');
+  const source = `import('${START_URL}').then(({ printBanner }) => {
+    printBanner('up');
     setTimeout(() => console.error('alive'), 50);
   });`;
   const full = openSync('/dev/full', 'w');

@@ -11,8 +11,8 @@ const MODULE_URL = new URL('../../src/cli/startup/pid-one.js', import.meta.url).
 const PROGRAM = `
   import { spawnSync } from 'node:child_process';
   import { readdirSync, readFileSync } from 'node:fs';
-  import { leaveProcessOne } from '${MODULE_URL}';
-  leaveProcessOne();
+  import { execUnderInit } from '${MODULE_URL}';
+  execUnderInit();
   if (process.pid === 1) process.exit(0);
   spawnSync('sh', ['-c', 'sleep 0.1 & sleep 0.1 &'], { stdio: 'ignore' });
   const nameOf = (pid) => { try { return readFileSync('/proc/' + pid + '/comm', 'utf8') } catch { return '' } };
