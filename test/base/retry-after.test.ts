@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { retryAfterMs } from '../../src/base/net/system-retry-after.ts';
-import { retryOfResponse } from '../../src/executors/http/http-executor.ts';
+import { retryOfResponse } from '../../src/executors/http/system-retry-headers.ts';
 
 const NOW_MS = Date.UTC(2060, 10, 6, 8, 48, 37);
 

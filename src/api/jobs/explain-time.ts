@@ -1,4 +1,5 @@
 /** The `why` operation: explains what happened at one scheduled time of a job, or why the job did not run. */
+
 import { byCallerSuffix } from '../../jobs/caller.ts';
 import { BLACKOUT } from '../../jobs/execution.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -12,6 +13,7 @@ import {
 } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { parseSchedule } from '../../jobs/schedule/schedule.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { type WallClock, writeInstant, writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { describeParents, triggersOf } from '../../jobs/triggers.ts';
@@ -179,7 +181,8 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: 
 }
 
 function wasCreatedTooLate({ job, createdMs }: JobView): boolean {
-  return job.schedule.startsWith('@at ') && Date.parse(job.schedule.slice('@at '.length)) <= createdMs;
+  const parsed = parseSchedule(job.schedule);
+  return parsed.type === 'schedule' && parsed.schedule.type === 'at' && parsed.schedule.atMs <= createdMs;
 }
 
 /** A time that a calendar has moved no longer counts as a scheduled time. */

@@ -1,12 +1,9 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { messageOf } from '../../base/errors.ts';
 import { KEEP_ALIVE_PROBE_MS } from '../../base/net/system-outgoing.ts';
-import { retryAfterMs } from '../../base/net/system-retry-after.ts';
 import { Mask } from '../../base/text/mask.ts';
-import type { RetryHint } from '../../jobs/execution.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { type HttpOptions, readHttpOptions } from '../../jobs/options/http-options.ts';
-import { capRetryDelayMs, readRetryHint } from '../../jobs/runs/retry.ts';
 import { endingOf, failedEnding } from '../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
 import { type KeptResult, keepRawResult, NO_RESULT, omittedResult } from '../result-limits.ts';
@@ -15,6 +12,7 @@ import { Tail } from '../tail.ts';
 import { type Hop, isSafeMethod, nextHop } from './http-redirect.ts';
 import { HttpAgents, type HttpAgentsOptions } from './system-http-agents.ts';
 import { BODY_START_BYTES, BodyStart, matchesBody, readBody } from './system-http-body.ts';
+import { retryOfResponse } from './system-retry-headers.ts';
 
 /** Maximum response size. The rest is neither kept nor waited for. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
@@ -252,19 +250,4 @@ function withoutPassword(url: URL): string {
   const shown = new URL(url);
   if (shown.password !== '') shown.password = '…';
   return shown.href;
-}
-
-const BUSY: ReadonlySet<number> = new Set([429, 503]);
-
-interface RetryHeaders {
-  readonly 'retry-after'?: string | undefined;
-  readonly 'carillon-retry'?: string | string[] | undefined;
-}
-
-/** Returns the retry instruction in a response's headers, or undefined if there is none. */
-export function retryOfResponse(status: number, headers: RetryHeaders): RetryHint | undefined {
-  const hint = readRetryHint(headers['carillon-retry']);
-  if (hint !== undefined || !BUSY.has(status)) return hint;
-  const delayMs = retryAfterMs(headers['retry-after'], Date.now()) ?? 0;
-  return delayMs > 0 ? capRetryDelayMs(delayMs) : undefined;
 }
