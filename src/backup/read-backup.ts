@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { CodedError } from '../base/errors.ts';
-import { isPartial, PARTIAL_BACKUP_MESSAGE } from '../scheduler/state/model/restore-types.ts';
+import { isPartial, PARTIAL_BACKUP_MESSAGE } from '../scheduler/state/model/meta-fields.ts';
 import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../scheduler/state/model/rows.ts';

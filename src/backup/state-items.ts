@@ -10,7 +10,7 @@ import { createGzip } from 'node:zlib';
 import { type Clock, pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import { HASH_KEY, hashRow } from '../scheduler/state/core/state.ts';
-import { isPartial } from '../scheduler/state/model/restore-types.ts';
+import { isPartial } from '../scheduler/state/model/meta-fields.ts';
 import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, MetaRow } from '../scheduler/state/model/rows.ts';

@@ -16,7 +16,7 @@ import type { RaftAnswer, RaftRequest } from '../raft/model/raft-protocol.ts';
 import type { CompleteMessage } from '../scheduler/leader/leader.ts';
 import { callOf, limitToFeatureLevel } from '../scheduler/state/core/idempotency.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { refusalFor } from '../scheduler/state/limits/disk-pressure.ts';
+import { refusalFor } from '../scheduler/state/limits/backpressure.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import type { CompleteAnswer, FinishedRun, Result, Submission, WriteCall } from '../scheduler/state/model/intent.ts';
 import { Autopilot } from './autopilot.ts';

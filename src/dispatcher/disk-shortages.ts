@@ -6,7 +6,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/telemetry.ts';
-import { type ClusterShortage, isSameShortage, shortageText } from '../scheduler/state/model/disk-shortage.ts';
+import { type ClusterShortage, isSameShortage, shortageText } from '../scheduler/state/model/meta-fields.ts';
 import type { Shortage } from '../store/disk-space.ts';
 
 export interface DiskShortagesOptions {

@@ -19,14 +19,13 @@ import { isAppended } from '../scheduler/leader/client-requests.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { pendingTriggers } from '../scheduler/state/dependencies/deferred-children.ts';
+import { pendingTriggers } from '../scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
-import { abandonedFinish } from './abandoned.ts';
 import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts';
 import { DiskShortages } from './disk-shortages.ts';
-import { LeaderLease } from './leader-lease.ts';
-import { Orders, Outgoing, rowsOf } from './orders.ts';
+import { LeaderLease } from './failure-detector.ts';
+import { abandonedFinish, Orders, Outgoing, rowsOf } from './orders.ts';
 import { raiseLevel } from './raise-level.ts';
 import { openNames, Sessions } from './sessions.ts';
 

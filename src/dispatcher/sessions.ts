@@ -252,13 +252,7 @@ export class Sessions {
     return this.#options.state.get<NodeRow>(keys.node(node));
   }
 
-  #recordStatus({
-    node,
-    boot,
-    isDraining,
-    shortage,
-    executors,
-  }: NodeMessage<'hello'> | NodeMessage<'heartbeat'>): void {
+  #recordStatus({ node, boot, isDraining, shortage, executors }: NodeMessage<'hello' | 'heartbeat'>): void {
     this.heard(node);
     if (executors !== undefined) this.#executors.set(node, executors);
     if (shortage?.isScarce === true) this.#full.add(node);
@@ -269,7 +263,7 @@ export class Sessions {
 
   #open(
     declared: Omit<Extract<Command, { type: 'open-session' }>, 'type' | 'nowMs'>,
-    { sentAtMs, isDraining, executors = declared.executors }: NodeMessage<'hello'> | NodeMessage<'heartbeat'>,
+    { sentAtMs, isDraining, executors = declared.executors }: NodeMessage<'hello' | 'heartbeat'>,
   ): void {
     // A draining node starts nothing, and its results need no session. A worker still needs one, to record its hosting
     // server.

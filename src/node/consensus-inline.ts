@@ -1,40 +1,17 @@
 /** Runs the consensus side on the node's own thread. `consensus-thread.ts` runs it on a worker thread instead. */
 
-import type { ActorRef } from '../actors/actor.ts';
-import type { ActorSystem } from '../actors/system.ts';
-import type { BackendMessage } from '../api/reads/change-feed.ts';
-import type { Transport } from '../cluster/transport/transport.ts';
-import type { NotifierRef } from '../messages/notifier-actor.ts';
-import { startConsensus } from './consensus.ts';
+import { type ConsensusOptions, startConsensus } from './consensus.ts';
 import { type ConsensusHandle, type Platform, transferLeadership } from './platform.ts';
-import type { Self, Timing } from './self.ts';
 import type { Work } from './work.ts';
+
+type SharedParts = 'self' | 'timing' | 'system' | 'transport' | 'backend' | 'messenger';
 
 export async function startInlineConsensus(
   { disk, zones, probes }: Platform,
-  parts: {
-    readonly self: Self;
-    readonly timing: Timing;
-    readonly system: ActorSystem;
-    readonly transport: Transport | null;
-    readonly work: Work;
-    readonly backend: ActorRef<BackendMessage>;
-    readonly messenger: NotifierRef;
-  },
+  { work, ...parts }: Pick<ConsensusOptions, SharedParts> & { readonly work: Work },
 ): Promise<ConsensusHandle> {
-  const { self, timing, system, transport, work, backend, messenger } = parts;
-  const consensus = await startConsensus({
-    self,
-    timing,
-    system,
-    disk,
-    zones,
-    transport,
-    executor: work.executor,
-    backend,
-    messenger,
-    ...(probes === undefined ? {} : { probes }),
-  });
+  const hooks = probes === undefined ? {} : { probes };
+  const consensus = await startConsensus({ ...parts, disk, zones, executor: work.executor, ...hooks });
   const { calls, scheduler, stateActor, state } = consensus;
   return {
     here: consensus,
@@ -46,7 +23,7 @@ export async function startInlineConsensus(
     follow: () => {},
     transfer: (timeoutMs) => transferLeadership(consensus.raft, timeoutMs),
     stop() {
-      system.stopAll();
+      parts.system.stopAll();
       return consensus.stop();
     },
   };

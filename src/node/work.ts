@@ -2,12 +2,12 @@
  * Assembles the work side of a node: its local store and the executor actor, plus the output store and worker registry
  * on a server. Messages addressed to this node go straight to the actor; all others are sent as frames.
  */
+
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
-import type { SecretBox } from '../cluster/secret-box.ts';
 import { encodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
-import type { Ending, Executor } from '../executors/executor.ts';
+import type { Ending } from '../executors/executor.ts';
 import { createExecutorActor } from '../executors/executor-actor.ts';
 import type { ExecutorMessage, ExecutorReply, Resumed } from '../executors/executor-message.ts';
 import { addressed, type FromNode, type OutputChunk, type PartResponse } from '../executors/protocol.ts';
@@ -16,28 +16,21 @@ import { createOutputActor, type OutputMessage, type OutputReply } from '../exec
 import { taskOfItem } from '../executors/task-of-item.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
-import type { Disk } from '../store/disk.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { Storage } from '../store/storage.ts';
+import { type NodeConfig, type Platform } from './platform.ts';
 import type { Self, Timing } from './self.ts';
 import { WorkerRegistry, type WorkerRegistryOptions } from './worker-registry.ts';
 
-export interface WorkOptions {
+export interface WorkOptions
+  extends Pick<NodeConfig, 'isServer' | 'tags' | 'slots' | 'version' | 'address'>,
+    Pick<Platform, 'disk' | 'executors' | 'executorsHere' | 'secretBox'> {
   readonly self: Self;
   readonly timing: Timing;
   readonly system: ActorSystem;
-  readonly disk: Disk;
   readonly room: DiskSpaceMonitor;
-  readonly isServer: boolean;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly slots: number;
-  readonly version: string;
-  readonly address: string;
   /** Whether attempts receive their trace context. */
   readonly isTraced: boolean;
-  readonly executors: ReadonlyMap<string, Executor>;
-  readonly executorsHere?: () => readonly string[];
-  readonly secretBox?: SecretBox;
   readonly transport: Transport | null;
   /** Returns the current server ids. */
   readonly servers: () => readonly string[];
@@ -132,8 +125,7 @@ function openWorkerRegistry(
     ...(secretBox === undefined ? {} : { secretBox }),
     ...{ ...platform, log: system.log, server: self.node, begun: begunRuns },
     rowOf,
-    toLeader: to.toLeader,
-    toServer: to.toServer,
+    ...to,
   });
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskShortages } from '../../src/dispatcher/disk-shortages.ts';
-import type { ClusterShortage } from '../../src/scheduler/state/model/disk-shortage.ts';
+import type { ClusterShortage } from '../../src/scheduler/state/model/meta-fields.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 const MIB = 2 ** 20;

@@ -4,7 +4,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { nextDue } from '../../src/jobs/schedule/catch-up.ts';
 import { previousInstant } from '../../src/jobs/schedule/next.ts';
 import { closeChain, reopenChain } from '../../src/scheduler/leader/planning/chain.ts';
-import { closuresAt, currentVersions } from '../../src/scheduler/state/cluster/calendars.ts';
+import { closuresAt, currentVersions } from '../../src/scheduler/state/cluster/records.ts';
 import { isUnchanged } from '../../src/scheduler/state/jobs/apply-jobs.ts';
 import type { Closing } from '../../src/scheduler/state/model/command.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';

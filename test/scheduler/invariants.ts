@@ -4,13 +4,12 @@ import { isFinished } from '../../src/jobs/run.ts';
 import { countInstants } from '../../src/jobs/schedule/next.ts';
 import type { ScheduledJob } from '../../src/jobs/schedule/schedule-settings.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
-import { calendarsOf } from '../../src/scheduler/state/cluster/calendars.ts';
+import { calendarsOf } from '../../src/scheduler/state/cluster/records.ts';
 import { hashRow } from '../../src/scheduler/state/core/state.ts';
-import { BOOT } from '../../src/scheduler/state/dependencies/children.ts';
-import { pendingTriggers } from '../../src/scheduler/state/dependencies/deferred-children.ts';
+import { BOOT, pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import { AUDIT_LISTS } from '../../src/scheduler/state/model/audit-rows.ts';
+import type { RequestRow } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
-import type { RequestRow } from '../../src/scheduler/state/model/request-row.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys, padded } from '../../src/scheduler/state/model/row-keys.ts';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lastChangeOf } from '../../src/scheduler/state/audit/job-versions.ts';
+import { lastChangeOf } from '../../src/scheduler/state/audit/audit.ts';
 import type { VersionRow, VersionsRow } from '../../src/scheduler/state/model/audit-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL } from './machine.ts';

@@ -4,7 +4,7 @@ import { INDEX_GAP, idIndex } from '../../src/scheduler/state/cluster/id-index.t
 import { beginRecovery, type Recovery, restore } from '../../src/scheduler/state/cluster/restore.ts';
 import type { ApplyContext } from '../../src/scheduler/state/core/apply-context.ts';
 import { KNOWN_LEVEL, type WrittenRow } from '../../src/scheduler/state/model/feature-level.ts';
-import type { RestoreStep } from '../../src/scheduler/state/model/restore-types.ts';
+import type { RestoreStep } from '../../src/scheduler/state/model/meta-fields.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow, StateRow } from '../../src/scheduler/state/model/rows.ts';

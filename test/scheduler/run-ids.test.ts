@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import { isAnyRunning } from '../../src/scheduler/state/queue/overlaps.ts';
+import { isAnyRunning } from '../../src/scheduler/state/queue/long-waits.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
 function setup(level: number = KNOWN_LEVEL): Machine {

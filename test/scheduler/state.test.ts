@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
-import { scanAll } from '../../src/scheduler/leader/cache/sweep.ts';
+import { scanAll } from '../../src/scheduler/leader/cache/leader-cache.ts';
 import { hashRow, State } from '../../src/scheduler/state/core/state.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';

@@ -7,7 +7,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { CAUSE, type RunState } from '../../src/jobs/run.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import { pendingTriggers } from '../../src/scheduler/state/dependencies/deferred-children.ts';
+import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';

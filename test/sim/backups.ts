@@ -5,7 +5,7 @@ import type { BackupItem } from '../../src/backup/backup-format.ts';
 import { readBackup } from '../../src/backup/read-backup.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
 import { CodedError, messageOf } from '../../src/base/errors.ts';
-import type { RestoredRow } from '../../src/scheduler/state/model/restore-types.ts';
+import type { RestoredRow } from '../../src/scheduler/state/model/meta-fields.ts';
 import type { SimNode } from './sim-node.ts';
 import { check, Violation } from './violation.ts';
 import type { World } from './world.ts';

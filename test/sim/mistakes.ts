@@ -326,7 +326,7 @@ export const MISTAKES: readonly Mistake[] = [
     find: 'return nowMs - this.#answeredMs <= this.#leaseMs;',
     replace: 'return this.#answeredMs > Number.NEGATIVE_INFINITY;',
     // What is open in a session that is over counts for a minute yet, and few cuts and pauses last for longer.
-    also: [{ file: 'dispatcher/abandoned.js', find: '>= patienceMs', replace: '>= 0' }],
+    also: [{ file: 'dispatcher/orders.js', find: '>= patienceMs', replace: '>= 0' }],
     seedsMax: 1_000,
   },
   {
@@ -470,7 +470,7 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'one entry starts all children of its successes',
-    file: 'scheduler/state/dependencies/deferred-children.js',
+    file: 'scheduler/state/dependencies/children.js',
     find: 'return work.children < STARTED_PER_ENTRY || !isAtLevel(state, 9);',
     replace: 'return true;',
     seedsMax: 120,

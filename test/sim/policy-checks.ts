@@ -6,7 +6,7 @@ import { writeRate } from '../../src/jobs/placement/rate-limit.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
 import type { Zones } from '../../src/jobs/schedule/time/zone.ts';
 import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
-import { currentVersions } from '../../src/scheduler/state/cluster/calendars.ts';
+import { currentVersions } from '../../src/scheduler/state/cluster/records.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';

@@ -1,7 +1,7 @@
 /** Each success of a parent has one outcome for each of its children, in the entry that records the success or soon after it. */
 import { parseExecutionId } from '../../src/jobs/ids.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import { pendingTriggers } from '../../src/scheduler/state/dependencies/deferred-children.ts';
+import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';

@@ -9,7 +9,7 @@ import type { Random } from '../../src/base/random.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
-import type { RestoredRow, RestoreStep } from '../../src/scheduler/state/model/restore-types.ts';
+import type { RestoredRow, RestoreStep } from '../../src/scheduler/state/model/meta-fields.ts';
 import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../src/scheduler/state/model/rows.ts';

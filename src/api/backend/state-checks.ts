@@ -6,7 +6,7 @@ import { majority } from '../../raft/model/configuration.ts';
 import type { RoleStatus } from '../../raft/model/raft-protocol.ts';
 import { idIndex } from '../../scheduler/state/cluster/id-index.ts';
 import { RESTORING_MESSAGE } from '../../scheduler/state/cluster/restore.ts';
-import { shortageText } from '../../scheduler/state/model/disk-shortage.ts';
+import { shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import { formatFreeSpace, type Shortage } from '../../store/disk-space.ts';

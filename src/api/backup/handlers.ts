@@ -6,7 +6,7 @@ import type { Json } from '../../jobs/job.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { isKnownKind } from '../../scheduler/state/cluster/restore.ts';
 import type { WrittenRow } from '../../scheduler/state/model/feature-level.ts';
-import type { RestoredRow, RestoreStep } from '../../scheduler/state/model/restore-types.ts';
+import type { RestoredRow, RestoreStep } from '../../scheduler/state/model/meta-fields.ts';
 import { readRow } from '../../scheduler/state/model/row-bytes.ts';
 import { checkJson, parseBody } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';

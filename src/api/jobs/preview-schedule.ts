@@ -8,7 +8,7 @@ import { dependsOnName, parseSchedule } from '../../jobs/schedule/schedule.ts';
 import { checkTiming, timingWarnings, withStoredSchedule, zoneOf } from '../../jobs/schedule/schedule-check.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { describeParents, triggersOf } from '../../jobs/triggers.ts';
-import { calendarsOf } from '../../scheduler/state/cluster/calendars.ts';
+import { calendarsOf } from '../../scheduler/state/cluster/records.ts';
 import { runsLeft } from '../../scheduler/state/limits/max-runs.ts';
 import { shorten } from '../json.ts';
 import { invalid, unknownJob } from '../problem.ts';

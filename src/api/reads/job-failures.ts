@@ -1,4 +1,4 @@
-import { fireTimeOf } from '../../scheduler/state/history/triggers.ts';
+import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { historyOf } from '../../scheduler/state/model/reader.ts';
 import type { FireRow, RunRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';

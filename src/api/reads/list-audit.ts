@@ -2,7 +2,7 @@
 import { pause } from '../../base/system-clock.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { lastChangeOf } from '../../scheduler/state/audit/job-versions.ts';
+import { lastChangeOf } from '../../scheduler/state/audit/audit.ts';
 import {
   AUDIT_LISTS,
   type AuditList,

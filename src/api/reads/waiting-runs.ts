@@ -7,7 +7,7 @@ import { CAUSE } from '../../jobs/run.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow, WaitRow } from '../../scheduler/state/model/rows.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
-import { activePauses, deferringPause } from '../../scheduler/state/queue/paused-runs.ts';
+import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { nextTryMs } from './job-runs.ts';
 

@@ -1,6 +1,5 @@
 /** Simulated nodes, on which work only takes time. They replace the dispatcher and reuse its failed-node rules. */
-import { abandonedFinish } from '../../dispatcher/abandoned.ts';
-import { rowsOf } from '../../dispatcher/orders.ts';
+import { abandonedFinish, rowsOf } from '../../dispatcher/orders.ts';
 import { openNames } from '../../dispatcher/sessions.ts';
 import { type Finish, UNKNOWN_FINISH } from '../../jobs/execution.ts';
 import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';

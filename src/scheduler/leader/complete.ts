@@ -2,6 +2,7 @@
  * Turns intents into commands by adding what only the leader can decide: the time, the next scheduled times, the
  * closing links and the targets. Refusals become commands too, so that no copy of the request can succeed later.
  */
+
 import { noSuch, unreachable } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
@@ -11,7 +12,7 @@ import { RUN_TARGETS_MAX } from '../../jobs/placement/placement.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
 import { withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
 import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
-import { jobRow } from '../state/core/apply-context.ts';
+import { jobNamed } from '../state/core/apply-context.ts';
 import { RESPONSE_RETENTION_MS, storedResponse } from '../state/core/idempotency.ts';
 import type { State } from '../state/core/state.ts';
 import { isUnchanged } from '../state/jobs/apply-jobs.ts';
@@ -28,10 +29,9 @@ import type {
 } from '../state/model/intent.ts';
 import { jobView } from '../state/model/reader.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../state/model/rows.ts';
+import type { JobRow } from '../state/model/rows.ts';
 import type { Roster } from './cache/roster.ts';
-import { backfillPositionOf } from './planning/backfill-position.ts';
-import { closeChain, openChain, reopenChain, withRecentTime } from './planning/chain.ts';
+import { backfillPositionOf, closeChain, openChain, reopenChain, withRecentTime } from './planning/chain.ts';
 import type { Schedules } from './planning/schedules.ts';
 
 export type Completed =
@@ -53,19 +53,13 @@ export interface CompletionContext {
 }
 
 export function complete(completing: CompletionContext, call: WriteCall): Completed {
+  const { state, nowMs } = completing;
   const { request, intent } = call;
-  const repeated = storedResponse(completing.state, request, completing.nowMs - RESPONSE_RETENTION_MS);
+  const repeated = storedResponse(state, request, nowMs - RESPONSE_RETENTION_MS);
   if (repeated !== undefined) return { type: 'result', result: repeated };
   // Any command would be refused during a restore; this one needs no further data.
-  if (isRestoring(completing.state) && intent.type !== 'restore')
-    return command({
-      type: 'refuse',
-      nowMs: completing.nowMs,
-      request,
-      name: '',
-      uid: null,
-      message: RESTORING_MESSAGE,
-    });
+  if (isRestoring(state) && intent.type !== 'restore')
+    return command({ type: 'refuse', nowMs, request, name: '', uid: null, message: RESTORING_MESSAGE });
   switch (intent.type) {
     case 'put-job':
       return completePut(completing, request, intent);
@@ -77,24 +71,22 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
         names.add(wanted.job.name);
         return completeListItem(completing, { ...wanted, runOnCreate });
       });
-      return command({ type: 'put-jobs', nowMs: completing.nowMs, request, puts });
+      return command({ type: 'put-jobs', nowMs, request, puts });
     }
     case 'toggle-job':
       return withJob(completing, request, intent.name, (row) =>
         completeToggle(completing, request, row, { disabled: !row.job.disabled, ...intent }),
       );
     case 'delete-job':
-      return withJob(completing, request, intent.name, (row) =>
-        command({ ...intent, nowMs: completing.nowMs, request, uid: row.uid }),
-      );
+      return withJob(completing, request, intent.name, (row) => command({ ...intent, nowMs, request, uid: row.uid }));
     case 'run-job':
       return withJob(completing, request, intent.name, (row) => completeRun(completing, call, row, intent));
     case 'run-jobs':
       return withJob(completing, request, intent.name, ({ uid }) =>
-        command({ ...intent, nowMs: completing.nowMs, request, uid, requestId: call.requestId }),
+        command({ ...intent, nowMs, request, uid, requestId: call.requestId }),
       );
     case 'stop-run':
-      return command({ type: 'stop-run', nowMs: completing.nowMs, request, run: intent.run });
+      return command({ type: 'stop-run', nowMs, request, run: intent.run });
     case 'drain-node':
     case 'undrain-node':
       return completeDrain(completing, request, intent.name, intent.type === 'drain-node');
@@ -107,9 +99,9 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'note-results':
     case 'forget-runs':
     case 'restore':
-      return command({ ...intent, nowMs: completing.nowMs, request });
+      return command({ ...intent, nowMs, request });
     case 'set-settings':
-      return command({ type: 'set-settings', nowMs: completing.nowMs, request, settings: intent.settings });
+      return command({ type: 'set-settings', nowMs, request, settings: intent.settings });
     default:
       return unreachable(intent);
   }
@@ -155,8 +147,7 @@ function completeListItem(
 
 /** Returns the opening for `job`, and the existing row of that name. */
 function openingOf({ state, schedules, nowMs }: CompletionContext, job: Job) {
-  const uid = state.get<NameRow>(keys.name(job.name))?.uid;
-  const row = uid === undefined ? undefined : jobRow(state, uid);
+  const row = jobNamed(state, job.name);
   const { defaultZone } = state.meta.settings;
   const opening =
     row === undefined
@@ -291,8 +282,7 @@ function withJob(
   name: string,
   then: (row: JobRow) => Completed,
 ): Completed {
-  const uid = state.get<NameRow>(keys.name(name))?.uid;
-  const row = uid === undefined ? undefined : jobRow(state, uid);
+  const row = jobNamed(state, name);
   if (row !== undefined) return then(row);
   return command({ type: 'refuse', nowMs, request, name, uid: null, message: noSuch('job', name) });
 }

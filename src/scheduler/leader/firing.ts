@@ -9,7 +9,7 @@ import { nextDue } from '../../jobs/schedule/catch-up.ts';
 import { jobRow, statusRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
-import { isDiskScarce } from '../state/limits/disk-pressure.ts';
+import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type FireItem, type Target } from '../state/model/command.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../state/model/rows.ts';

@@ -1,5 +1,7 @@
 /** Interfaces between the scheduler actor and its components. */
+
 import type { AskOutcome } from '../../actors/actor.ts';
+import { CodedError } from '../../base/errors.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
 import type { Command } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
@@ -58,4 +60,21 @@ export interface Dispatching<NodeMessage> {
   review(isFirst: boolean): void;
   /** This server is stopping and no node takes work or can lead, so due jobs are left to the next leader. */
   readonly isLeftToNext: boolean;
+}
+
+/** Returns a callback for a state read, which passes the result to `handle` in the actor's turn or throws there. */
+export function afterRead<Found extends unknown[]>(
+  leader: Pick<Leader, 'inTurn'>,
+  handle: (...found: Found) => void,
+): (error: Error | null, ...found: Found) => void {
+  let then = (): void => {};
+  // Wrap now, so that the result is dropped if leadership changes during the read.
+  const resume = leader.inTurn(() => then());
+  return (error, ...found) => {
+    then = () => {
+      if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
+      handle(...found);
+    };
+    resume();
+  };
 }

@@ -4,8 +4,8 @@
  *
  *   message/… ──event, sweep──► messenger ──► settle-messages ──► row is removed or rescheduled
  */
+
 import type { AskOutcome } from '../../actors/actor.ts';
-import { CodedError } from '../../base/errors.ts';
 import type { Undelivered } from '../../messages/notification.ts';
 import type { NotifierAnswer, NotifierMessage } from '../../messages/notifier-actor.ts';
 import type { NotificationSubscription } from '../../messages/subscriptions.ts';
@@ -17,7 +17,7 @@ import { isAtLevel } from '../state/model/feature-level.ts';
 import type { MessageRow } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { isAppended } from './client-requests.ts';
-import type { Leader } from './leader.ts';
+import { afterRead, type Leader } from './leader.ts';
 import { notificationFromRow } from './render-notification.ts';
 import { SlowRuns } from './slow-runs.ts';
 
@@ -149,18 +149,11 @@ export class NotificationDispatcher {
   /** Reads a page of keys. `take` runs in the actor's turn, unless leadership has changed. */
   #rowsOf(from: string, to: string, take: (found: readonly string[], nextFrom: string | null) => void): void {
     const { state, leader } = this.#options;
-    let then = (): void => {};
-    const inTurn = leader.inTurn(() => then());
-    state.scan({ from, to, limit: COMMAND_ITEMS_MAX }, (error, rows, nextFrom) => {
-      then = () => {
-        if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
-        take(
-          rows.map(({ key }) => key),
-          nextFrom,
-        );
-      };
-      inTurn();
+    const onRows = afterRead(leader, (rows: readonly { key: string }[], nextFrom: string | null) => {
+      const found = rows.map(({ key }) => key);
+      take(found, nextFrom);
     });
+    state.scan({ from, to, limit: COMMAND_ITEMS_MAX }, onRows);
   }
 
   #send(key: string): void {

@@ -8,12 +8,12 @@
  * A leader with older data replans nothing. It records its version, so that the next leader with newer data scans
  * again.
  */
-import { CodedError } from '../../base/errors.ts';
+
 import type { Log } from '../../base/telemetry.ts';
 import { nextDue } from '../../jobs/schedule/catch-up.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { isNewerData } from '../../jobs/schedule/time/zone.ts';
-import { isOutdated } from '../state/cluster/calendars.ts';
+import { isOutdated } from '../state/cluster/records.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Replan } from '../state/model/command.ts';
@@ -21,7 +21,7 @@ import { isAtLevel } from '../state/model/feature-level.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { StatusRow } from '../state/model/status-row.ts';
-import type { Leader } from './leader.ts';
+import { afterRead, type Leader } from './leader.ts';
 import { closeChain, reopenChain, undecided } from './planning/chain.ts';
 import type { Schedules } from './planning/schedules.ts';
 
@@ -97,16 +97,8 @@ export class Replanner {
   #scanPage(from: string, retries: number): void {
     const { state, schedules, leader } = this.#options;
     if (retries === 0) this.#counted.clear();
-    let take = (): void => {};
-    // The callback is dropped if leadership changes during the read.
-    const inTurn = leader.inTurn(() => take());
-    readPage(state, schedules, from, (error, page) => {
-      take = () => {
-        if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
-        this.#take(page, from, retries);
-      };
-      inTurn();
-    });
+    const onPage = afterRead(leader, (page: Page) => this.#take(page, from, retries));
+    readPage(state, schedules, from, onPage);
   }
 
   #take({ jobs, nextFrom }: Page, from: string, retries: number): void {
@@ -134,15 +126,7 @@ export class Replanner {
     else this.#end();
   }
 
-  #count({
-    row,
-    fromMs,
-    toMs,
-  }: {
-    readonly row: JobRow;
-    readonly fromMs: number | null;
-    readonly toMs: number | null;
-  }) {
+  #count({ row, fromMs, toMs }: { row: JobRow; fromMs: number | null; toMs: number | null }): void {
     if (this.#counted.has(row.uid)) return;
     this.#counted.add(row.uid);
     this.#moved += 1;

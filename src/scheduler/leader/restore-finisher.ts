@@ -11,9 +11,9 @@ import { jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
-import { RESTORED } from '../state/model/restore-types.ts';
+import { RESTORED } from '../state/model/meta-fields.ts';
 import type { WaitRow } from '../state/model/rows.ts';
-import { scanAll } from './cache/sweep.ts';
+import { scanAll } from './cache/leader-cache.ts';
 import { isAppended } from './client-requests.ts';
 import type { Leader } from './leader.ts';
 

@@ -11,13 +11,12 @@
 
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../actors/actor.ts';
 import type { Timer } from '../../base/clock.ts';
-import { CodedError } from '../../base/errors.ts';
 import type { NotifierRef } from '../../messages/notifier-actor.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
 import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
-import { pendingTriggers } from '../state/dependencies/deferred-children.ts';
+import { pendingTriggers } from '../state/dependencies/children.ts';
 import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
@@ -25,13 +24,12 @@ import { keys } from '../state/model/row-keys.ts';
 import type { NodeRow, WaitRow } from '../state/model/rows.ts';
 import type { ClusterSettings } from '../state/model/settings.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
-import { LeaderCache } from './cache/leader-cache.ts';
+import { LeaderCache, type SweepResult, scanAll } from './cache/leader-cache.ts';
 import { nodeShortageLookup } from './cache/roster.ts';
-import { type SweepResult, scanAll } from './cache/sweep.ts';
 import { ClientRequests, type ClientRequestsOptions, isAppended } from './client-requests.ts';
 import type { ClusterTime } from './cluster-time.ts';
 import { Firing } from './firing.ts';
-import type { Dispatching, Leader, SchedulerMessage } from './leader.ts';
+import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
 import { NotificationDispatcher } from './notification-dispatcher.ts';
 import { Placing } from './placing.ts';
 import type { Schedules } from './planning/schedules.ts';
@@ -245,22 +243,15 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   #reloadWaits(uid: string): void {
     const { state } = this.#options;
     const found: string[] = [];
-    const epoch = this.#epoch;
-    const reload = (error: Error | null): void => {
-      if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
+    const reload = afterRead(this, () => {
       for (const key of found) {
         // Read again: the wait may have changed during the scan.
         const wait = state.get<WaitRow>(key);
         if (wait !== undefined) this.picture.waiting.add(wait);
       }
       this.#poll();
-    };
-    scanAll(
-      state,
-      [keys.waitsOfJob(uid)],
-      ({ key }) => found.push(key),
-      (error) => this.#context.self.send({ type: 'run', epoch, run: () => reload(error) }),
-    );
+    });
+    scanAll(state, [keys.waitsOfJob(uid)], ({ key }) => found.push(key), reload);
   }
 
   isBlackout(uid: string): boolean {
@@ -374,14 +365,11 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   }
 
   #sweep(isFirst: boolean): void {
-    const epoch = this.#epoch;
-    this.picture.sweep(this.nowMs, (error, found) => {
-      this.#context.self.send({ type: 'run', epoch, run: () => this.#onSwept(isFirst, error, found) });
-    });
+    const onSwept = afterRead(this, (found: SweepResult) => this.#onSwept(isFirst, found));
+    this.picture.sweep(this.nowMs, onSwept);
   }
 
-  #onSwept(isFirst: boolean, error: Error | null, found: SweepResult): void {
-    if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
+  #onSwept(isFirst: boolean, found: SweepResult): void {
     // Schedule the next sweep only now, so that sweeps never overlap.
     this.after(this.#pace.sweepMs, () => this.#sweep(false));
     // During a restore the sweep has seen only part of the backup.

@@ -2,15 +2,15 @@
  * Fires the timers in `later/…`. It holds one page of the on-disk index, plus timers added to that time window since.
  * Due runs are released in small batches, so that a burst fills neither the leader's memory nor the wait queue.
  */
-import { CodedError } from '../../base/errors.ts';
+
 import type { State } from '../state/core/state.ts';
-import { isDiskScarce } from '../state/limits/disk-pressure.ts';
+import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { DeadlineQueue } from './cache/deadline-queue.ts';
 import { isAppended } from './client-requests.ts';
-import type { Leader } from './leader.ts';
+import { afterRead, type Leader } from './leader.ts';
 
 const AHEAD_MS = 5_000;
 const PAGE_ROWS = 1_000;
@@ -92,20 +92,15 @@ export class TimerPoller {
     // Extend the horizon first, so that timers added during the read are not lost.
     this.#upcoming.horizonMs = untilMs;
     const to = keys.endOf('later', untilMs);
-    let then = (): void => {};
-    const inTurn = this.#leader.inTurn(() => then());
-    this.#state.scan({ from: this.#from, to, limit: PAGE_ROWS }, (error, rows, nextFrom) => {
-      then = () => {
-        if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);
-        this.#isReading = false;
-        for (const { key } of rows) this.#upcoming.set(...partsOf(key));
-        this.#from = nextFrom ?? to;
-        // The remaining timers of the last ms come with the next page.
-        if (nextFrom !== null) this.#upcoming.horizonMs = partsOf(nextFrom)[1];
-        this.#leader.lookSoon();
-      };
-      inTurn();
+    const onRows = afterRead(this.#leader, (rows: readonly { key: string }[], nextFrom: string | null) => {
+      this.#isReading = false;
+      for (const { key } of rows) this.#upcoming.set(...partsOf(key));
+      this.#from = nextFrom ?? to;
+      // The remaining timers of the last ms come with the next page.
+      if (nextFrom !== null) this.#upcoming.horizonMs = partsOf(nextFrom)[1];
+      this.#leader.lookSoon();
     });
+    this.#state.scan({ from: this.#from, to, limit: PAGE_ROWS }, onRows);
   }
 }
 

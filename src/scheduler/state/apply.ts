@@ -16,12 +16,9 @@ import {
   unquarantineJob,
 } from './core/quarantine.ts';
 import type { State } from './core/state.ts';
-import { acknowledgeJob } from './jobs/acknowledge.ts';
-import { deleteJob, putJob, putJobs, refuse, toggleJob } from './jobs/apply-jobs.ts';
-import { setPause } from './jobs/apply-pauses.ts';
-import { replanJobs } from './jobs/apply-replans.ts';
-import { forgetRuns, importResults } from './jobs/job-results.ts';
-import { setShortage } from './limits/disk-pressure.ts';
+import { deleteJob, putJob, putJobs, refuse, replanJobs, toggleJob } from './jobs/apply-jobs.ts';
+import { acknowledgeJob, forgetRuns, importResults } from './jobs/job-results.ts';
+import { setShortage } from './limits/backpressure.ts';
 import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
 import type { StateEvent } from './model/event.ts';
@@ -30,6 +27,7 @@ import type { Result } from './model/intent.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { applyChecks } from './notifications/sla-deadlines.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
+import { setPause } from './queue/pauses.ts';
 import { startDeferredChildren, stopRun } from './runs/apply-ends.ts';
 import { runJob, runJobs } from './runs/apply-enqueue.ts';
 import { expireWait } from './runs/apply-expiries.ts';

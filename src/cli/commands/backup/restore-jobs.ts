@@ -7,7 +7,7 @@ import { parseItems } from '../../../client/client.ts';
 import { fetchList } from '../../../client/pagination.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
 import { writeRate } from '../../../jobs/placement/rate-limit.ts';
-import { calendarsOf } from '../../../scheduler/state/cluster/calendars.ts';
+import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
 import { jobView, type RowSource } from '../../../scheduler/state/model/reader.ts';
 import type { RecordRow } from '../../../scheduler/state/model/record-rows.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';

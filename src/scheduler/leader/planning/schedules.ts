@@ -14,7 +14,7 @@ import { zoneOf } from '../../../jobs/schedule/schedule-check.ts';
 import type { ScheduledJob, ScheduleExceptions, ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import { offsetAt, UTC, type Zones } from '../../../jobs/schedule/time/zone.ts';
 import { NO_PARENTS, triggersOf } from '../../../jobs/triggers.ts';
-import { calendarsOf, closuresAt, currentVersions, unknownCalendar } from '../../state/cluster/calendars.ts';
+import { calendarsOf, closuresAt, currentVersions, unknownCalendar } from '../../state/cluster/records.ts';
 import type { RowSource } from '../../state/model/reader.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { GenerationRow, JobRow } from '../../state/model/rows.ts';

@@ -1,11 +1,15 @@
 /** Records: named tokens, secrets and calendars. To add a kind, extend `Records` and `RECORDS_MAX`. */
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
+import type { Job } from '../../../jobs/job.ts';
 import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../../../jobs/names.ts';
+import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import type { RowSource } from '../model/reader.ts';
 import type { CalendarRecord, RecordChange, RecordKind, RecordRow } from '../model/record-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import { isCalendarInUse, nextCalendarVersion, nextVersion } from './calendars.ts';
+import type { MetaRow } from '../model/rows.ts';
 
 /** Maximum number of records per kind. */
 const RECORDS_MAX: Readonly<Record<RecordKind, number>> = { token: 1_000, secret: 1_000, calendar: 1_000 };
@@ -46,3 +50,83 @@ export function setRecord({ state, index, loggedMs, signature }: ApplyContext, c
 }
 
 const DONE: Applied = { result: { type: 'record' }, answer: { type: 'record' } };
+
+// Calendars are records that keep their recent versions. A job uses the version that it was planned with until the
+// leader replans it, so past decisions stay valid and moved times can still be found.
+
+/** Lookups of a dropped version fall back to the oldest one kept. */
+const EARLIER_MAX = 10;
+
+type Source = Pick<RowSource, 'get'>;
+
+/** Returns a version number for a calendar change: its logged time, or slightly later to keep it unique. */
+export function nextCalendarVersion(
+  { calendarsChanged = 0 }: Pick<MetaRow, 'calendarsChanged'>,
+  loggedMs: number,
+  known?: CalendarRecord,
+): number {
+  return Math.max(loggedMs, calendarsChanged + 1, (known?.version ?? 0) + 1);
+}
+
+/** Returns the record to store for a new version. */
+function nextVersion(known: CalendarRecord | undefined, { closed }: CalendarRecord, version: number): CalendarRecord {
+  if (known === undefined) return { closed, version };
+  const { earlier = [], ...newest } = known;
+  return { closed, version, earlier: [newest, ...earlier].slice(0, EARLIER_MAX) };
+}
+
+function calendarRow(source: Source, name: string): CalendarRecord | undefined {
+  return source.get<RecordRow<'calendar'>>(keys.record('calendar', name))?.value;
+}
+
+export function closuresAt(source: Source, name: string, version: number): readonly string[] {
+  // The calendar did not exist when the job was planned.
+  if (version === 0) return [];
+  const row = calendarRow(source, name);
+  const versions = row === undefined ? [] : [row, ...(row.earlier ?? [])];
+  return (versions.find((one) => one.version === version) ?? versions.at(-1))?.closed ?? [];
+}
+
+type CalendarFields = Pick<Job, 'calendars' | 'blackout'>;
+
+/** Updates the reference counts of a job's calendars when it is added or removed. */
+export function countCalendars(state: Pick<State, 'meta'>, job: CalendarFields, change: 1 | -1): void {
+  const names = calendarsOf(job);
+  if (names.length === 0) return;
+  const counts = new Map(Object.entries(state.meta.calendarJobs ?? {}));
+  for (const name of names) {
+    const count = (counts.get(name) ?? 0) + change;
+    if (count > 0) counts.set(name, count);
+    else counts.delete(name);
+  }
+  state.meta = { ...state.meta, calendarJobs: Object.fromEntries(counts) };
+}
+
+function isCalendarInUse({ calendarJobs = {} }: Pick<MetaRow, 'calendarJobs'>, name: string): boolean {
+  return Object.hasOwn(calendarJobs, name);
+}
+
+/** Returns the names of the job's calendars, including blackout calendars. */
+export function calendarsOf({ calendars, blackout }: CalendarFields): readonly string[] {
+  return [...new Set([...(calendars ?? []), ...(blackout ?? [])])];
+}
+
+/** Returns each calendar's current version, or 0 if it does not exist. */
+export function currentVersions(
+  source: Source,
+  names: readonly string[],
+): NonNullable<ScheduleExceptions['calendars']> {
+  return Object.fromEntries(names.map((name) => [name, calendarRow(source, name)?.version ?? 0]));
+}
+
+/** Whether one of its calendars has changed since a job was planned. */
+export function isOutdated(source: Source, { calendars = {} }: ScheduleExceptions = {}): boolean {
+  const now = currentVersions(source, Object.keys(calendars));
+  return Object.entries(calendars).some(([name, version]) => now[name] !== version);
+}
+
+/** Returns an error message if the job refers to a missing calendar. */
+export function unknownCalendar(source: Source, job: CalendarFields): string | undefined {
+  const name = calendarsOf(job).find((candidate) => calendarRow(source, candidate) === undefined);
+  return name && `there is no calendar '${name}': carillon calendar put ${name} FILE makes one`;
+}

@@ -12,19 +12,19 @@ import { type Applied, type ApplyContext, refused } from '../core/apply-context.
 import type { State } from '../core/state.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
 import { isAtLevel } from '../model/feature-level.ts';
-import type { RecordRow } from '../model/record-rows.ts';
 import {
   isPartial,
   PARTIAL_BACKUP_MESSAGE,
   type RestoredRow,
   type RestoreStep,
   type Restoring,
-} from '../model/restore-types.ts';
+} from '../model/meta-fields.ts';
+import type { RecordRow } from '../model/record-rows.ts';
 import { readRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow, NodeRow, StateRow } from '../model/rows.ts';
-import { nextCalendarVersion } from './calendars.ts';
 import { INDEX_GAP, idIndex, offsetForNow } from './id-index.ts';
+import { nextCalendarVersion } from './records.ts';
 
 /**
  * Row types that a restore copies. Nodes and responses belong to the old cluster, and its notifications have been sent

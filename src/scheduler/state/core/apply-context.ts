@@ -2,12 +2,13 @@ import type { Attributed } from '../../../jobs/caller.ts';
 import { causeOfRun, partsOfRun, uidKey } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { isRequestedCause, type JobOfRun, type RunOverrides } from '../../../jobs/run.ts';
+import { mentionsSecrets } from '../../../jobs/secrets/references.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
 import { isAtLevel } from '../model/feature-level.ts';
-import type { Refusal, Result } from '../model/intent.ts';
-import type { RequestRow } from '../model/request-row.ts';
+import type { JobResult, Refusal, RequestRow, Result } from '../model/intent.ts';
+import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
@@ -102,6 +103,20 @@ export interface Applied {
   readonly answer: RequestRow['answer'];
 }
 
+export function appliedToJob(state: State, row: JobRow): Applied {
+  return {
+    result: { type: 'job', job: jobView(state, row), isNew: false },
+    answer: { type: 'job', uid: row.uid, name: row.job.name, isNew: false },
+  };
+}
+
+export function appliedToJobs(jobs: readonly JobResult[]): Applied {
+  const stored = jobs.map((put) =>
+    put.type === 'job' ? { uid: put.job.uid, name: put.job.job.name, change: put.change } : null,
+  );
+  return { result: { type: 'jobs', jobs }, answer: { type: 'jobs', jobs: stored } };
+}
+
 export function refused(code: Refusal['code'], message: string): Applied {
   const refusal = { type: 'refused', code, message } as const;
   return { result: refusal, answer: refusal };
@@ -119,4 +134,37 @@ export function jobOfRun(state: State, run: string): JobOfRun | undefined {
 export function overridesOfRun(state: State, run: string): RunOverrides | undefined {
   if (!isRequestedCause(causeOfRun(run))) return undefined;
   return state.get<RunRow>(keys.run(...partsOfRun(run)))?.change;
+}
+
+/** Flags for features that depend on the level at which a job or run was saved, so old rows keep their meaning. */
+export type LevelFlags = Pick<JobRow, 'isProcessed' | 'readsSecrets'>;
+
+export function levelFlags(state: State, job: Job): LevelFlags {
+  const processed: LevelFlags = job.processors !== null && isAtLevel(state, 7) ? { isProcessed: true } : {};
+  return { ...processed, ...secretsFlag(state, job.executorConfig, job.env) };
+}
+
+/** `parts` are the job's or run's fields that may refer to secrets. */
+export function secretsFlag(state: State, ...parts: readonly unknown[]): Pick<JobRow, 'readsSecrets'> {
+  return isAtLevel(state, 8) && mentionsSecrets(parts) ? { readsSecrets: true } : {};
+}
+
+// The timer index for delayed runs, run keys and batches. It is sorted by time on disk, and a timer is loaded only
+// shortly before it is due.
+//
+//   run-job ──► later/<ms>/<run> ──► leader/timer-poller.ts ──► end-delays ──► wait/<run>
+
+/** Cluster-wide limit. */
+export const TIMERS_MAX = 2_000_000;
+
+export function addTimer({ state, events }: ApplyContext, id: string, atMs: number): void {
+  state.create(keys.later(atMs, id), { type: 'later' });
+  state.meta = { ...state.meta, later: (state.meta.later ?? 0) + 1 };
+  events.push({ type: 'later', id, atMs });
+}
+
+export function removeTimer({ state, events }: ApplyContext, id: string, atMs: number): void {
+  state.delete(keys.later(atMs, id));
+  state.meta = { ...state.meta, later: (state.meta.later ?? 0) - 1 };
+  events.push({ type: 'later', id, atMs: null });
 }

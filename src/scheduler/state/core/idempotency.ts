@@ -17,13 +17,14 @@ import type {
   JobResult,
   Refusal,
   RequestKey,
+  RequestRow,
   Result,
   RunOutcome,
+  StoredJob,
   Submission,
   WriteCall,
 } from '../model/intent.ts';
 import { jobView, runView } from '../model/reader.ts';
-import type { RequestRow, StoredJob } from '../model/request-row.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 import { type ApplyContext, jobRow } from './apply-context.ts';

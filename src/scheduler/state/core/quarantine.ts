@@ -7,13 +7,22 @@
  * A step is a client command, or one item of a batched command, so other jobs in the same entry are not affected. A quarantined job
  * starts nothing. Its rows stay as they are, so it catches up after its release as it would after downtime.
  */
+
 import { CodedError, type ErrorCode, noSuch, stackOf } from '../../../base/errors.ts';
 import type { Command } from '../model/command.ts';
 import type { Refusal } from '../model/intent.ts';
-import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { Quarantine, StatusRow } from '../model/status-row.ts';
-import { type Applied, type ApplyContext, jobNamed, jobRow, patchStatus, refused, statusRow } from './apply-context.ts';
+import {
+  type Applied,
+  type ApplyContext,
+  appliedToJob,
+  jobNamed,
+  jobRow,
+  patchStatus,
+  refused,
+  statusRow,
+} from './apply-context.ts';
 import type { State } from './state.ts';
 
 /** Failures that are local to one server: its disk, or data from a newer build. Containing them would make the servers diverge. */
@@ -81,10 +90,7 @@ export function unquarantineJob(applying: ApplyContext, name: string): Applied {
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const { uid } = row;
   if (endQuarantine(applying, uid)) events.push({ type: 'due-moved', uid, nextMs: statusRow(state, uid).nextMs });
-  return {
-    result: { type: 'job', job: jobView(state, row), isNew: false },
-    answer: { type: 'job', uid, name, isNew: false },
-  };
+  return appliedToJob(state, row);
 }
 
 /** Returns false if the job was not quarantined. */

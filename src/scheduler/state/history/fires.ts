@@ -6,11 +6,15 @@
  *   status.fireHead ─► [open 12:03] ─older─► [ran 11:00…12:02, 63] ─older─► [missed 10:58…10:59, 2] ◄─ status.fireTail
  */
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
+import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
+import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { isDiskScarce } from '../limits/backpressure.ts';
+import type { BackfillPosition } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
-import type { FireRow } from '../model/rows.ts';
+import type { FireRow, JobRow, RunRow } from '../model/rows.ts';
 
 export interface NewFire {
   readonly firstMs: number;
@@ -78,7 +82,7 @@ export function resolveFire(
 }
 
 /** Stores a row, merged with any matching neighbours. */
-export function storeMerged(state: State, uid: string, alone: FireRow): void {
+function storeMerged(state: State, uid: string, alone: FireRow): void {
   let row = alone;
   const older = row.older === null ? undefined : fireRow(state, uid, row.older);
   if (older !== undefined && canMerge(older, row)) row = mergeRows(state, uid, older, row);
@@ -129,7 +133,7 @@ function numberOf(row: FireRow | undefined): number {
 type Kind = Pick<FireRow, 'outcome' | 'reason' | 'generation' | 'isMadeUp' | 'fills'>;
 
 /** Whether two neighbouring rows can be merged. */
-export function canMerge(left: Kind, right: Kind): boolean {
+function canMerge(left: Kind, right: Kind): boolean {
   return (
     left.outcome !== 'open' &&
     left.fills === undefined &&
@@ -147,7 +151,118 @@ function fireRow(state: State, uid: string, firstMs: number): FireRow {
   return row;
 }
 
-function greatest(left: number | null, right: number | null): number | null {
+export function greatest(left: number | null, right: number | null): number | null {
   if (left === null || right === null) return left ?? right;
   return Math.max(left, right);
+}
+
+// Records backfills in the fire history. `apply` cannot evaluate schedules, so the leader tells it where the time lies
+// within its range. The time has its own row while the run is active, and is marked as backfilled if the run succeeds.
+//
+//   [missed 10:00…10:05, 6]
+//      a run for 10:02 starts ──► [missed 10:00…10:01, 2] ─ [missed 10:02]             ─ [missed 10:03…10:05, 3]
+//      it succeeds ─────────────► [missed 10:00…10:01, 2] ─ [missed, backfilled 10:02] ─ [missed 10:03…10:05, 3]
+//      it fails ────────────────► [missed 10:00…10:05, 6]
+
+/** Whether the range is still as the leader saw it. */
+export function isRangeUnchanged(state: State, uid: string, { firstMs, count }: BackfillPosition): boolean {
+  const fire = state.get<FireRow>(keys.fire(uid, firstMs));
+  return fire !== undefined && fire.outcome !== 'open' && fire.count === count;
+}
+
+/** Splits the time out of its range when a backfill starts. */
+export function splitForBackfill(
+  { state }: ApplyContext,
+  uid: string,
+  scheduledMs: number,
+  { firstMs, before, after }: BackfillPosition,
+): void {
+  const fire = state.get<FireRow>(keys.fire(uid, firstMs)) as FireRow;
+  if (before !== null) {
+    state.put(keys.fire(uid, firstMs), { ...fire, lastMs: before.lastMs, count: before.count, newer: scheduledMs });
+  }
+  state.put(keys.fire(uid, scheduledMs), {
+    ...fire,
+    firstMs: scheduledMs,
+    lastMs: scheduledMs,
+    count: 1,
+    fills: (fire.fills ?? 0) + 1,
+    older: before === null ? fire.older : firstMs,
+    newer: after === null ? fire.newer : after.firstMs,
+  });
+  if (after !== null) state.put(keys.fire(uid, after.firstMs), { ...fire, ...after, older: scheduledMs });
+  const newestMs = after?.firstMs ?? scheduledMs;
+  if (newestMs === firstMs) return;
+  if (fire.newer === null) {
+    patchStatus(state, uid, { fireHead: newestMs });
+    return;
+  }
+  const newer = state.get<FireRow>(keys.fire(uid, fire.newer)) as FireRow;
+  state.put(keys.fire(uid, fire.newer), { ...newer, older: newestMs });
+}
+
+/** Records an ended backfill, and merges its time with matching neighbours. */
+export function endBackfill({ state, index }: ApplyContext, uid: string, { scheduledAtMs, state: end }: RunRow): void {
+  const fire = scheduledAtMs === null ? undefined : state.get<FireRow>(keys.fire(uid, scheduledAtMs));
+  if (fire?.fills === undefined) return;
+  const { fills, ...rest } = fire;
+  const isMadeUp = end === 'succeeded' || fire.isMadeUp === true;
+  storeMerged(state, uid, {
+    ...rest,
+    ...(isMadeUp ? { isMadeUp } : {}),
+    ...(fills > 1 ? { fills: fills - 1 } : {}),
+    lastIndex: index,
+  });
+}
+
+// Triggers: a parent's run produces one outcome for each child, just as a scheduled time does. They are stored in the
+// child's fire history (`fires.ts`) under the logged time at which the parent's run ended.
+
+export type Decision = Pick<NewFire, 'outcome' | 'reason'>;
+
+/** Decides the outcome of triggering this child now. */
+export function decideTrigger({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, overlaps: boolean): Decision {
+  if (job.disabled) return { outcome: 'skipped', reason: 'disabled' };
+  if (isAtLevel(state, 8)) {
+    if (loggedMs < (job.startsAtMs ?? 0)) return { outcome: 'skipped', reason: 'not-yet' };
+    if (loggedMs > (job.expiresAtMs ?? loggedMs)) return { outcome: 'skipped', reason: 'expired' };
+  }
+  const pauses = pausesOf(job, statusRow(state, uid).paused, state.pauses);
+  if (pausedThroughMs(pauses) >= loggedMs) return { outcome: 'skipped', reason: 'paused' };
+  if (statusRow(state, uid).quarantine !== null) return { outcome: 'missed', reason: 'quarantined' };
+  if (overlaps) return { outcome: 'skipped', reason: 'overlap' };
+  const hasCapacity = !isDiskScarce(state) && state.meta.waits < state.meta.settings.pendingRunsMax;
+  return hasCapacity ? { outcome: 'open', reason: '' } : { outcome: 'missed', reason: 'shed' };
+}
+
+/** Records a trigger and returns its time in the fire history. */
+export function recordTrigger(applying: ApplyContext, { uid, generation }: JobRow, decision: Decision): number {
+  const { state, loggedMs, events } = applying;
+  const head = newestFire(state, uid);
+  // Several parent runs may end in the same ms. A separate row needs a distinct time, and so does a miss, which is
+  // notified.
+  const isNotified = decision.outcome === 'missed' && isAtLevel(state, 9);
+  const isMerging = !isNotified && head !== undefined && canMerge(head, { ...decision, generation });
+  const atMs = Math.max(loggedMs, (head?.lastMs ?? 0) + (isMerging ? 0 : 1));
+  appendFire(applying, uid, generation, { firstMs: atMs, lastMs: atMs, count: 1, ...decision, isTrigger: true });
+  events.push({ type: 'fired', uid, firstMs: atMs, count: 1, ...decision, isTrigger: true });
+  return atMs;
+}
+
+/**
+ * Returns the newest trigger's time, which can be a few ms ahead of logged time. A new schedule must start after it.
+ */
+export function lastTriggerMs(state: State, uid: string): number {
+  const head = newestFire(state, uid);
+  return head?.isTrigger === true ? head.lastMs : 0;
+}
+
+export function newestFire(state: State, uid: string): FireRow | undefined {
+  const { fireHead } = statusRow(state, uid);
+  return fireHead === null ? undefined : state.get<FireRow>(keys.fire(uid, fireHead));
+}
+
+/** Returns the run's time in the fire history, or null if it has none, as for a manual run. */
+export function fireTimeOf({ cause, scheduledAtMs, triggeredMs }: RunRow): number | null {
+  return cause === CAUSE.schedule ? scheduledAtMs : (triggeredMs ?? null);
 }

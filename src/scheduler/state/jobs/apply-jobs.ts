@@ -1,4 +1,5 @@
 /** Creates, updates, toggles and deletes jobs. An update closes the job's generation and opens the next. */
+
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { uidOf } from '../../../jobs/ids.ts';
@@ -6,13 +7,17 @@ import { fullJob, type Job, jobOfAllLevels, shortJob } from '../../../jobs/job.t
 import { unknownLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
-import { keepDeleted, keepVersion } from '../audit/job-versions.ts';
-import { countCalendars, isOutdated, unknownCalendar } from '../cluster/calendars.ts';
+import { keepDeleted, keepVersion } from '../audit/audit.ts';
+import { countCalendars, isOutdated, unknownCalendar } from '../cluster/records.ts';
 import {
   type Applied,
   type ApplyContext,
+  appliedToJob,
+  appliedToJobs,
   jobNamed,
   jobRow,
+  type LevelFlags,
+  levelFlags,
   markSubjectsChanged,
   moveDue,
   patchStatus,
@@ -20,14 +25,13 @@ import {
   StaleCommand,
   statusRow,
 } from '../core/apply-context.ts';
-import { type LevelFlags, levelFlags } from '../core/level-flags.ts';
-import { contain, failedRequest, refusedByQuarantine } from '../core/quarantine.ts';
+import { contain, containUnlessSuspended, failedRequest, refusedByQuarantine } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
 import { adoptOrphans, attachToParent, detachFromParent, findDependencyCycle } from '../dependencies/children.ts';
-import { lastTriggerMs } from '../history/triggers.ts';
+import { lastTriggerMs } from '../history/fires.ts';
 import { hasWaitCapacity, tooManyDelayed, tooManyWaiting } from '../limits/backpressure.ts';
 import { hasReachedMaxRuns } from '../limits/max-runs.ts';
-import type { Closing, Command, JobPut, Opening } from '../model/command.ts';
+import type { Closing, Command, JobPut, Opening, Replan } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import type { JobResult, Refusal } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
@@ -68,10 +72,7 @@ export function putJobs(applying: ApplyContext, command: Extract<Command, { type
     later.add(name);
     return { type: 'later' };
   });
-  const stored = jobs.map((put) =>
-    put.type === 'job' ? { uid: put.job.uid, name: put.job.job.name, change: put.change } : null,
-  );
-  return { result: { type: 'jobs', jobs }, answer: { type: 'jobs', jobs: stored } };
+  return appliedToJobs(jobs);
 }
 
 function putListItem(applying: ApplyContext, put: JobPut, context: PutContext): JobResult {
@@ -173,10 +174,7 @@ export function toggleJob(applying: ApplyContext, command: Extract<Command, { ty
   const conflict = versionConflict(command.name, row, command.expectedIndex);
   if (conflict !== undefined) return { result: conflict, answer: conflict };
   if (disabled !== job.disabled) reopenJob(applying, name.uid, { ...job, disabled }, closing, opening);
-  return {
-    result: { type: 'job', job: jobView(state, jobRow(state, name.uid) as JobRow), isNew: false },
-    answer: { type: 'job', uid: name.uid, name: command.name, isNew: false },
-  };
+  return appliedToJob(state, jobRow(state, name.uid) as JobRow);
 }
 
 export function deleteJob(applying: ApplyContext, command: Extract<Command, { type: 'delete-job' }>): Applied {
@@ -258,7 +256,7 @@ function openJob(applying: ApplyContext, uid: string, job: Job, opening: Opening
 }
 
 /** Ends a job's generation and starts the next. Throws `StaleCommand` before changing anything. */
-export function reopenJob(
+function reopenJob(
   applying: ApplyContext,
   uid: string,
   job: Job,
@@ -325,4 +323,35 @@ function parentRefusal(state: State, job: Job, uid: string | undefined): string 
     if (siblings.length >= CHILDREN_MAX && !isOneOfThem) return `has ${CHILDREN_MAX} children already`;
   }
   return findDependencyCycle(state, job);
+}
+
+/** After time zone data or calendars change, each job starts a new generation and is otherwise unchanged. */
+export function replanJobs(
+  applying: ApplyContext,
+  { jobs, version, calendars }: Extract<Command, { type: 'renew-zones' }>,
+): void {
+  const { state } = applying;
+  for (const job of jobs) containUnlessSuspended(applying, job.closing.uid, () => replanJob(applying, job));
+  if (version !== undefined) state.meta = { ...state.meta, zoneVersion: version };
+  if (calendars !== undefined) state.meta = { ...state.meta, calendarsPlanned: calendars };
+}
+
+function replanJob(applying: ApplyContext, { closing, opening }: Replan): void {
+  const { state } = applying;
+  const { uid } = closing;
+  const before = jobRow(state, uid);
+  if (before === undefined) return;
+  try {
+    reopenJob(applying, uid, before.job, closing, opening);
+  } catch (error) {
+    // The job has fired or changed since; the leader will find it again.
+    if (error instanceof StaleCommand) return;
+    throw error;
+  }
+  // Keep `modifiedIndex` and the author: a conditional put based on an earlier read must still succeed.
+  const now = jobRow(state, uid) ?? before;
+  const { generation, openedMs, made } = now;
+  const since = made === undefined ? {} : { made };
+  const { exceptions: _exceptions, ...as } = before;
+  state.put(keys.job(uid), { ...as, ...scheduleSettingsOf(now), generation, openedMs, ...since });
 }

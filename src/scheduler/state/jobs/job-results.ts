@@ -1,45 +1,48 @@
-/** Imports a job's counters and last results from another scheduler, or resets them. */
+/** Operators' changes to a job's results: importing them from another scheduler, resetting and acknowledging them. */
+
 import { noSuch } from '../../../base/errors.ts';
-import { type Applied, type ApplyContext, jobRow, patchStatus, refused, statusRow } from '../core/apply-context.ts';
+import { isSameJson } from '../../../base/json/same-json.ts';
+import {
+  type Applied,
+  type ApplyContext,
+  appliedToJob,
+  appliedToJobs,
+  jobNamed,
+  patchStatus,
+  refused,
+  statusRow,
+} from '../core/apply-context.ts';
+import { greatest } from '../history/fires.ts';
 import type { ImportedResults, JobResult } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { NameRow, PurgeRow } from '../model/rows.ts';
+import type { PurgeRow } from '../model/rows.ts';
 import { purge } from '../runs/purge.ts';
 
 /** Keeps the higher count and the later time, so that the import is idempotent. */
 export function importResults(applying: ApplyContext, results: readonly ImportedResults[]): Applied {
   const { state } = applying;
   const jobs = results.map(({ name, ...earlier }): JobResult => {
-    const uid = state.get<NameRow>(keys.name(name))?.uid;
-    const row = uid === undefined ? undefined : jobRow(state, uid);
+    const row = jobNamed(state, name);
     if (row === undefined) return { type: 'refused', code: 'not-found', message: noSuch('job', name) };
     const { successCount, errorCount, lastSuccessMs, lastErrorMs, status } = statusRow(state, row.uid);
     patchStatus(state, row.uid, {
       successCount: Math.max(successCount, earlier.successCount),
       errorCount: Math.max(errorCount, earlier.errorCount),
-      lastSuccessMs: later(lastSuccessMs, earlier.lastSuccessMs),
-      lastErrorMs: later(lastErrorMs, earlier.lastErrorMs),
+      lastSuccessMs: greatest(lastSuccessMs, earlier.lastSuccessMs),
+      lastErrorMs: greatest(lastErrorMs, earlier.lastErrorMs),
       // A status from a run in this cluster is newer.
       status: status === '' ? earlier.status : status,
     });
     return { type: 'job', job: jobView(state, row), change: 'changed' };
   });
-  const stored = jobs.map((put) =>
-    put.type === 'job' ? { uid: put.job.uid, name: put.job.job.name, change: put.change } : null,
-  );
-  return { result: { type: 'jobs', jobs }, answer: { type: 'jobs', jobs: stored } };
-}
-
-function later(left: number | null, right: number | null): number | null {
-  return left === null || right === null ? (left ?? right) : Math.max(left, right);
+  return appliedToJobs(jobs);
 }
 
 /** Deletes a job's ended runs and resets its counters. Its fire history and active runs stay. */
 export function forgetRuns(applying: ApplyContext, name: string): Applied {
   const { state, loggedMs } = applying;
-  const uid = state.get<NameRow>(keys.name(name))?.uid;
-  const row = uid === undefined ? undefined : jobRow(state, uid);
+  const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const { finishedFirst, finishedNext, failedFirst, failedNext } = statusRow(state, row.uid);
   // An earlier purge may still be in progress.
@@ -65,8 +68,22 @@ export function forgetRuns(applying: ApplyContext, name: string): Applied {
     failuresSinceMs: loggedMs,
   });
   purge(applying, row.uid);
-  return {
-    result: { type: 'job', job: jobView(state, row), isNew: false },
-    answer: { type: 'job', uid: row.uid, name, isNew: false },
-  };
+  return appliedToJob(state, row);
+}
+
+/** Shows other operators that someone is working on a job's problem. A null `untilMs` clears the acknowledgement. */
+export function acknowledgeJob(
+  { state, loggedMs, signature }: ApplyContext,
+  { name, untilMs }: { readonly name: string; readonly untilMs: number | null },
+): Applied {
+  const row = jobNamed(state, name);
+  if (row === undefined) return refused('not-found', noSuch('job', name));
+  const { taken } = statusRow(state, row.uid);
+  const own = taken !== null && taken.untilMs > loggedMs ? taken : null;
+  if (untilMs !== null && own !== null && !isSameJson(own.by, signature.by))
+    return refused('conflict', `somebody else is on job '${name}' already: ask them, or release the job first`);
+  patchStatus(state, row.uid, {
+    taken: untilMs === null ? null : { sinceMs: own?.sinceMs ?? loggedMs, untilMs, ...signature },
+  });
+  return appliedToJob(state, row);
 }

@@ -1,9 +1,81 @@
-/** Backpressure: requested runs are refused at this share of `pendingRunsMax`; the rest is for scheduled runs. */
+/**
+ * Backpressure: refuses work when too many runs are waiting or delayed, or when disks are nearly full.
+ *
+ * A disk shortage is part of the state, so a server refuses a request before forwarding it:
+ * that costs no entry, and no copy of the request can succeed later.
+ *
+ *   low      requests that add, enable or run jobs are refused; updates, disabling and deletions are accepted
+ *   scarce   in addition, due runs are missed (`shed`) and waiting runs are not assigned
+ */
 
+import { unreachable } from '../../../base/errors.ts';
+import { jobNamed, TIMERS_MAX } from '../core/apply-context.ts';
+import { storedResponse } from '../core/idempotency.ts';
 import type { State } from '../core/state.ts';
-import { TIMERS_MAX } from '../core/timers.ts';
 import { isAtLevel } from '../model/feature-level.ts';
-import type { Refusal } from '../model/intent.ts';
+import type { DesiredJob, Intent, Refusal, WriteCall } from '../model/intent.ts';
+import { type ClusterShortage, shortageText } from '../model/meta-fields.ts';
+
+/** Stores the shortage that the leader reports. */
+export function setShortage(state: State, found: ClusterShortage | null): void {
+  const { shortage: _past, ...meta } = state.meta;
+  state.meta = found === null ? meta : { ...meta, shortage: found };
+}
+
+export function isDiskScarce({ meta }: Pick<State, 'meta'>): boolean {
+  return meta.shortage?.isScarce === true;
+}
+
+/** Returns why the request is refused, or null if it is accepted. */
+export function refusalFor(state: State, { request, intent }: WriteCall): string | null {
+  const { shortage } = state.meta;
+  if (shortage === undefined || !addsRows(state, intent)) return null;
+  // A repeated request gets its stored response.
+  if (storedResponse(state, request) !== undefined) return null;
+  return (
+    'nothing was done: no job is added, enabled or run while the servers have so little room on their disks ' +
+    `(free: ${shortageText(shortage)}). Make room there, delete jobs, or let them keep fewer runs`
+  );
+}
+
+/** An existing job may be updated, for example to run less often or keep fewer runs, but not enabled. */
+function addsRows(state: State, intent: Intent): boolean {
+  switch (intent.type) {
+    case 'put-job':
+      return addsJob(state, intent);
+    // Jobs that add nothing can still be put individually.
+    case 'put-jobs':
+      return intent.jobs.some((wanted) => addsJob(state, wanted));
+    case 'toggle-job':
+      return intent.disabled !== true && jobNamed(state, intent.name)?.job.disabled === true;
+    case 'run-job':
+    case 'run-jobs':
+    case 'restore':
+      return true;
+    case 'delete-job':
+    case 'stop-run':
+    case 'drain-node':
+    case 'undrain-node':
+    case 'set-pause':
+    case 'take-job':
+    case 'unquarantine-job':
+    case 'set-limit':
+    case 'set-record':
+    case 'note':
+    case 'note-results':
+    case 'forget-runs':
+    case 'set-settings':
+      return false;
+    default:
+      return unreachable(intent);
+  }
+}
+
+function addsJob(state: State, { job, runOnCreate }: DesiredJob): boolean {
+  const wasDisabled = jobNamed(state, job.name)?.job.disabled;
+  if (wasDisabled === undefined) return true;
+  return job.disabled !== true && (wasDisabled || runOnCreate);
+}
 
 const REFUSED_SHARE = 0.9;
 

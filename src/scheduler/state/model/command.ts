@@ -2,22 +2,19 @@
  * Commands: the payload of log entries. `apply` never reads a clock: `nowMs` is the leader's time and `nextMs` is
  * computed by the leader. Commands are encoded as versioned JSON, and a server stops at one that it does not know.
  */
+
 import type { Finish } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { ShortJob } from '../../../jobs/job.ts';
-import type { MachineStart } from '../../../jobs/machine-boot.ts';
-import type { LimitChange } from '../../../jobs/placement/concurrency-limit.ts';
 import type { NodeShortage, RunOverrides } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { Undelivered } from '../../../messages/notification.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
-import type { AuditNote } from './audit-rows.ts';
-import type { ClusterShortage } from './disk-shortage.ts';
 import { checkVersion } from './feature-level.ts';
-import type { ImportedResults, ManyRuns, PauseChange, RequestKey, VersionCondition } from './intent.ts';
-import type { RecordChange } from './record-rows.ts';
-import type { RestoreStep } from './restore-types.ts';
+import type { DirectIntent, ManyRuns, RequestKey, VersionCondition } from './intent.ts';
+import type { ClusterShortage } from './meta-fields.ts';
+import { type NodeRow } from './rows.ts';
 import type { ClusterSettings } from './settings.ts';
 
 /** A node and its session. An assignment for an outdated session is ignored. */
@@ -104,27 +101,17 @@ export interface AssignItem {
   readonly targets: readonly Target[];
 }
 
-export type Command =
-  | { readonly type: 'genesis'; readonly nowMs: number; readonly cluster: string; readonly settings: ClusterSettings }
-  | ({ readonly type: 'put-job'; readonly nowMs: number; readonly request: RequestKey } & JobPut)
+export type Command = ClientCommand | (InternalChange & { readonly nowMs: number });
+
+export type ClientCommand = RequestedChange & { readonly nowMs: number; readonly request: RequestKey };
+
+type RequestedChange =
+  | ({ readonly type: 'put-job' } & JobPut)
   /** Each put is applied independently, in order. Since feature level 3. */
-  | {
-      readonly type: 'put-jobs';
-      readonly nowMs: number;
-      readonly request: RequestKey;
-      readonly puts: readonly JobPut[];
-    }
-  | ({
-      readonly type: 'delete-job';
-      readonly nowMs: number;
-      readonly request: RequestKey;
-      readonly name: string;
-      readonly uid: string;
-    } & VersionCondition)
+  | { readonly type: 'put-jobs'; readonly puts: readonly JobPut[] }
+  | ({ readonly type: 'delete-job'; readonly name: string; readonly uid: string } & VersionCondition)
   | ({
       readonly type: 'toggle-job';
-      readonly nowMs: number;
-      readonly request: RequestKey;
       readonly name: string;
       /** The desired value. Absent at feature level 1, where the command flips the flag. */
       readonly disabled?: boolean;
@@ -133,8 +120,6 @@ export type Command =
     } & VersionCondition)
   | {
       readonly type: 'run-job';
-      readonly nowMs: number;
-      readonly request: RequestKey;
       readonly name: string;
       readonly uid: string;
       readonly requestId: string;
@@ -151,152 +136,73 @@ export type Command =
       readonly terms?: EnqueueOptions;
     }
   /** One part of a batch. Since feature level 9. */
-  | ({
-      readonly type: 'run-jobs';
-      readonly nowMs: number;
-      readonly request: RequestKey;
-      readonly uid: string;
-      readonly requestId: string;
-    } & ManyRuns)
-  /** Since feature level 3. */
-  | { readonly type: 'stop-run'; readonly nowMs: number; readonly request: RequestKey; readonly run: string }
+  | ({ readonly type: 'run-jobs'; readonly uid: string; readonly requestId: string } & ManyRuns)
   /** Stops or resumes assigning work to a node. Since feature level 4. */
-  | {
-      readonly type: 'drain-node';
-      readonly nowMs: number;
-      readonly request: RequestKey;
-      readonly node: string;
-      readonly isDrained: boolean;
-    }
-  /** Since feature level 4. */
-  | ({ readonly type: 'set-pause'; readonly nowMs: number; readonly request: RequestKey } & PauseChange)
-  /** Acknowledges a job's problem until `untilMs`; null clears the acknowledgement. Since feature level 9. */
-  | {
-      readonly type: 'take-job';
-      readonly nowMs: number;
-      readonly request: RequestKey;
-      readonly name: string;
-      readonly untilMs: number | null;
-    }
-  /** Since feature level 10. */
-  | { readonly type: 'unquarantine-job'; readonly nowMs: number; readonly request: RequestKey; readonly name: string }
-  /** Since feature level 4. */
-  | ({ readonly type: 'set-limit'; readonly nowMs: number; readonly request: RequestKey } & LimitChange)
-  /** Since feature level 8. */
-  | ({ readonly type: 'set-record'; readonly nowMs: number; readonly request: RequestKey } & RecordChange)
-  /** Since feature level 8. */
-  | {
-      readonly type: 'note';
-      readonly nowMs: number;
-      readonly request: RequestKey;
-      readonly notes: readonly AuditNote[];
-    }
-  /** Imports job counters from another scheduler. Since feature level 8. */
-  | {
-      readonly type: 'note-results';
-      readonly nowMs: number;
-      readonly request: RequestKey;
-      readonly results: readonly ImportedResults[];
-    }
-  /** Since feature level 8. */
-  | { readonly type: 'forget-runs'; readonly nowMs: number; readonly request: RequestKey; readonly name: string }
-  /** Since feature level 8. */
-  | ({ readonly type: 'restore'; readonly nowMs: number; readonly request: RequestKey } & RestoreStep)
+  | { readonly type: 'drain-node'; readonly node: string; readonly isDrained: boolean }
   /** Records a refusal, so that a late copy of the request cannot succeed after the client was told that it failed. */
   | {
       readonly type: 'refuse';
-      readonly nowMs: number;
-      readonly request: RequestKey;
       readonly name: string;
       /** The job that had this name, or null if there was none. */
       readonly uid: string | null;
       readonly message: string;
     }
-  | {
-      readonly type: 'set-settings';
-      readonly nowMs: number;
-      readonly request: RequestKey;
-      readonly settings: Partial<ClusterSettings>;
-    }
-  | { readonly type: 'fire'; readonly nowMs: number; readonly items: readonly FireItem[] }
-  | { readonly type: 'assign'; readonly nowMs: number; readonly items: readonly AssignItem[] }
+  | DirectIntent;
+
+/** What a node reports about itself. */
+type NodeDescription = Pick<NodeRow, 'node' | 'boot' | 'name' | 'isServer' | 'tags' | 'slots' | 'version' | 'address'> &
+  Pick<NodeRow, 'knownLevel' | 'executors' | 'machine' | 'outlivedMs' | 'via'>;
+
+/** What the leader proposes by itself. */
+type InternalChange =
+  | { readonly type: 'genesis'; readonly cluster: string; readonly settings: ClusterSettings }
+  | { readonly type: 'fire'; readonly items: readonly FireItem[] }
+  | { readonly type: 'assign'; readonly items: readonly AssignItem[] }
   /** Fires the timers of these delayed runs, run keys or batches. Since feature level 9. */
-  | { readonly type: 'end-delays'; readonly nowMs: number; readonly ids: readonly string[] }
+  | { readonly type: 'end-delays'; readonly ids: readonly string[] }
   /** Waits that have passed their deadline. */
   | {
       readonly type: 'expire';
-      readonly nowMs: number;
       readonly waits: readonly { run: string; ordinal: number | null; lack?: NodeShortage }[];
       /** The waits come from a backup and end regardless of their deadline. Since feature level 8. */
       readonly isRestored?: true;
     }
   /** All runs that were active in the backup have been ended. Since feature level 8. */
-  | { readonly type: 'end-restore'; readonly nowMs: number }
-  | { readonly type: 'finish'; readonly nowMs: number; readonly finishes: readonly Finish[] }
-  | {
-      readonly type: 'open-session';
-      readonly nowMs: number;
-      readonly node: string;
-      readonly boot: number;
-      readonly name: string;
-      readonly isServer: boolean;
-      readonly tags: Readonly<Record<string, string>>;
-      readonly slots: number;
-      readonly version: string;
-      /** Defaults to 1. */
-      readonly knownLevel?: number;
-      readonly address: string;
-      /** Since feature level 7. */
-      readonly executors?: readonly string[];
-      /** Since feature level 9. */
-      readonly machine?: MachineStart;
-      /** See `NodeFacts`. Since feature level 9. */
-      readonly outlivedMs?: number;
-      /** See `NodeFacts`. Since feature level 9. */
-      readonly via?: string;
-    }
+  | { readonly type: 'end-restore' }
+  | { readonly type: 'finish'; readonly finishes: readonly Finish[] }
+  | ({ readonly type: 'open-session' } & NodeDescription)
   /** Updates the executors of an open session. Since feature level 7. */
   | {
       readonly type: 'note-executors';
-      readonly nowMs: number;
       readonly node: string;
       readonly session: number;
       readonly executors: readonly string[];
     }
   | {
       readonly type: 'close-session';
-      readonly nowMs: number;
       readonly node: string;
       readonly session: number;
       /** True if the node left gracefully, false if it timed out. */
       readonly hasLeft: boolean;
     }
   /** Removes long-absent agents and removed servers from the registry. */
-  | { readonly type: 'forget-nodes'; readonly nowMs: number; readonly nodes: readonly Target[] }
+  | { readonly type: 'forget-nodes'; readonly nodes: readonly Target[] }
   /** All servers support `level`, as does `version`. `sinceMs` is the logged time when the leader took office. */
-  | {
-      readonly type: 'raise-level';
-      readonly nowMs: number;
-      readonly level: number;
-      readonly version: string;
-      readonly sinceMs?: number;
-    }
+  | { readonly type: 'raise-level'; readonly level: number; readonly version: string; readonly sinceMs?: number }
   /** Records low disk space on the servers; null clears it. */
-  | { readonly type: 'note-shortage'; readonly nowMs: number; readonly shortage: ClusterShortage | null }
+  | { readonly type: 'note-shortage'; readonly shortage: ClusterShortage | null }
   /**
    * The subscriptions of the leader's notification rules. This command and the next two exist since feature level 7.
    */
-  | { readonly type: 'note-wishes'; readonly nowMs: number; readonly wishes: readonly NotificationSubscription[] }
+  | { readonly type: 'note-wishes'; readonly wishes: readonly NotificationSubscription[] }
   /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */
   | {
       readonly type: 'settle-messages';
-      readonly nowMs: number;
       readonly settled: readonly { readonly key: string; readonly undelivered: readonly Undelivered[] | null }[];
     }
   /** These checks are due, and these runs have exceeded `limitMs`. */
   | {
       readonly type: 'check-times';
-      readonly nowMs: number;
       readonly checks: readonly string[];
       readonly slow: readonly { readonly run: string; readonly limitMs: number }[];
       /** Jobs in a blackout, whose waiting runs cause no notification. Since feature level 9. */
@@ -305,19 +211,15 @@ export type Command =
   /** Replans jobs. `version` is the time zone data version, sent once all jobs are replanned. Since feature level 7. */
   | {
       readonly type: 'renew-zones';
-      readonly nowMs: number;
       readonly jobs: readonly Replan[];
       readonly version?: string;
       /** Likewise for calendars: the number of their last change. Since feature level 9. */
       readonly calendars?: number;
     }
   /** Starts more of the children that earlier entries deferred. Since feature level 9. */
-  | { readonly type: 'start-children'; readonly nowMs: number }
+  | { readonly type: 'start-children' }
   /** Removes more rows of a deleted job. */
-  | { readonly type: 'purge'; readonly nowMs: number; readonly uid: string };
-
-/** A command that carries a client request. */
-export type ClientCommand = Extract<Command, { readonly request: RequestKey }>;
+  | { readonly type: 'purge'; readonly uid: string };
 
 /**
  * Per-command limits on links or waits, targets and results, so that no command overflows an entry or stalls a server.

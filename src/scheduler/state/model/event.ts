@@ -68,7 +68,7 @@ export type StateEvent =
   | { readonly type: 'node-changed'; readonly node: string }
   | { readonly type: 'node-forgotten'; readonly node: string; readonly name: string }
   | { readonly type: 'purge-left'; readonly uid: string }
-  /** A `start-children` was applied; more may be left (`deferred-children.ts`). */
+  /** A `start-children` was applied; more may be left (`children.ts`). */
   | { readonly type: 'children-started' }
   /** The cluster's feature level was raised. */
   | { readonly type: 'level-raised' }

@@ -11,8 +11,8 @@ import type { LimitChange, SharedLimit } from '../../../jobs/placement/concurren
 import type { RunOverrides } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { AuditNote } from './audit-rows.ts';
+import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { RecordChange } from './record-rows.ts';
-import type { RestoreProgress, RestoreStep } from './restore-types.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ExecutionView, JobView, RunView } from './views.ts';
 
@@ -48,13 +48,17 @@ export type Intent =
     }
   /** Since feature level 9. */
   | ({ readonly type: 'run-jobs' } & ManyRuns)
-  /** Since feature level 3. */
-  | { readonly type: 'stop-run'; readonly run: string }
   /** `name` is a node name or an id prefix. Since feature level 4. */
   | { readonly type: 'drain-node' | 'undrain-node'; readonly name: string }
+  | DirectIntent;
+
+/** Intents that become commands as they are. */
+export type DirectIntent =
+  /** Since feature level 3. */
+  | { readonly type: 'stop-run'; readonly run: string }
   /** Since feature level 4. */
   | ({ readonly type: 'set-pause' } & PauseChange)
-  /** Null clears the acknowledgement. Since feature level 9. */
+  /** Acknowledges a job's problem until `untilMs`; null clears the acknowledgement. Since feature level 9. */
   | { readonly type: 'take-job'; readonly name: string; readonly untilMs: number | null }
   /** Since feature level 10. */
   | { readonly type: 'unquarantine-job'; readonly name: string }
@@ -64,7 +68,7 @@ export type Intent =
   | ({ readonly type: 'set-record' } & RecordChange)
   /** Only adds records to the audit log. Since feature level 8. */
   | { readonly type: 'note'; readonly notes: readonly AuditNote[] }
-  /** Since feature level 8. */
+  /** Imports job counters from another scheduler. Since feature level 8. */
   | { readonly type: 'note-results'; readonly results: readonly ImportedResults[] }
   /** Since feature level 8. */
   | { readonly type: 'forget-runs'; readonly name: string }
@@ -196,4 +200,53 @@ export interface ImportedResults {
   readonly lastSuccessMs: number | null;
   readonly lastErrorMs: number | null;
   readonly status: JobStatus;
+}
+
+/** One job of a `put-jobs` response. */
+export interface StoredJob {
+  readonly uid: string;
+  readonly name: string;
+  readonly change: JobChange;
+}
+
+/**
+ * `request/<scope>`: the response for repeats. `request/<call id>`: the refusal for a server's copies of the request.
+ */
+export interface RequestRow {
+  readonly type: 'request';
+  readonly bodyHash: string;
+  /** Logged time at which the row was appended to the expiry list. */
+  readonly atMs: number;
+  /** Logged time of the request, if different. Since feature level 7. */
+  readonly calledMs?: number;
+  /** The row is out of the expiry list while its run is delayed. Since feature level 9. */
+  readonly isAside?: true;
+  /** Scope of the next row in the expiry list. */
+  readonly newer: string | null;
+  readonly answer:
+    | { readonly type: 'job'; readonly uid: string; readonly name: string; readonly isNew: boolean }
+    /** Null for a job that was not saved. */
+    | { readonly type: 'jobs'; readonly jobs: readonly (StoredJob | null)[] }
+    /** The job's rows are gone, so the response includes its view. */
+    | { readonly type: 'deleted'; readonly job: JobView }
+    /**
+     * `callId` identifies the request that created the run; its copies do not count as repeats. Since feature level 9.
+     */
+    | { readonly type: 'run'; readonly run: string; readonly callId?: string }
+    | {
+        readonly type: 'runs';
+        readonly batch: string;
+        readonly runs: readonly (
+          | { readonly type: 'run'; readonly run: string; readonly isRepeated?: true }
+          | Refusal
+        )[];
+      }
+    | { readonly type: 'settings' }
+    | { readonly type: 'node'; readonly node: string; readonly name: string }
+    | { readonly type: 'pauses' }
+    | { readonly type: 'limits' }
+    | { readonly type: 'record' }
+    | { readonly type: 'noted' }
+    | { readonly type: 'restore'; readonly progress: RestoreProgress }
+    | Refusal;
 }

@@ -15,13 +15,12 @@ import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
 import type { AuditCounts, AuditRow, ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
-import type { ClusterShortage } from './disk-shortage.ts';
 import type { ClusterLevel } from './feature-level.ts';
+import type { RequestRow } from './intent.ts';
+import type { ClusterShortage, Restored, Restoring } from './meta-fields.ts';
 import type { CheckRow, MessageCounts, MessageRow } from './notification-rows.ts';
 import type { BatchRow, RunKeyRow, SerialQueueRow, TimerRow, TriggerCounts, TriggerRow } from './queue-rows.ts';
 import type { RecordCounts, RecordRow } from './record-rows.ts';
-import type { RequestRow } from './request-row.ts';
-import type { Restored, Restoring } from './restore-types.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ParentRunEnd, StatusRow } from './status-row.ts';
 

@@ -2,11 +2,13 @@
 import type { FireReason } from '../../../jobs/fire.ts';
 import { type ApplyContext, runRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { fireTimeOf } from '../history/fires.ts';
 import { affectsStatus } from '../history/job-status.ts';
-import { fireTimeOf } from '../history/triggers.ts';
-import type { Check, NotifiedEvent } from '../model/notification-rows.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts';
+import { executionView } from '../model/reader.ts';
+import type { ExecutionRow, JobRow, RunRow } from '../model/rows.ts';
 import { addCheck, takeChecks } from './checks.ts';
+import { queueNotification } from './notification-queue.ts';
 import { endOfRun, summarizeRun } from './run-summary.ts';
 import {
   hasSubscribers,
@@ -14,6 +16,7 @@ import {
   notificationStateOf,
   notifySubscribers,
   patchNotificationState,
+  summarizeJob,
 } from './subscribers.ts';
 
 export function notifyStart(applying: ApplyContext, row: JobRow, run: string): void {
@@ -85,4 +88,29 @@ function meetDeadlines(state: State, uid: string, what: Check['what'], createdMs
 /** Returns why the run found no node, if that was recorded. */
 export function shortageFields({ job }: JobRow, { lack, change }: RunRow): Pick<NotifiedEvent, 'lack' | 'tags'> {
   return lack === undefined ? {} : { lack, tags: change?.tags ?? job.tags };
+}
+
+/** Queues a finished execution's output for its job's processors, like a notification. `key` is its row key. */
+export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, key: string): void {
+  const ended = applying.state.get<ExecutionRow>(key) as ExecutionRow;
+  const { id, attempt, nodeName, scheduledAtMs, startedMs, exitCode, outputTail, outputBytes } = executionView(
+    run,
+    ended,
+  );
+  queueNotification(applying, {
+    type: 'output',
+    id,
+    job: summarizeJob(row),
+    run: run.id,
+    scheduledAtMs,
+    attempt,
+    node: nodeName,
+    startedMs,
+    finishedMs: ended.finishedMs ?? applying.loggedMs,
+    outcome: ended.state as Output['outcome'],
+    exitCode,
+    output: outputTail,
+    outputBytes,
+    processors: row.job.processors ?? {},
+  });
 }

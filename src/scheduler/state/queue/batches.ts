@@ -1,6 +1,5 @@
 /** Batches: tracks the runs that one request enqueued, and how many of them have ended. */
-import type { ApplyContext } from '../core/apply-context.ts';
-import { addTimer, removeTimer } from '../core/timers.ts';
+import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
 import type { BatchRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';

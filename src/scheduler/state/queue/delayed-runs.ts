@@ -3,9 +3,16 @@
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
-import { type ApplyContext, linkedRun, patchRun, patchStatus, statusRow } from '../core/apply-context.ts';
+import {
+  type ApplyContext,
+  addTimer,
+  linkedRun,
+  patchRun,
+  patchStatus,
+  removeTimer,
+  statusRow,
+} from '../core/apply-context.ts';
 import { dropUnlistedResponse, relistResponse } from '../core/idempotency.ts';
-import { addTimer, removeTimer } from '../core/timers.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type RunRow } from '../model/rows.ts';
 

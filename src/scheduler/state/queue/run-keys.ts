@@ -1,8 +1,7 @@
 /** Deduplication keys: a job has at most one active run per key. A key can stay reserved after its run ends. */
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { isFinished } from '../../../jobs/run.ts';
-import type { ApplyContext } from '../core/apply-context.ts';
-import { addTimer, removeTimer } from '../core/timers.ts';
+import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';

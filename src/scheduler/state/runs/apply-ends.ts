@@ -7,30 +7,31 @@ import { forbidsOverlap, queuesAllRuns } from '../../../jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../../jobs/placement/placement.ts';
 import { CAUSE, finalRunState, isFinished, type RunState } from '../../../jobs/run.ts';
 import { satisfiesOutcome } from '../../../jobs/triggers.ts';
-import { dropVersions } from '../audit/job-versions.ts';
+import { dropVersions } from '../audit/audit.ts';
 import { isRestoring } from '../cluster/restore.ts';
 import {
   type Applied,
   type ApplyContext,
   jobRow,
+  linkedRun,
   patchRun,
+  patchStatus,
   refused,
   runRow,
   statusRow,
 } from '../core/apply-context.ts';
 import { contain, quarantineOf } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
-import { startedBy } from '../dependencies/children.ts';
-import { countChild, deferChildren, drainTriggers, mayStartChild } from '../dependencies/deferred-children.ts';
+import { countChild, deferChildren, drainTriggers, mayStartChild, startedBy } from '../dependencies/children.ts';
 import { recordParentEnd } from '../dependencies/parent-runs.ts';
-import { affectsStatus } from '../history/job-status.ts';
+import { decideTrigger, endBackfill, fireTimeOf, recordTrigger, resolveFire } from '../history/fires.ts';
+import { affectsStatus, statusAfterRun } from '../history/job-status.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-run.ts';
-import { decideTrigger, recordTrigger } from '../history/triggers.ts';
 import { releaseUnits } from '../limits/shared-limits.ts';
 import type { Command } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
+import { RESTORED } from '../model/meta-fields.ts';
 import { finishedRun, jobView, runView } from '../model/reader.ts';
-import { RESTORED } from '../model/restore-types.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 import type { ParentRunEnd, StatusRow } from '../model/status-row.ts';
@@ -39,13 +40,11 @@ import { addDeadlines } from '../notifications/sla-deadlines.ts';
 import { countInBatch } from '../queue/batches.ts';
 import { canWaitForFreeNodes, SKIPPED_NODES_PENDING } from '../queue/busy-nodes.ts';
 import { endDelay, postponeRun } from '../queue/delayed-runs.ts';
-import { hasBlockingRun } from '../queue/long-waits.ts';
-import { isEventWaiting } from '../queue/overlaps.ts';
+import { hasBlockingRun, isEventWaiting } from '../queue/long-waits.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { hasDueRunQueued, leaveQueue } from '../queue/serial-queues.ts';
 import { createRun, endWait, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
-import { listAsEnded, recordOutcome } from './ended-run.ts';
-import { removeJob } from './purge.ts';
+import { removeJob, trimRuns } from './purge.ts';
 
 /** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
 const REPLACED_MAX = 100;
@@ -283,4 +282,41 @@ export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { 
     result: { type: 'run', job: jobView(state, job), run: runView(runRow(state, id)) },
     answer: { type: 'run', run: id },
   };
+}
+
+type Ended = RunRow & { readonly finishedMs: number; readonly reason: FireReason };
+
+/** Resolves the fire of a run that never started. A started run's fire was resolved by its first attempt. */
+function recordOutcome(applying: ApplyContext, uid: string, run: Ended): void {
+  const { state: end, hasStarted, reason } = run;
+  const wasCancelledUnstarted =
+    !hasStarted && (end === 'cancelled' || (end !== 'missed' && isAtLevel(applying.state, 5)));
+  const ledgerMs = fireTimeOf(run);
+  if (ledgerMs !== null && end === 'missed')
+    resolveFire(applying, uid, ledgerMs, { outcome: 'missed', reason, latenessMs: null });
+  if (ledgerMs !== null && wasCancelledUnstarted)
+    resolveFire(applying, uid, ledgerMs, { outcome: 'skipped', reason: 'stopped', latenessMs: null });
+  if (run.isFilling === true) endBackfill(applying, uid, run);
+}
+
+/** Moves the run from the active list to the finished list, and applies retention. */
+function listAsEnded(applying: ApplyContext, job: JobRow, run: Ended): StatusRow {
+  const { state } = applying;
+  const { finishedMs, state: end } = run;
+  const [uid, key] = partsOfRun(run.id);
+  const [newer, older] = [linkedRun(state, uid, run.newer), linkedRun(state, uid, run.older)];
+  if (newer !== null) patchRun(state, uid, newer, { older });
+  if (older !== null) patchRun(state, uid, older, { newer });
+  const status = statusRow(state, uid);
+  const finishedNext = status.finishedNext + 1;
+  state.create(keys.finished(uid, status.finishedNext), { type: 'finished', run: key });
+  if (isAtLevel(state, 4)) state.create(keys.ended(finishedMs, run.id), { type: 'ended', state: end });
+  return patchStatus(state, uid, {
+    openRuns: status.openRuns - 1,
+    openHead: status.openHead === key ? older : status.openHead,
+    backfills: status.backfills - (run.cause === CAUSE.backfill ? 1 : 0),
+    queued: status.queued === key ? null : status.queued,
+    ...trimRuns(applying, job, { ...status, finishedNext }),
+    ...statusAfterRun(applying, job, status, run),
+  });
 }

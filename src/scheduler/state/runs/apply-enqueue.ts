@@ -16,10 +16,10 @@ import {
   refused,
   runRow,
   StaleCommand,
+  secretsFlag,
 } from '../core/apply-context.ts';
 import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
-import { secretsFlag } from '../core/level-flags.ts';
-import { isRangeUnchanged, splitForBackfill } from '../history/backfills.ts';
+import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { hasWaitCapacity, tooManyDelayed, tooManyWaiting } from '../limits/backpressure.ts';
 import type { Command } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';

@@ -9,11 +9,11 @@ import { type ApplyContext, jobRow, moveDue, patchRun, patchStatus, statusRow } 
 import type { State } from '../core/state.ts';
 import { parentFieldsOf } from '../dependencies/parent-runs.ts';
 import { appendFire, type NewFire } from '../history/fires.ts';
-import { isDiskScarce } from '../limits/disk-pressure.ts';
+import { isDiskScarce } from '../limits/backpressure.ts';
 import { countRun, hasReachedMaxRuns } from '../limits/max-runs.ts';
 import type { FireItem } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
-import { RESTORED } from '../model/restore-types.ts';
+import { RESTORED } from '../model/meta-fields.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { notifyMiss } from '../notifications/run-notifications.ts';

@@ -6,6 +6,7 @@ import { CAUSE, type Cause, isRequestedCause, type NodeShortage } from '../../..
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
 import {
   type ApplyContext,
+  addTimer,
   jobRow,
   linkedRun,
   patchRun,
@@ -14,9 +15,8 @@ import {
   statusRow,
 } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { addTimer } from '../core/timers.ts';
 import { awaitsParents, parentRunsSince } from '../dependencies/parent-runs.ts';
-import { fireTimeOf } from '../history/triggers.ts';
+import { fireTimeOf } from '../history/fires.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem, Target } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
@@ -25,8 +25,8 @@ import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow, type RunRow, ty
 import { notifyStart } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
 import { placeAfterWait } from '../queue/busy-nodes.ts';
-import { wouldOverlap } from '../queue/overlaps.ts';
-import { activePauses, deferringPause } from '../queue/paused-runs.ts';
+import { wouldOverlap } from '../queue/long-waits.ts';
+import { activePauses, deferringPause } from '../queue/pauses.ts';
 import { isQueueBusy, joinQueue, queueKeyOfJob } from '../queue/serial-queues.ts';
 import { startByOf, waitDeadlines } from '../queue/start-deadlines.ts';
 

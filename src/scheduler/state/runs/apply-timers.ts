@@ -5,7 +5,7 @@ import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
 import { isAtLevel } from '../model/feature-level.ts';
-import { RESTORED } from '../model/restore-types.ts';
+import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type RunRow } from '../model/rows.ts';
 import { isBatch, onBatchTimer } from '../queue/batches.ts';

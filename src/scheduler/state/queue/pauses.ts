@@ -1,12 +1,50 @@
-/** Sets and ends pauses. `chain.ts` applies them to scheduled times. */
+/**
+ * Decides which waiting runs a pause defers: all runs older than the pause, including their retries. A manual run
+ * started during the pause proceeds. Disabling a job defers its runs in the same way.
+ */
+
 import { noSuch } from '../../../base/errors.ts';
-import { hasPauseEnded, type Label, type Pause, type SharedPause } from '../../../jobs/pause.ts';
-import { type Applied, type ApplyContext, jobRow, patchStatus, refused, statusRow } from '../core/apply-context.ts';
+import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
+import { hasPauseEnded, type Label, type Pause, pausesOf, type SharedPause } from '../../../jobs/pause.ts';
+import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
+import {
+  type Applied,
+  type ApplyContext,
+  appliedToJob,
+  jobNamed,
+  patchStatus,
+  refused,
+  statusRow,
+} from '../core/apply-context.ts';
 import type { Command } from '../model/command.ts';
 import type { PauseChange } from '../model/intent.ts';
-import { jobView } from '../model/reader.ts';
+import { longestPause, type RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { NameRow } from '../model/rows.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+import type { StatusRow } from '../model/status-row.ts';
+import type { PauseView } from '../model/views.ts';
+
+/** Returns the job's active pauses. */
+export function activePauses(source: RowSource, uid: string, nowMs: number): readonly PauseView[] {
+  const row = source.get<JobRow>(keys.job(uid));
+  const status = source.get<StatusRow>(keys.status(uid));
+  if (row === undefined || status === undefined) return [];
+  const disabled: PauseView = { sinceMs: row.openedMs, untilMs: null, reason: 'the job is disabled' };
+  const pauses = pausesOf(row.job, status.paused, source.pauses).filter((pause) => !hasPauseEnded(pause, nowMs));
+  return row.job.disabled ? [...pauses, disabled] : pauses;
+}
+
+/** Returns the pause that defers the run longest, out of those from `activePauses`. */
+export function deferringPause(source: RowSource, run: string, pauses: readonly PauseView[]): PauseView | null {
+  if (pauses.length === 0) return null;
+  const cause = causeOfRun(run);
+  // Scheduled and child runs always predate the pause, and event runs always wait, so the run's row is not needed.
+  if (!isRequestedCause(cause) || cause === CAUSE.event) return longestPause(pauses);
+  const createdMs = source.get<RunRow>(keys.run(...partsOfRun(run)))?.createdMs ?? 0;
+  return longestPause(pauses.filter(({ sinceMs }) => createdMs < sinceMs));
+}
+
+// Sets and ends pauses. `chain.ts` applies them to scheduled times.
 
 const SHARED_MAX = 100;
 /** How long an ended pause is kept. By then every job has recorded the times that it skipped. */
@@ -30,14 +68,10 @@ export function setPause(applying: ApplyContext, command: Extract<Command, { typ
 
 function pauseJob(applying: ApplyContext, name: string, pause: PauseChange['pause']): Applied {
   const { state } = applying;
-  const uid = state.get<NameRow>(keys.name(name))?.uid;
-  const row = uid === undefined ? undefined : jobRow(state, uid);
+  const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
   patchStatus(state, row.uid, { paused: updatedPause(applying, statusRow(state, row.uid).paused, pause) });
-  return {
-    result: { type: 'job', job: jobView(state, row), isNew: false },
-    answer: { type: 'job', uid: row.uid, name, isNew: false },
-  };
+  return appliedToJob(state, row);
 }
 
 /** Returns the updated pause. An ended pause is kept, because scheduled times within it may not have an outcome yet. */
