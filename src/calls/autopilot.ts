@@ -51,7 +51,7 @@ export class Autopilot {
     if (status?.type !== 'status' || status.role !== 'leader') return;
     const { node, nameOf, clock, log, metrics, membership, removeGoneAfterMs: afterMs } = this.#options;
     const nowMs = clock.monotonic();
-    this.#unreachable.look(status, nowMs);
+    this.#unreachable.update(status, nowMs);
     const gone = chooseDeadServer(status, node, this.#unreachable, { afterMs, nowMs });
     if (gone.type === 'none') return;
     const seconds = Math.round(gone.silentMs / 1_000);

@@ -58,9 +58,9 @@ interface Pending {
   /** The latest recipient. Responses from earlier recipients are ignored. */
   sentTo: string | null;
   /** True once a leader may have proposed the request. Its outcome is then unknown until a response arrives. */
-  wasTaken: boolean;
+  mayBeProposed: boolean;
   /** Unanswered messages to the local scheduler. While there are any, the request may still take effect. */
-  questions: number;
+  pendingAsks: number;
   /** The leader's last reason for deferring the call was its job's backlog. */
   isCatchingUp: boolean;
 }
@@ -190,8 +190,8 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
       sinceMs: nowMs,
       sendAtMs: nowMs,
       sentTo: null,
-      wasTaken: false,
-      questions: 0,
+      mayBeProposed: false,
+      pendingAsks: 0,
       isCatchingUp: false,
     };
     this.#pending.set(keyOf(order), pending);
@@ -226,7 +226,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     pending.sentTo = this.#leader;
     if (this.#leader === node && order.type === 'forward') return this.#complete(pending, order.call);
     // The leader may carry it out without this server being notified.
-    pending.wasTaken = true;
+    pending.mayBeProposed = true;
     if (this.#leader !== node) toServer(this.#leader, order);
     else if (order.type === 'membership-request') {
       this.#membership.execute(order.request, (answer) => this.#finish(pending, answer));
@@ -234,9 +234,9 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   }
 
   #complete(pending: Pending, call: WriteCall): void {
-    pending.questions += 1;
+    pending.pendingAsks += 1;
     this.#ask(this.#options.scheduler, { type: 'complete', call }, COMPLETE_MS, (outcome) => {
-      pending.questions -= 1;
+      pending.pendingAsks -= 1;
       this.#completed(pending, completionOf(outcome));
     });
   }
@@ -245,7 +245,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     if (this.#pending.get(keyOf(pending.order)) !== pending) return;
     pending.isCatchingUp = answer.type === 'later' && answer.isCatchingUp === true;
     if (answer.type === 'proposed') {
-      pending.wasTaken = true;
+      pending.mayBeProposed = true;
     } else if (answer.type === 'result') {
       this.#awaitingApply.set(pending, answer);
       this.#finishApplied();
@@ -317,9 +317,9 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     }
   }
 
-  #watch(run: string, isNew: boolean, waitMs: number, tell: (finished?: FinishedRun | null) => void): void {
+  #watch(run: string, isNew: boolean, waitMs: number, notify: (finished?: FinishedRun | null) => void): void {
     const untilMs = this.#context.clock.monotonic() + waitMs;
-    this.#watchers.add(run, isNew, { untilMs, tell });
+    this.#watchers.add(run, isNew, { untilMs, notify });
     this.#scheduleCheck(untilMs);
   }
 
@@ -382,8 +382,8 @@ function keyOf(order: LeaderRequest): string | number {
   return order.type === 'forward' ? order.call.request.scope : order.id;
 }
 
-function mayHaveTakenEffect({ wasTaken, questions }: Pending): boolean {
-  return wasTaken || questions > 0;
+function mayHaveTakenEffect({ mayBeProposed, pendingAsks }: Pending): boolean {
+  return mayBeProposed || pendingAsks > 0;
 }
 
 /** 62 random bits: enough to be unique among ten minutes of requests. */

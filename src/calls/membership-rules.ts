@@ -42,7 +42,7 @@ export function checkTransfer(status: RaftStatus, to: string, nameOf: (node: str
 export class UnreachableServers {
   readonly #sinceMs = new Map<string, number>();
 
-  look({ peers }: RaftStatus, nowMs: number): void {
+  update({ peers }: RaftStatus, nowMs: number): void {
     const present = new Set(peers.map(({ node }) => node));
     for (const node of this.#sinceMs.keys()) if (!present.has(node)) this.#sinceMs.delete(node);
     for (const { node, isActive } of peers) {

@@ -11,7 +11,7 @@ import type { RunRow } from '../scheduler/state/model/rows.ts';
 interface Watcher {
   readonly untilMs: number;
   /** Called with null if the run no longer exists, and with no argument on a timeout or if too many are waiting. */
-  readonly tell: (finished?: FinishedRun | null) => void;
+  readonly notify: (finished?: FinishedRun | null) => void;
 }
 
 const WATCHERS_MAX = 10_000;
@@ -34,10 +34,10 @@ export class Watchers {
   /** `isNew`: the run was started by the event being handled, so it can only end in a later event. */
   add(run: string, isNew: boolean, watcher: Watcher): void {
     const row = this.#rowOf(run);
-    if (row !== undefined && isFinished(row.state)) return watcher.tell(this.#read(run));
+    if (row !== undefined && isFinished(row.state)) return watcher.notify(this.#read(run));
     // The state may be ahead of the events, so a new run that is already deleted still has an end event to come.
-    if (row === undefined && !isNew) return watcher.tell(null);
-    if (this.#size >= WATCHERS_MAX) return watcher.tell();
+    if (row === undefined && !isNew) return watcher.notify(null);
+    if (this.#size >= WATCHERS_MAX) return watcher.notify();
     const watchers = this.#byRun.get(run);
     if (watchers === undefined) this.#byRun.set(run, [watcher]);
     else watchers.push(watcher);
@@ -54,7 +54,7 @@ export class Watchers {
     if (watchers === undefined) return;
     this.#byRun.delete(run);
     this.#size -= watchers.length;
-    for (const watcher of watchers) watcher.tell(finished);
+    for (const watcher of watchers) watcher.notify(finished);
   }
 
   /** Releases the watchers of a deleted job's runs. */
@@ -81,7 +81,7 @@ export class Watchers {
       if (kept.length === 0) this.#byRun.delete(run);
       else if (kept.length < watchers.length) this.#byRun.set(run, kept);
       for (const { untilMs } of kept) nextMs = Math.min(nextMs, untilMs);
-      for (const watcher of watchers) if (watcher.untilMs <= nowMs) watcher.tell();
+      for (const watcher of watchers) if (watcher.untilMs <= nowMs) watcher.notify();
     }
     return nextMs;
   }

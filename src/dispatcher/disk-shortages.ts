@@ -47,7 +47,7 @@ export class DiskShortages {
     this.#logged = null;
   }
 
-  hear(node: string, shortage: Shortage | undefined): void {
+  record(node: string, shortage: Shortage | undefined): void {
     if (!this.#options.voters().includes(node)) return;
     this.#reports.set(node, { shortage: shortage ?? null, atMs: this.#options.clock.monotonic() });
   }
@@ -66,7 +66,7 @@ export class DiskShortages {
     });
   }
 
-  /** Returns the status that should replace `noted`, or undefined if there is no change. */
+  /** Returns the status that should replace `recorded`, or undefined if there is no change. */
   update(recorded: ClusterShortage | null): ClusterShortage | null | undefined {
     const found = this.#assess();
     return found === undefined || isSameShortage(found, recorded) ? undefined : found;

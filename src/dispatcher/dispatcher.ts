@@ -66,7 +66,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   readonly #leader: Leader;
   readonly #sessions: Sessions;
   readonly #shortages: DiskShortages;
-  readonly #confirmedLead: LeaderLease;
+  readonly #lease: LeaderLease;
   readonly #orders = new Orders();
   readonly #outgoing: Outgoing;
   readonly #finishes = new PendingFinishes();
@@ -84,14 +84,14 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#options = options;
     this.#leader = options.leader;
     const { clock, log, leaseMs, marginMs } = options;
-    this.#confirmedLead = new LeaderLease(clock, marginMs);
+    this.#lease = new LeaderLease(clock, marginMs);
     this.#outgoing = new Outgoing({ ...options, orders: this.#orders });
     this.#sessions = new Sessions({
       ...options,
       downMs: leaseMs + marginMs,
       isServer: (node) => options.servers()?.includes(node) ?? true,
-      mayGrant: () => this.#confirmedLead.mayGrant,
-      keptMs: () => this.#confirmedLead.keptMs(leaseMs + marginMs),
+      mayGrant: () => this.#lease.mayGrant,
+      keptMs: () => this.#lease.keptMs(leaseMs + marginMs),
       propose: (command) => this.#leader.propose(command),
     });
     const nameOf = (node: string) => this.#sessions.row(node)?.name;
@@ -99,7 +99,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   }
 
   awake(): void {
-    if (this.#sessions.awake()) this.#options.time.stoodStill();
+    if (this.#sessions.awake()) this.#options.time.onStall();
   }
 
   restart(isLeading: boolean): void {
@@ -114,16 +114,16 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#isRecheckScheduled = false;
     this.#mayReview = false;
     if (!isLeading) return;
-    this.#confirmedLead.begin();
+    this.#lease.begin();
     this.#beats = 0;
     this.#beat();
   }
 
   get isLeftToNext(): boolean {
-    return this.#sessions.isStopping && this.#leader.picture.roster.isDeserted;
+    return this.#sessions.isStopping && this.#leader.cache.roster.hasNoLiveNode;
   }
 
-  hear(event: StateEvent): void {
+  onEvent(event: StateEvent): void {
     switch (event.type) {
       case 'assigned':
         if (event.term === this.#leader.term) this.#orders.assigned(event.execution);
@@ -169,11 +169,11 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'hello':
       case 'heartbeat':
         this.#options.time.heard(node, message.wallMs);
-        this.#shortages.hear(node, message.shortage);
+        this.#shortages.record(node, message.shortage);
         if (message.type === 'hello') this.#sessions.hello(message);
         else {
           this.#sessions.heartbeat(message);
-          if (message.held !== undefined) this.#leader.picture.roster.hearHeld(node, message.boot, message.held);
+          if (message.held !== undefined) this.#leader.cache.roster.boundOrphans(node, message.boot, message.held);
         }
         return this.#refreshNode(node);
       case 'leave':
@@ -183,7 +183,7 @@ export class Dispatcher implements Dispatching<FromNode> {
         this.#sessions.heard(node);
         for (const finish of message.finishes) {
           this.#finishes.take(node, finish);
-          this.#leader.picture.roster.closed(node, finish.execution);
+          this.#leader.cache.roster.closed(node, finish.execution);
         }
         this.#hasFreedSlots = true;
         return this.#flushSoon();
@@ -191,12 +191,12 @@ export class Dispatcher implements Dispatching<FromNode> {
   }
 
   #refreshNode(node: string): void {
-    if (this.#updateLiveness(node)) this.#leader.lookSoon();
+    if (this.#updateLiveness(node)) this.#leader.pollSoon();
   }
 
   /** Polls the liveness of all nodes, since a node that goes silent triggers no event. */
   #refreshAllNodes(): void {
-    const changed = this.#leader.picture.roster.rows.filter(({ node }) => this.#updateLiveness(node));
+    const changed = this.#leader.cache.roster.rows.filter(({ node }) => this.#updateLiveness(node));
     if (changed.length > 0) this.#leader.fillSlots();
   }
 
@@ -205,18 +205,20 @@ export class Dispatcher implements Dispatching<FromNode> {
     const row = this.#sessions.row(node);
     if (row === undefined) return false;
     const more = { isAwaited: this.#sessions.isAwaited(row), isFull: this.#sessions.isFull(row) };
-    return this.#leader.picture.roster.setLive(node, this.#sessions.isLive(row), more);
+    return this.#leader.cache.roster.setLive(node, this.#sessions.isLive(row), more);
   }
 
   #flushSoon(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;
-    this.#leader.inTurn(() => this.#flush())();
+    this.#leader.bindToActor(() => this.#flush())();
   }
 
   #flush(): void {
     this.#isFlushing = false;
-    this.#outgoing.send((node, executions) => this.#leader.inTurn(() => this.#handleUndelivered(node, executions)));
+    this.#outgoing.send((node, executions) =>
+      this.#leader.bindToActor(() => this.#handleUndelivered(node, executions)),
+    );
     // Refill freed slots now, so that the new assignments share a log batch with the finishes that freed them.
     if (this.#hasFreedSlots) this.#leader.fillSlots();
     this.#hasFreedSlots = false;
@@ -230,9 +232,9 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   /** Whether to defer results because due jobs with free slots are still unplanned. Starting those takes precedence. */
   #shouldDeferResults(): boolean {
-    const { picture, nowMs } = this.#leader;
+    const { cache, nowMs } = this.#leader;
     const monotonicMs = this.#options.clock.monotonic();
-    const hasDueJobs = picture.due.nextMs <= nowMs && picture.roster.freeSlots > 0;
+    const hasDueJobs = cache.due.nextMs <= nowMs && cache.roster.freeSlots > 0;
     this.#deferredSinceMs = hasDueJobs ? (this.#deferredSinceMs ?? monotonicMs) : null;
     if (this.#deferredSinceMs === null || monotonicMs - this.#deferredSinceMs >= DEFER_RESULTS_MS_MAX) return false;
     if (!this.#isRecheckScheduled) {
@@ -259,7 +261,7 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   #beat(): void {
     const askedMs = this.#options.clock.monotonic();
-    const isConfirmed = this.#confirmedLead.mayGrant;
+    const isConfirmed = this.#lease.mayGrant;
     this.#leader.askRaft(isConfirmed ? { type: 'read', isPatient: true } : { type: 'read' }, READ_INDEX_MS, (outcome) =>
       this.#onReadIndex(askedMs, outcome),
     );
@@ -284,8 +286,8 @@ export class Dispatcher implements Dispatching<FromNode> {
     const { node } = this.#options;
     const isStillLeader = outcome.type === 'answer' && outcome.answer.type === 'read' && outcome.answer.leader === node;
     if (!isStillLeader) return;
-    const wasUnconfirmed = !this.#confirmedLead.mayGrant;
-    this.#confirmedLead.confirm(askedMs);
+    const wasUnconfirmed = !this.#lease.mayGrant;
+    this.#lease.confirm(askedMs);
     if (wasUnconfirmed) this.#sendBeacon();
   }
 
@@ -314,7 +316,7 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   /** The periodic check: closes the sessions of silent nodes and resends messages that may have been lost. */
   review(isFirst: boolean): void {
-    const { roster, open } = this.#leader.picture;
+    const { roster, open } = this.#leader.cache;
     this.#mayReview = true;
     raiseLevel(this.#options, this.#sessions, this.#leader);
     this.#transferIfDiskFull();
@@ -330,11 +332,11 @@ export class Dispatcher implements Dispatching<FromNode> {
   /** Resends orders for active executions, and finishes those that were abandoned with a session. */
   #repeatOpen(isFirst: boolean): void {
     const { state, toNode } = this.#options;
-    const { picture, nowMs } = this.#leader;
-    const present = openNames(picture.roster.rows);
+    const { cache, nowMs } = this.#leader;
+    const present = openNames(cache.roster.rows);
     const reconcile = new Map<string, { execution: string; session: number }[]>();
-    for (const [execution, row] of picture.open) {
-      const node = picture.roster.row(row.node);
+    for (const [execution, row] of cache.open) {
+      const node = cache.roster.row(row.node);
       const abandoned = abandonedFinish(state, { execution, session: row.session, node, present }, nowMs);
       const rows = rowsOf(state, execution);
       if (this.#orders.isUndelivered(execution)) this.#refuse(execution);

@@ -300,8 +300,8 @@ export function abandonedFinish(
 ): Finish | null {
   if (node?.isOpen === true) return null;
   if (node?.hasLeft === true && node.session === session) return refusedFinish(execution, 'node-gone', nowMs);
-  const patienceMs = Math.max(RETURN_WAIT_MS, node?.outlivedMs ?? 0);
-  const isLate = node === undefined || node.hasLeft || nowMs - (node.closedMs ?? 0) >= patienceMs;
+  const returnWaitMs = Math.max(RETURN_WAIT_MS, node?.outlivedMs ?? 0);
+  const isLate = node === undefined || node.hasLeft || nowMs - (node.closedMs ?? 0) >= returnWaitMs;
   // The node may return: it has not been replaced, and giving up would not start a retry any sooner.
   if (!isLate && !present.has(node.name) && !isTriedAgain(state, execution)) return null;
   return lostFinish({ execution, startedAtMs: null }, 'the node was silent for too long', nowMs);

@@ -25,7 +25,7 @@ export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sess
   });
   const { nowMs, sinceMs } = leader;
   leader.propose({ type: 'raise-level', nowMs, ...common, sinceMs }, (outcome) => {
-    if (isAppended(outcome) && common.level >= 7) sessions.levelRaised(leader.picture.roster.rows);
+    if (isAppended(outcome) && common.level >= 7) sessions.levelRaised(leader.cache.roster.rows);
   });
 }
 

@@ -129,7 +129,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       node: self.node,
       configuration: () => configuration?.configuration ?? null,
       storageName: () => storageName,
-      isAnew: opened.isAnew,
+      wasReset: opened.wasReset,
       distrust: (name, why, done) => void distrustState(disk, name, why).then(() => done(null), done),
       toServer: (server, message) => transport?.send(server, 'forward', encodeFrame(message)),
       nameOf,

@@ -72,18 +72,18 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
   const log = platform.log.with({ node: config.nodeName });
   const system = new ActorSystem({ thread: 'main', clock, random, log, metrics, turns, onStopProcess });
   const timing = { ...DEFAULT_TIMING, ...config.timing };
-  const room = new DiskSpaceMonitor({ disk, minFreeBytes: config.minFreeBytes, metrics, log });
+  const diskSpace = new DiskSpaceMonitor({ disk, minFreeBytes: config.minFreeBytes, metrics, log });
   const transport = platform.connect?.(self) ?? null;
   const { isServer, tags, slots, version, address } = config;
   const common = { self, timing, system, transport };
-  const server = code === undefined ? null : new code.ServerSide({ config, platform, self, system, room });
+  const server = code === undefined ? null : new code.ServerSide({ config, platform, self, system, diskSpace });
   const messenger = startNotifier(system, platform, () => server?.backend);
   // The consensus thread starts in parallel with the work side.
   const consensusStarting = server === null ? undefined : platform.placeConsensus?.({ self, timing, system });
   const starting = startWork({
     ...common,
     disk,
-    room,
+    diskSpace,
     executors,
     ...(platform.executorsHere === undefined ? {} : { executorsHere: platform.executorsHere }),
     ...(platform.secretBox === undefined ? {} : { secretBox: platform.secretBox }),
@@ -96,11 +96,11 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     servers: () => server?.servers ?? platform.servers?.() ?? self.voters,
     isJobGone: (uid) => server?.isJobGone(uid) === true,
     rowOf: (node) => server?.rowOf(node),
-    begunRuns: async (node, executions) => (await server?.begunRuns(node, executions)) ?? [],
+    assignedAttempts: async (node, executions) => (await server?.assignedAttempts(node, executions)) ?? [],
     platform: { clock, random, turns, onStopProcess },
     scheduler: () => server?.consensus?.scheduler ?? null,
     // A standalone node need not wait: no other node can retry its attempts.
-    canBeHeard: transport === null ? undefined : consensusStarting,
+    leaderReachable: transport === null ? undefined : consensusStarting,
   });
   const work = await awaitWork(starting, consensusStarting);
   if (server !== null) {
@@ -120,7 +120,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     backend,
     progress: () => server?.progress ?? null,
     configuration: () => server?.configuration ?? null,
-    shortage: () => room.shortage,
+    shortage: () => diskSpace.shortage,
     transfer: async (timeoutMs) => (await consensus?.transfer(timeoutMs)) ?? null,
     async drain(timeoutMs, onEnding = () => {}, isRestart = false) {
       if (server !== null) server.isDraining = true;

@@ -49,7 +49,7 @@ export interface ServerSideOptions {
   readonly platform: Platform;
   readonly self: Self;
   readonly system: ActorSystem;
-  readonly room: DiskSpaceMonitor;
+  readonly diskSpace: DiskSpaceMonitor;
 }
 
 /** Returns the timeout of a worker job, or null if it has none. */
@@ -113,7 +113,7 @@ export class ServerSide {
   }
 
   /** Returns those of the given executions that are still assigned to `node`. */
-  async begunRuns(node: string, executions: readonly string[]): Promise<readonly StartedAttempt[]> {
+  async assignedAttempts(node: string, executions: readonly string[]): Promise<readonly StartedAttempt[]> {
     const [reader, backend] = [this.#reader, this.backend];
     if (reader === null || backend === null) return [];
     await backend.catchUp();
@@ -175,7 +175,7 @@ export class ServerSide {
   }
 
   #checks(reader: DiskReader) {
-    const { config, platform, self, room } = this.#options;
+    const { config, platform, self, diskSpace } = this.#options;
     const { isDraining } = this;
     const [leader, reachability] = [this.progress?.leader ?? null, this.#reachability];
     return [
@@ -184,7 +184,7 @@ export class ServerSide {
       logCheck(this.progress?.isDiskHanging === true),
       stateCheck(reader, platform.clock.now()),
       sessionCheck(reader, self, config.slots),
-      diskSpaceCheck(reader, room.shortage),
+      diskSpaceCheck(reader, diskSpace.shortage),
       // Without a leader, the leader check already lists the unreachable servers.
       ...(leader === null ? [] : [serversCheck(reader, reachability)]),
       ...(platform.checks?.() ?? []),

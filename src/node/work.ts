@@ -28,7 +28,7 @@ export interface WorkOptions
   readonly self: Self;
   readonly timing: Timing;
   readonly system: ActorSystem;
-  readonly room: DiskSpaceMonitor;
+  readonly diskSpace: DiskSpaceMonitor;
   /** Whether attempts receive their trace context. */
   readonly isTraced: boolean;
   readonly transport: Transport | null;
@@ -38,12 +38,12 @@ export interface WorkOptions
   readonly isJobGone: (uid: string) => boolean;
   /** Reads a node's row from this server's copy of the state. */
   readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot'> | undefined;
-  readonly begunRuns: WorkerRegistryOptions['begun'];
+  readonly assignedAttempts: WorkerRegistryOptions['begun'];
   readonly platform: Pick<WorkerRegistryOptions, 'clock' | 'random' | 'turns' | 'onStopProcess'>;
   /** Returns this node's scheduler, or null on an agent. */
   readonly scheduler: () => ActorRef<SchedulerMessage<FromNode>, unknown> | null;
   /** Resolves once the node is able to reach a leader. */
-  readonly canBeHeard: Promise<unknown> | undefined;
+  readonly leaderReachable: Promise<unknown> | undefined;
 }
 
 export interface Work {
@@ -58,13 +58,13 @@ export interface Work {
 const MEMORY_BYTES = 1024 * 1024;
 
 export async function startWork(options: WorkOptions): Promise<Work> {
-  const { self, timing, system, disk, room, isServer, transport, scheduler } = options;
+  const { self, timing, system, disk, diskSpace, isServer, transport, scheduler } = options;
   const storage = await disk.openStorage('node', MEMORY_BYTES);
   const found = await openNodeStore(storage);
   const outputStorage = isServer ? await disk.openStorage('output', MEMORY_BYTES) : null;
   // An attempt that outlived its node stops itself before it can be retried elsewhere, but only until it is resumed. So
   // wait for contact.
-  await options.canBeHeard;
+  await options.leaderReachable;
   const { stored, resumed } = await resumeWork(found, options);
   const refs: { executor?: Work['executor'] } = {};
   const output =
@@ -104,7 +104,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
       storage,
       stored,
       resumed,
-      pollDiskSpace: () => room.poll(),
+      pollDiskSpace: () => diskSpace.poll(),
       leaseMs: timing.leaseMs,
       toLeader,
       toServer,
@@ -116,14 +116,26 @@ export async function startWork(options: WorkOptions): Promise<Work> {
 }
 
 function openWorkerRegistry(
-  { self, timing, system, version, isTraced, secretBox, transport, servers, begunRuns, rowOf, platform }: WorkOptions,
+  {
+    self,
+    timing,
+    system,
+    version,
+    isTraced,
+    secretBox,
+    transport,
+    servers,
+    assignedAttempts,
+    rowOf,
+    platform,
+  }: WorkOptions,
   to: Pick<WorkerRegistryOptions, 'toLeader' | 'toServer'>,
 ): WorkerRegistry {
   return new WorkerRegistry({
     ...{ version, isTraced, transport, servers, knownLevel: self.knownLevel, leaseMs: timing.leaseMs },
     downMs: timing.leaseMs + timing.marginMs,
     ...(secretBox === undefined ? {} : { secretBox }),
-    ...{ ...platform, log: system.log, server: self.node, begun: begunRuns },
+    ...{ ...platform, log: system.log, server: self.node, begun: assignedAttempts },
     rowOf,
     ...to,
   });

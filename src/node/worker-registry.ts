@@ -106,7 +106,7 @@ export class WorkerRegistry {
     for (const worker of this.#workers.values()) worker.receive(message);
   }
 
-  hear(message: WorkerRelayMessage): void {
+  onRelay(message: WorkerRelayMessage): void {
     const { question } = message;
     if (message.type === 'worker-heard') return this.#forwarded.get(question)?.heard(message.heldMs);
     if (message.type === 'worker-answer') return this.#forwarded.get(question)?.end(message.answer);

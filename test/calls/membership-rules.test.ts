@@ -43,7 +43,7 @@ const limits = { afterMs: 60_000, nowMs: 100_000 };
 
 function silentSince(ms: number, ...nodes: readonly string[]): UnreachableServers {
   const silent = new UnreachableServers();
-  for (const node of nodes) silent.look(statusOf(['a', 'b', 'c', 'd'], { node, isActive: false }, nodes), ms);
+  for (const node of nodes) silent.update(statusOf(['a', 'b', 'c', 'd'], { node, isActive: false }, nodes), ms);
   return silent;
 }
 
@@ -96,7 +96,7 @@ test('a learner that is gone is chosen before any voter, and nobody while a chan
 
 test('whoever is heard again has not been gone, and a new leader counts anew', () => {
   const silent = silentSince(0, 'b');
-  silent.look(statusOf(['a', 'b', 'c', 'd']), 50_000);
+  silent.update(statusOf(['a', 'b', 'c', 'd']), 50_000);
   assert.equal(silent.forMs('b', 100_000), 0);
 
   const other = silentSince(0, 'b');

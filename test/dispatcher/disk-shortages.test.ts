@@ -20,7 +20,8 @@ function setup(words: readonly Word[]) {
   shortages.restart();
   const say = (): void => {
     for (const [position, word] of words.entries()) {
-      if (word !== 'silent') shortages.hear(`s${position + 1}`, { enough: undefined, low: LOW, scarce: SCARCE }[word]);
+      if (word !== 'silent')
+        shortages.record(`s${position + 1}`, { enough: undefined, low: LOW, scarce: SCARCE }[word]);
     }
   };
   say();
@@ -68,8 +69,8 @@ test('a new leader says nothing that the next word could change', () => {
 test('whoever was silent for long counts as dead', () => {
   const { clock, shortages } = setup(['enough', 'enough', 'low']);
   clock.advance(10_001);
-  shortages.hear('s1', undefined);
-  shortages.hear('s3', LOW);
+  shortages.record('s1', undefined);
+  shortages.record('s3', LOW);
 
   assert.equal(stepOf(shortages.update(null)), 'low');
 });
@@ -85,9 +86,9 @@ test('servers are named, and noted anew when others lack room, but not for each 
       { name: 'name-of-s2', freeBytes: 90 * MIB },
     ],
   });
-  shortages.hear('s1', { ...LOW, freeBytes: 80 * MIB });
+  shortages.record('s1', { ...LOW, freeBytes: 80 * MIB });
   assert.equal(shortages.update(news ?? null), undefined);
-  shortages.hear('s3', LOW);
+  shortages.record('s3', LOW);
 
   assert.equal(stepOf(shortages.update(news ?? null)), 'low');
 });
@@ -105,7 +106,7 @@ test('the log says once what is noted, and when it is over', () => {
 
 test('agents have no say', () => {
   const { shortages } = setup(['enough']);
-  shortages.hear('a1', SCARCE);
+  shortages.record('a1', SCARCE);
 
   assert.equal(shortages.update(null), undefined);
 });

@@ -48,7 +48,7 @@ async function askedServer(rowOf: WorkerRegistryOptions['rowOf'] = () => undefin
 test('a worker whose server dies with its call is taken over as soon as the answer is late', async () => {
   const { clock, taken, desk } = await askedServer();
 
-  desk.hear({ type: 'worker-heard', question: 1, heldMs: 1_500 });
+  desk.onRelay({ type: 'worker-heard', question: 1, heldMs: 1_500 });
   clock.advance(4_000);
   await turn();
 
@@ -67,7 +67,7 @@ test('a worker that names its last server but one is left to the last one', asyn
 test('a server that does not have the worker says so to the server that asks', async () => {
   const { sent, desk, call } = await askedServer();
 
-  desk.hear({ type: 'worker-call', server: 's3', question: 7, boot: 5, call: { ...call, place: 's2.5' } });
+  desk.onRelay({ type: 'worker-call', server: 's3', question: 7, boot: 5, call: { ...call, place: 's2.5' } });
   await turn();
 
   assert.deepEqual(sent.at(-1), { to: 's3', message: { type: 'worker-answer', question: 7, answer: null } });

@@ -84,7 +84,7 @@ test('after a standstill clocks are heeded once what was sent meanwhile has been
   const { clock, time, hear, ahead } = setup();
   hear({ s2: DAY_MS });
 
-  time.stoodStill();
+  time.onStall();
   hear({ s2: DAY_MS, s3: DAY_MS });
   assert.equal(ahead(), null);
   clock.advance(1_000);

@@ -9,7 +9,7 @@ import {
 import { RecordingLog, setup } from '../actors/harness.ts';
 
 /** The actor of server `a` of three. */
-function world({ isAnew = false }: { readonly isAnew?: boolean } = {}) {
+function world({ wasReset = false }: { readonly wasReset?: boolean } = {}) {
   const log = new RecordingLog();
   const harness = setup({ log });
   const sent: { readonly to: string; readonly message: StateNotesFrame }[] = [];
@@ -21,7 +21,7 @@ function world({ isAnew = false }: { readonly isAnew?: boolean } = {}) {
       node: 'a',
       configuration: () => ({ voters: ['a', 'b', 'c'], outgoing: [], learners: [] }),
       storageName: () => here.storage,
-      isAnew,
+      wasReset,
       distrust: (storage, _why, done) => marks.push({ storage, done }),
       toServer: (to, message) => sent.push({ to, message }),
       nameOf: (node) => node.toUpperCase(),
@@ -123,7 +123,7 @@ test('a snapshot that comes in between ends the suspicion', () => {
 });
 
 test('a state that was taken anew is not taken anew again before somebody has confirmed it', () => {
-  const { note, hear, marks, log } = world({ isAnew: true });
+  const { note, hear, marks, log } = world({ wasReset: true });
 
   note(10, 9);
   hear('b', 10, 1);

@@ -13,7 +13,7 @@ function notes(...hashes: readonly number[]): StateHash[] {
 function comparisonOf(own: readonly StateHash[], others: Readonly<Record<string, readonly StateHash[]>>): Comparison {
   const comparison = new Comparison();
   for (const note of own) comparison.note(note);
-  for (const [server, heard] of Object.entries(others)) comparison.hear(server, heard);
+  for (const [server, heard] of Object.entries(others)) comparison.receive(server, heard);
   return comparison;
 }
 
@@ -82,10 +82,10 @@ test('each entry is compared once with each server, and few notes are kept', () 
   assert.equal(comparison.compareWith('b'), null);
   assert.equal(comparison.compareWith('c'), null);
   comparison.note({ index: 210, hash: 5 });
-  comparison.hear('b', [{ index: 210, hash: 6 }]);
+  comparison.receive('b', [{ index: 210, hash: 6 }]);
   assert.deepEqual(comparison.compareWith('b'), { index: 210, isEqual: false });
   comparison.keep(['c']);
-  comparison.hear('b', [{ index: 210, hash: 5 }]);
+  comparison.receive('b', [{ index: 210, hash: 5 }]);
   assert.deepEqual(comparison.compareWith('b'), { index: 210, isEqual: true });
 });
 
@@ -104,7 +104,7 @@ test('servers with equal states never outvote one another, whatever each has hea
         const comparison = comparisonOf(truth, {});
         for (const { server, from, to } of told) {
           const said = truth.slice(from, to);
-          comparison.hear(server, wrong.includes(server) ? said.map((note) => ({ ...note, hash: 1 })) : said);
+          comparison.receive(server, wrong.includes(server) ? said.map((note) => ({ ...note, hash: 1 })) : said);
         }
         const sides = [voters, outgoing].filter((side) => side.length > 0);
         // One wrong server is a majority of nobody but itself.

@@ -163,7 +163,7 @@ test('whatever happens, in whatever order, the rows stay whole', () => {
   );
 });
 
-test('a picture that follows the events is the one that a new leader would read from the rows', () => {
+test('a cache that follows the events is the one that a new leader would read from the rows', () => {
   fc.assert(
     fc.property(fc.nat(), (storySeed) => {
       const random = seededRandom(storySeed);
@@ -175,7 +175,7 @@ test('a picture that follows the events is the one that a new leader would read 
       const replayNext = machine.replayNext.bind(machine);
       machine.replayNext = () => {
         const events = replayNext();
-        for (const event of events) followed.hear(event);
+        for (const event of events) followed.onEvent(event);
         return events;
       };
 
@@ -189,10 +189,10 @@ test('a picture that follows the events is the one that a new leader would read 
 
 /** As the first sweep of a new leader reads it; with all that will ever be due. */
 function pictureOf(machine: Machine): LeaderCache {
-  const picture = new LeaderCache(machine.state);
-  picture.sweep(Number.MAX_SAFE_INTEGER / 2, (_, found) => picture.take(found));
+  const cache = new LeaderCache(machine.state);
+  cache.sweep(Number.MAX_SAFE_INTEGER / 2, (_, found) => cache.take(found));
   machine.clock.advance(0);
-  return picture;
+  return cache;
 }
 
 /** Without the waits of deleted jobs, which are forgotten when they are looked at, or when their rows go. */
@@ -202,7 +202,7 @@ function contentsOf({ roster, open, waiting, due }: LeaderCache, machine: Machin
     open: [...open].map(([execution, { node, session }]) => `${execution} ${node} ${session}`).sort(),
     waits: waiting
       .priorities(Number.MAX_SAFE_INTEGER)
-      .flatMap((priority) => [...waiting.line(priority)])
+      .flatMap((priority) => [...waiting.queued(priority)])
       .filter(({ run }) => machine.state.has(keys.job(run.slice(0, run.lastIndexOf('-')))))
       .map(({ run, ordinal, attempt }) => `${run} ${ordinal} ${attempt}`)
       .sort(),

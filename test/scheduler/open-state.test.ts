@@ -83,7 +83,7 @@ test('a sound state is used as it is, after a crash too', async () => {
   const opened = await site.open('nobody');
 
   assert.equal(indexOf(opened), 70);
-  assert.equal(opened?.isAnew, false);
+  assert.equal(opened?.wasReset, false);
   assert.deepEqual(site.log.lines, []);
 });
 
@@ -109,14 +109,14 @@ test('a state that has lost or changed a row begins anew, and says why', async (
     const opened = await site.open('peers');
 
     assert.equal(indexOf(opened), 0);
-    assert.equal(opened?.isAnew, true);
+    assert.equal(opened?.wasReset, true);
     assert.match(
       site.log.lines[0]?.message ?? '',
       /state in \/data\/state cannot be used: its rows do not add up to the hash of entry 70\. Rebuilding it from the leader/,
     );
     site.restart();
     const next = await site.open('nobody');
-    assert.deepEqual([indexOf(next), next?.isAnew], [0, false]);
+    assert.deepEqual([indexOf(next), next?.wasReset], [0, false]);
   }
 });
 
@@ -165,7 +165,7 @@ test('a state without its meta row is damaged, whether the row is gone, torn or 
 
       const opened = await site.open('log');
 
-      assert.equal(opened?.isAnew, true, `${content} after ${isClean ? 'a stop' : 'a crash'}`);
+      assert.equal(opened?.wasReset, true, `${content} after ${isClean ? 'a stop' : 'a crash'}`);
       assert.match(site.log.lines[0]?.message ?? '', /Rebuilding it from the local log/);
     }
   }
@@ -185,7 +185,7 @@ test('a LevelDB that says itself that it is damaged begins anew; one that cannot
 
   const opened = await openVerifiedState({ disk, log, findSource });
   await opened.storage.close();
-  assert.deepEqual([opened.name, opened.isAnew], ['state-0', true]);
+  assert.deepEqual([opened.name, opened.wasReset], ['state-0', true]);
   assert.match(log.lines[0]?.message ?? '', /cannot be used: .*state is damaged: Corruption/);
   await rm(join(directory, 'state-0'), { recursive: true });
   await writeFile(join(directory, 'state-0'), 'no directory');
@@ -213,7 +213,7 @@ test('a state that was distrusted is never used again, though its rows add up', 
 
   const opened = await site.open();
 
-  assert.deepEqual([indexOf(opened), opened?.isAnew], [0, true]);
+  assert.deepEqual([indexOf(opened), opened?.wasReset], [0, true]);
   assert.match(site.log.lines[0]?.message ?? '', /cannot be used: after entry 60 it was not the one of s1 and s2/);
   // A snapshot may bring the name back while this life lasts.
   assert.equal(await site.run(whyDistrusted(site.disk, name)), null);
@@ -227,9 +227,9 @@ test('the distrust ends with its state, also for a later one of the same name', 
     names.push(name);
     await site.run(distrustState(site.disk, name, 'it was wrong'));
     site.restart();
-    assert.equal((await site.open('log'))?.isAnew, true);
+    assert.equal((await site.open('log'))?.wasReset, true);
     site.restart();
-    assert.equal((await site.open())?.isAnew, false);
+    assert.equal((await site.open())?.wasReset, false);
     site.restart();
   }
 

@@ -64,9 +64,9 @@ test('a run counts once by its final outcome, however many attempts failed befor
   const ended = { run: runView(run, { state: 'succeeded' }), executions: [], job: null };
   const failed = { type: 'finished', node: 'n1', outcome: 'failed', latenessMs: null, reason: '' } as const;
 
-  report.hear({ ...failed, execution: executionIdOf(run, 0, 1) });
-  report.hear({ ...failed, execution: executionIdOf(run, 0, 2), outcome: 'succeeded' });
-  report.hear({ type: 'run-ended', run, job: 'backup', state: 'succeeded', reason: '', finished: ended });
+  report.onEvent({ ...failed, execution: executionIdOf(run, 0, 1) });
+  report.onEvent({ ...failed, execution: executionIdOf(run, 0, 2), outcome: 'succeeded' });
+  report.onEvent({ type: 'run-ended', run, job: 'backup', state: 'succeeded', reason: '', finished: ended });
 
   const text = await metrics.text();
   assert.match(text, /^carillon_runs_total\{outcome="succeeded"\} 1$/m);
@@ -79,7 +79,7 @@ test('work that is lost is a warning with its job and its node', () => {
   const execution = executionIdOf(runIdOf('0-2a', 's', 5), 0, 1);
   const reason = 'the node was silent for too long';
 
-  report.hear({ type: 'finished', execution, node: 'n1', outcome: 'lost', latenessMs: null, reason });
+  report.onEvent({ type: 'finished', execution, node: 'n1', outcome: 'lost', latenessMs: null, reason });
 
   assert.deepEqual(lines, [['warn', `lost: ${reason}`, { job: 'backup', execution, peer: 'web-1' }]]);
 });
@@ -88,8 +88,8 @@ test('a child that somebody holds back is counted with each success of its paren
   const { report, lines, metrics } = setup();
   const trigger = { type: 'fired', uid: '0-2a', firstMs: 0, count: 1, outcome: 'skipped', isTrigger: true } as const;
 
-  report.hear({ ...trigger, reason: 'disabled' });
-  report.hear({ ...trigger, reason: 'overlap' });
+  report.onEvent({ ...trigger, reason: 'disabled' });
+  report.onEvent({ ...trigger, reason: 'overlap' });
 
   assert.deepEqual(lines, [
     ['warn', 'skipped: overlap', { job: 'backup', count: 1, scheduled_at: '1970-01-01T00:00:00Z' }],
@@ -101,9 +101,9 @@ test('a missed run is told once: as its nominal time, or by its id where it has 
   const { report, lines } = setup();
   const byHand = runIdOf('0-2a', 'h', 'request');
 
-  report.hear({ type: 'fired', uid: '0-2a', firstMs: 0, count: 1, outcome: 'missed', reason: 'no-target' });
-  report.hear(missed(runIdOf('0-2a', 's', 0), 's'));
-  report.hear(missed(byHand, 'h'));
+  report.onEvent({ type: 'fired', uid: '0-2a', firstMs: 0, count: 1, outcome: 'missed', reason: 'no-target' });
+  report.onEvent(missed(runIdOf('0-2a', 's', 0), 's'));
+  report.onEvent(missed(byHand, 'h'));
 
   const first = { job: 'backup', count: 1, scheduled_at: '1970-01-01T00:00:00Z' };
   assert.deepEqual(lines, [

@@ -69,7 +69,7 @@ test('a command says of the nodes that a job lacks only as much as all servers u
 test('it is news when a node begins or ceases to take work or to be awaited, but not of one that is drained or unknown', () => {
   const roster = new Roster();
   const [working, drained] = rowsOf('n1', 'n2') as [NodeRow, NodeRow];
-  roster.takeIn([working, { ...drained, isDrained: true }]);
+  roster.load([working, { ...drained, isDrained: true }]);
 
   const news = ['n1', 'n2', 'unknown'].map((node) => [
     roster.setLive(node, false, { isAwaited: true }),
@@ -132,11 +132,11 @@ test('what was never begun of a deleted job holds no slot once its node is idle'
   roster.setLive(row.node, true);
   roster.opened(row.node, '0-1-hx-0-1');
   roster.orphan('0-1');
-  roster.hearHeld(row.node, row.boot, 0);
+  roster.boundOrphans(row.node, row.boot, 0);
   for (const execution of ['0-2-hx-0-1', '0-2-hy-0-1']) roster.opened(row.node, execution);
   // One has ended just before the node said this.
   roster.closed(row.node, '0-2-hx-0-1');
-  roster.hearHeld(row.node, row.boot, 2);
+  roster.boundOrphans(row.node, row.boot, 2);
 
   const placed = roster.place(makeJob({}), 1, () => 0);
 
@@ -160,7 +160,7 @@ test('a node of an earlier build, which does not say what it holds, gets work', 
 test('a node that a new leader has not heard yet is silent, and is not said to have a full disk', () => {
   const roster = new Roster();
 
-  roster.takeIn(rowsOf('n1'));
+  roster.load(rowsOf('n1'));
 
   assert.equal(roster.isSilent('n1'), true);
   assert.deepEqual(roster.fullFor(makeJob()), []);

@@ -8,7 +8,7 @@ test('a look that ends early is gone on with by the next one, so that each line 
   for (const [at, host] of ['a', 'b', 'c', 'd', 'e'].entries()) heldBack.add(host, makeJob({ tags: { host } }), at);
   const look = (most: number): string => {
     let seen = '';
-    for (const { uid } of heldBack.inTurn()) {
+    for (const { uid } of heldBack.oldestFirst()) {
       if (seen.length === most) break;
       seen += uid;
     }
@@ -25,7 +25,7 @@ test('a job whose workers are busy does not keep others from nodes that are free
   heldBack.add('a', makeJob({ name: 'mail', executor: 'worker' }), 1);
   heldBack.add('b', makeJob({ name: 'backup' }), 2);
 
-  const looked = [...heldBack.inTurn()].map(({ uid }) => uid);
+  const looked = [...heldBack.oldestFirst()].map(({ uid }) => uid);
 
   assert.deepEqual(looked, ['a', 'b']);
 });

@@ -44,7 +44,7 @@ function node(name: string, changes: Partial<NodeRow> = {}): NodeRow {
 }
 
 function ready(waiting: WaitQueue, nowMs: number): WaitRow[] {
-  return waiting.priorities(nowMs).flatMap((priority) => [...waiting.line(priority)]);
+  return waiting.priorities(nowMs).flatMap((priority) => [...waiting.queued(priority)]);
 }
 
 function runs(waits: Iterable<WaitRow>): string[] {
@@ -70,19 +70,19 @@ test('runs of a job keep their order when a long line gives others their turn', 
   const [priority = 0] = waiting.priorities(0);
   waiting.postpone(priority, 2);
 
-  assert.deepEqual(runs(waiting.line(priority)), ['a-s1', 'b-s1', 'a-s2', 'a-s3', 'a-s4']);
+  assert.deepEqual(runs(waiting.queued(priority)), ['a-s1', 'b-s1', 'a-s2', 'a-s3', 'a-s4']);
   waiting.remove('a-s1', null);
-  assert.deepEqual(runs(waiting.line(priority)), ['a-s2', 'b-s1', 'a-s3', 'a-s4']);
+  assert.deepEqual(runs(waiting.queued(priority)), ['a-s2', 'b-s1', 'a-s3', 'a-s4']);
 });
 
 test('a long list without a place rests, and a retry whose delay is over does not wake it again and again', () => {
   const machine = new Machine();
   const uid = machine.put({ tags: { my_role: 'nobody' } });
-  const picture = new LeaderCache(machine.state);
-  const { waiting, roster } = picture;
+  const cache = new LeaderCache(machine.state);
+  const { waiting, roster } = cache;
   roster.register(node('n1'));
   roster.setLive('n1', true);
-  const placing = new Placing({ state: machine.state, schedules: machine.schedules, picture, random: seededRandom(1) });
+  const placing = new Placing({ state: machine.state, schedules: machine.schedules, cache, random: seededRandom(1) });
   for (let number = 0; number < 300; number += 1) waiting.add(wait({ run: `${uid}-s${number}`, untilMs: 10_000 }));
   waiting.add(wait({ run: `${uid}-s300`, ordinal: 0, fromMs: 1_020, untilMs: 10_000 }));
   placing.place(1_000, 0);
@@ -95,11 +95,11 @@ test('a long list without a place rests, and a retry whose delay is over does no
 test('runs that wait in vain keep no other job from its turn, whatever priorities they have', () => {
   const machine = new Machine();
   const [idle, able] = [machine.put({ name: 'idle', tags: { my_role: 'nobody' } }), machine.put({ name: 'able' })];
-  const picture = new LeaderCache(machine.state);
-  const { waiting, roster } = picture;
+  const cache = new LeaderCache(machine.state);
+  const { waiting, roster } = cache;
   roster.register(node('n1'));
   roster.setLive('n1', true);
-  const placing = new Placing({ state: machine.state, schedules: machine.schedules, picture, random: seededRandom(1) });
+  const placing = new Placing({ state: machine.state, schedules: machine.schedules, cache, random: seededRandom(1) });
   // The newest come first.
   for (let at = 0; at < 25_000; at += 1)
     waiting.add(wait({ run: `${idle}-s${at}`, untilMs: 1e9, ...(at < 12_000 ? {} : { priority: 9 }) }));

@@ -161,8 +161,8 @@ export const MISTAKES: readonly Mistake[] = [
     also: [
       {
         file: 'dispatcher/dispatcher.js',
-        find: 'this.#confirmedLead.begin();',
-        replace: 'this.terms = (this.terms ?? 0) + 1;\n        this.#confirmedLead.begin();',
+        find: 'this.#lease.begin();',
+        replace: 'this.terms = (this.terms ?? 0) + 1;\n        this.#lease.begin();',
       },
     ],
     seedsMax: 60,
@@ -172,7 +172,7 @@ export const MISTAKES: readonly Mistake[] = [
     file: 'scheduler/leader/proposals.js',
     find: "this.#propose(command, { class: 'client', isQuiet }, settled);",
     replace: `this.#propose(command, { class: 'client', isQuiet }, (outcome) => {
-            if (!isAppended(outcome)) this.#leader.picture.takeBackFires([command.request.scope]);
+            if (!isAppended(outcome)) this.#leader.cache.releaseFires([command.request.scope]);
             settled(outcome);
         });`,
     seedsMax: 40,
@@ -326,7 +326,7 @@ export const MISTAKES: readonly Mistake[] = [
     find: 'return nowMs - this.#answeredMs <= this.#leaseMs;',
     replace: 'return this.#answeredMs > Number.NEGATIVE_INFINITY;',
     // What is open in a session that is over counts for a minute yet, and few cuts and pauses last for longer.
-    also: [{ file: 'dispatcher/orders.js', find: '>= patienceMs', replace: '>= 0' }],
+    also: [{ file: 'dispatcher/orders.js', find: '>= returnWaitMs', replace: '>= 0' }],
     seedsMax: 1_000,
   },
   {

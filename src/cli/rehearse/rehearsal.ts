@@ -70,7 +70,7 @@ export interface Rehearsed {
 }
 
 /** The clock never jumps and no event is lost, so polling only has to reassign runs waiting for a failed node. */
-const PACE = { sweepMs: 24 * 3_600_000, lookMs: 10_000 };
+const PACE = { sweepMs: 24 * 3_600_000, pollMs: 10_000 };
 /** Above this, changed rows are flushed to storage, where they are kept as bytes. */
 const CHANGED_ROWS_MAX = 20_000;
 const DOWN_MS = DEFAULT_TIMING.leaseMs + DEFAULT_TIMING.marginMs;

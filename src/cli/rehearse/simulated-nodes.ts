@@ -40,7 +40,7 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
 
   restart(): void {}
 
-  hear(event: StateEvent): void {
+  onEvent(event: StateEvent): void {
     if (event.type === 'assigned') this.#start(event.execution, event.node);
     else if (event.type === 'stopped') this.#end(event.execution, { outcome: 'cancelled' });
     else if (event.type === 'session-closed') this.#abandon(event.node);
@@ -48,18 +48,18 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
 
   take({ node }: NodeGone): void {
     const { leader, downMs } = this.#options;
-    const row = leader.picture.roster.row(node);
+    const row = leader.cache.roster.row(node);
     if (row === undefined) return;
     this.#gone.add(node);
-    for (const [execution, open] of leader.picture.open) if (open.node === node) this.#startedMs.delete(execution);
-    leader.picture.roster.setLive(node, false);
+    for (const [execution, open] of leader.cache.open) if (open.node === node) this.#startedMs.delete(execution);
+    leader.cache.roster.setLive(node, false);
     leader.after(downMs, () => {
       leader.propose({ type: 'close-session', nowMs: leader.nowMs, node, session: row.session, hasLeft: false });
     });
   }
 
   review(): void {
-    const { roster } = this.#options.leader.picture;
+    const { roster } = this.#options.leader.cache;
     for (const { node } of roster.rows) roster.setLive(node, !this.#gone.has(node));
   }
 
@@ -86,7 +86,7 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
   /** Abandons a failed node's executions, repeating until none is left. */
   #abandon(gone: string): void {
     const { state, leader } = this.#options;
-    const { roster, open } = leader.picture;
+    const { roster, open } = leader.cache;
     const left = [...open].filter(([, { node }]) => node === gone);
     if (left.length === 0) return;
     const [node, present] = [roster.row(gone), openNames(roster.rows)];

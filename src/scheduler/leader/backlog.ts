@@ -62,7 +62,7 @@ export class Backlog {
    * Yields jobs oldest first. A job that the caller leaves in the backlog found no slot, so the rest of its queue is
    * skipped. If the caller stops early, the next pass continues with the remaining queues.
    */
-  *inTurn(): Iterable<BackloggedJob> {
+  *oldestFirst(): Iterable<BackloggedJob> {
     const open = new Set([...this.#queues.keys()].filter((selector) => !this.#skipped.has(selector)));
     for (let entry = this.#oldest(open); entry !== undefined; entry = this.#oldest(open)) {
       yield entry;
@@ -75,7 +75,7 @@ export class Backlog {
   }
 
   /** Rate limit for giving backlogged jobs a wait row. Each call consumes one permit. */
-  mayLineUp(nowMs: number): boolean {
+  tryAdmit(nowMs: number): boolean {
     if (nowMs >= this.#admitFromMs) {
       this.#admitFromMs = nowMs + ADMIT_EVERY_MS;
       this.#admitted = 0;

@@ -67,7 +67,7 @@ export class ClusterTime {
   }
 
   /** Discards samples after this leader has stalled: queued heartbeats carry outdated clocks. */
-  stoodStill(): void {
+  onStall(): void {
     this.#samples.clear();
     this.#acceptFromMs = this.#options.clock.monotonic() + BACKLOG_MS;
   }

@@ -22,7 +22,7 @@ import type { Schedules } from './planning/schedules.ts';
 export interface FiringOptions {
   readonly state: State;
   readonly schedules: Schedules;
-  readonly picture: LeaderCache;
+  readonly cache: LeaderCache;
   readonly random: Random;
   /** Whether this leader has had time to learn which nodes are alive. No backlogged time is missed before then. */
   readonly isSettled: () => boolean;
@@ -45,7 +45,7 @@ interface FirePass {
   /** Timestamp for reservations. */
   readonly monotonicMs: number;
   /** If false, a job without a free slot fires anyway and its run waits. */
-  readonly mayHoldBack: boolean;
+  readonly mayBacklog: boolean;
 }
 
 export class Firing {
@@ -77,24 +77,24 @@ export class Firing {
   }
 
   get #dueMs(): number {
-    const { due, paused } = this.#options.picture;
+    const { due, paused } = this.#options.cache;
     return Math.min(due.nextMs, paused.nextMs);
   }
 
   /** Plans as many due jobs as one turn allows; the rest stay due. `monotonicMs` is the timestamp for reservations. */
   fire(nowMs: number, monotonicMs: number): readonly Fired[] {
-    const { state, picture } = this.#options;
-    const { due, paused, roster } = picture;
+    const { state, cache } = this.#options;
+    const { due, paused, roster } = cache;
     const commands = new Commands();
-    const fire = (uid: string, mayHoldBack: boolean) => {
-      const links = this.#linksOf(uid, { nowMs, monotonicMs, mayHoldBack });
+    const fire = (uid: string, mayBacklog: boolean) => {
+      const links = this.#linksOf(uid, { nowMs, monotonicMs, mayBacklog });
       if (links.length > 0) commands.add(uid, links, overlapCheckCost(state, uid));
     };
     let budget = Math.min(COMMAND_ITEMS_MAX, roster.placementsPerTurn);
     if (this.#backlog.size > 0 && roster.freeSlots > 0) {
       // A backlog for full nodes must not starve due jobs that have free nodes.
       const leftForDue = this.#dueMs <= nowMs ? Math.floor(budget / 2) : 0;
-      for (const { uid } of this.#backlog.inTurn()) {
+      for (const { uid } of this.#backlog.oldestFirst()) {
         if (budget <= leftForDue) break;
         budget -= 1;
         fire(uid, true);
@@ -103,7 +103,7 @@ export class Firing {
     const deferred = paused.take(nowMs, budget);
     for (const uid of [...deferred, ...due.take(nowMs, budget - deferred.length)]) fire(uid, true);
     let { oldest } = this.#backlog;
-    while (oldest !== undefined && this.#backlog.mayLineUp(nowMs)) {
+    while (oldest !== undefined && this.#backlog.tryAdmit(nowMs)) {
       fire(oldest.uid, false);
       oldest = this.#backlog.oldest;
     }
@@ -111,9 +111,9 @@ export class Firing {
   }
 
   #linksOf(uid: string, pass: FirePass): readonly FireItem[] {
-    const { state, schedules, picture, random } = this.#options;
-    const { due, roster, reservations } = picture;
-    const { nowMs, mayHoldBack } = pass;
+    const { state, schedules, cache, random } = this.#options;
+    const { due, roster, reservations } = cache;
+    const { nowMs, mayBacklog } = pass;
     const row = jobRow(state, uid);
     const sinceMs = this.#backlog.sinceMs(uid);
     // A disabled job's times are recorded as one range when it is enabled again.
@@ -125,11 +125,11 @@ export class Firing {
     const decidedMs = sinceMs === null ? this.#decidedMs(row, nowMs) : nowMs;
     if (decidedMs > nowMs) {
       this.#backlog.remove(uid);
-      picture.paused.set(uid, decidedMs);
+      cache.paused.set(uid, decidedMs);
       return [];
     }
     const placed = roster.place(row.job, state.meta.settings.defaultTargets, random);
-    if (placed.type === 'no-slot' && mayHoldBack && this.#needsSlot(row, nowMs)) {
+    if (placed.type === 'no-slot' && mayBacklog && this.#needsSlot(row, nowMs)) {
       const skipped = this.#unrecordedSkips(row, nowMs);
       if (skipped.length > 0) return this.#placeLinks(row, skipped, placed, pass);
       this.#backlog.add(uid, row.job, nowMs);
@@ -191,10 +191,10 @@ export class Firing {
     first: Placed,
     { monotonicMs, nowMs }: FirePass,
   ): readonly FireItem[] {
-    const { state, schedules, picture, random } = this.#options;
+    const { state, schedules, cache, random } = this.#options;
     const { uid, job } = row;
     const isBlackout = schedules.isBlackout(row, nowMs);
-    const { roster, reservations } = picture;
+    const { roster, reservations } = cache;
     const { defaultTargets } = state.meta.settings;
     const links: FireItem[] = [];
     let targets: readonly Target[] = [];

@@ -25,7 +25,7 @@ export type SchedulerMessage<NodeMessage> =
 
 /** The services that the scheduler actor offers its components. */
 export interface Leader {
-  readonly picture: LeaderCache;
+  readonly cache: LeaderCache;
   /** The Raft term. */
   readonly term: number;
   /** Logged time of the newest entry when this leader took office. */
@@ -38,13 +38,13 @@ export interface Leader {
   /** Like every callback here, `run` executes in the actor's turn and is dropped if leadership has changed. */
   after(delayMs: number, run: () => void, looseMs?: number): void;
   /** Wraps `run` so that it can be called from outside the actor. */
-  inTurn(run: () => void): () => void;
+  bindToActor(run: () => void): () => void;
   /** Gives freed slots to waiting runs first, then to due jobs. */
   fillSlots(): void;
   /** Whether the job is in a blackout, when no run of any cause may start. */
   isBlackout(uid: string): boolean;
   /** Schedules a scheduling pass. Calls are coalesced, since a pass may have to examine every node. */
-  lookSoon(): void;
+  pollSoon(): void;
 }
 
 /** The dispatcher, which sends orders to nodes and collects results. It is implemented in a higher layer. */
@@ -54,7 +54,7 @@ export interface Dispatching<NodeMessage> {
   /** Resets on a leadership change. */
   restart(isLeading: boolean): void;
   /** Called after the leader's cache has been updated with the event. */
-  hear(event: StateEvent): void;
+  onEvent(event: StateEvent): void;
   take(nodeMessage: NodeMessage): void;
   /** Called after each sweep. `isFirst`: the cache has just been loaded. */
   review(isFirst: boolean): void;
@@ -64,12 +64,12 @@ export interface Dispatching<NodeMessage> {
 
 /** Returns a callback for a state read, which passes the result to `handle` in the actor's turn or throws there. */
 export function afterRead<Found extends unknown[]>(
-  leader: Pick<Leader, 'inTurn'>,
+  leader: Pick<Leader, 'bindToActor'>,
   handle: (...found: Found) => void,
 ): (error: Error | null, ...found: Found) => void {
   let then = (): void => {};
   // Wrap now, so that the result is dropped if leadership changes during the read.
-  const resume = leader.inTurn(() => then());
+  const resume = leader.bindToActor(() => then());
   return (error, ...found) => {
     then = () => {
       if (error !== null) throw new CodedError('storage-failed', `the state could not be read: ${error.message}`);

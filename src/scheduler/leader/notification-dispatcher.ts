@@ -23,7 +23,7 @@ import { SlowRuns } from './slow-runs.ts';
 
 export interface NotificationDispatcherOptions {
   readonly state: State;
-  readonly leader: Pick<Leader, 'nowMs' | 'term' | 'picture' | 'propose' | 'after' | 'inTurn' | 'isBlackout'>;
+  readonly leader: Pick<Leader, 'nowMs' | 'term' | 'cache' | 'propose' | 'after' | 'bindToActor' | 'isBlackout'>;
   readonly askMessenger: (
     message: NotifierMessage,
     deadlineMs: number,
@@ -87,7 +87,7 @@ export class NotificationDispatcher {
     });
   }
 
-  hear(event: StateEvent): void {
+  onEvent(event: StateEvent): void {
     if (event.type === 'restore-complete') this.#isSuspended = true;
     else if (event.type === 'message-due' && !this.#isSuspended) this.#send(event.key);
     // A new cluster reaches the level that supports subscriptions as soon as its servers have sessions.
@@ -95,14 +95,14 @@ export class NotificationDispatcher {
   }
 
   /** Called after each sweep. */
-  look(): void {
+  poll(): void {
     const { state, leader } = this.#options;
     this.#syncSubscriptions();
     if (!isAtLevel(state, 7)) return;
     for (const key of this.#settled) if (!state.has(key)) this.#settled.delete(key);
     this.#readDue();
     if (this.#isGraceOver) this.#readChecks('check/', keys.endOf('check', leader.nowMs));
-    const slow = this.#slowRuns.find(state, leader.picture, leader.nowMs).slice(0, COMMAND_ITEMS_MAX);
+    const slow = this.#slowRuns.find(state, leader.cache, leader.nowMs).slice(0, COMMAND_ITEMS_MAX);
     if (slow.length > 0) leader.propose({ type: 'check-times', nowMs: leader.nowMs, checks: [], slow });
   }
 

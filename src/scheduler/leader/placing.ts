@@ -41,7 +41,7 @@ import { TargetSpread } from './target-spread.ts';
 export interface PlacingOptions {
   readonly state: State;
   readonly schedules: Schedules;
-  readonly picture: LeaderCache;
+  readonly cache: LeaderCache;
   readonly random: Random;
 }
 
@@ -62,9 +62,9 @@ type Group = string;
 /** State shared by the queues during one pass. */
 interface PlacementPass {
   readonly nowMs: number;
-  readonly lines: number;
+  readonly queues: number;
   /** Groups that cannot be placed now. */
-  readonly hopeless: Set<Group>;
+  readonly unplaceable: Set<Group>;
   /** Active pauses by job uid. */
   readonly pauses: Map<string, readonly PauseView[]>;
   /** By job uid: whether the job is in a blackout. */
@@ -76,9 +76,9 @@ interface PlacementPass {
   /** When a rate limit next admits a waiting run; infinite if none is waiting for that. */
   rateMs: number;
   /** A queue was too long to scan to its end. */
-  isCut: boolean;
+  isTruncated: boolean;
   /** Waits examined after `FAILED_STREAK_MAX` consecutive ones could not be placed. */
-  inVain: number;
+  fruitless: number;
 }
 
 /** Per-pass limits on placements tried and waits examined. */
@@ -106,13 +106,13 @@ export class Placing {
 
   constructor(options: PlacingOptions) {
     this.#options = options;
-    this.#spread = new TargetSpread(options.state, options.picture.reservations);
+    this.#spread = new TargetSpread(options.state, options.cache.reservations);
   }
 
   /** `monotonicMs` is the timestamp for reservations. With `isAnyDue`, due jobs share the turns of scheduled runs. */
   place(nowMs: number, monotonicMs: number, isAnyDue = false): PlacementResult {
-    const { state, picture } = this.#options;
-    const { waiting, roster, reservations } = picture;
+    const { state, cache } = this.#options;
+    const { waiting, roster, reservations } = cache;
     const priorities = waiting.priorities(nowMs);
     let free = roster.freeSlots;
     if (isDiskScarce(state) || free === 0) return { items: [], againMs: null, leftForDue: 0 };
@@ -120,82 +120,82 @@ export class Placing {
     roster.keptUnits = [];
     const search: PlacementPass = {
       nowMs,
-      lines: priorities.length,
-      hopeless: new Set(),
+      queues: priorities.length,
+      unplaceable: new Set(),
       pauses: new Map(),
       blackouts: new Map(),
       running: new Map(),
       limits: state.limits,
       rateMs: Number.POSITIVE_INFINITY,
-      isCut: false,
-      inVain: 0,
+      isTruncated: false,
+      fruitless: 0,
     };
-    const lines = new Map(priorities.map((priority) => [priority, this.#search(priority, search)]));
+    const queues = new Map(priorities.map((priority) => [priority, this.#search(priority, search)]));
     // Due jobs always get a turn, behind the waiting runs of their priority.
-    if (isAnyDue && !lines.has(DUE_PRIORITY)) lines.set(DUE_PRIORITY, this.#search(DUE_PRIORITY, search));
+    if (isAnyDue && !queues.has(DUE_PRIORITY)) queues.set(DUE_PRIORITY, this.#search(DUE_PRIORITY, search));
     const items: AssignItem[] = [];
     let targets = 0;
     let leftForDue = 0;
     while (free > leftForDue && items.length < COMMAND_ITEMS_MAX) {
-      const priority = this.#turns.next([...lines.keys()]);
+      const priority = this.#turns.next([...queues.keys()]);
       if (priority === undefined) break;
-      const found = lines.get(priority)?.next().value;
+      const found = queues.get(priority)?.next().value;
       if (found === undefined && isAnyDue && priority === DUE_PRIORITY) {
-        this.#turns.took(priority, [...lines.keys()]);
-        leftForDue = lines.size === 1 ? free : leftForDue + 1;
+        this.#turns.took(priority, [...queues.keys()]);
+        leftForDue = queues.size === 1 ? free : leftForDue + 1;
         continue;
       }
       if (found === undefined) {
-        lines.delete(priority);
+        queues.delete(priority);
         continue;
       }
       if (items.length > 0 && targets + found.targets.length > COMMAND_TARGETS_MAX) break;
-      this.#turns.took(priority, [...lines.keys()]);
+      this.#turns.took(priority, [...queues.keys()]);
       targets += found.targets.length;
       free -= found.targets.length;
       reservations.hold(keys.wait(found.run, found.ordinal), found.targets, monotonicMs);
       items.push(found);
     }
-    const isShort = search.inVain > 0 && nowMs < this.#fromMs;
+    const isShort = search.fruitless > 0 && nowMs < this.#fromMs;
     // Keep the units reserved for waits that this pass did not reach.
     if (isShort) roster.keptUnits = keptUnits;
     const againMs = Math.min(
       search.rateMs,
-      search.isCut ? nowMs + NEXT_WAITS_MS : Number.POSITIVE_INFINITY,
+      search.isTruncated ? nowMs + NEXT_WAITS_MS : Number.POSITIVE_INFINITY,
       isShort ? this.#fromMs : Number.POSITIVE_INFINITY,
     );
-    if (search.inVain > 0 && !isShort)
-      this.#fromMs = nowMs + Math.max(WAITS_PAUSE_MS, search.inVain / FRUITLESS_WAITS_PER_MS);
+    if (search.fruitless > 0 && !isShort)
+      this.#fromMs = nowMs + Math.max(WAITS_PAUSE_MS, search.fruitless / FRUITLESS_WAITS_PER_MS);
     return { items, againMs: againMs === Number.POSITIVE_INFINITY ? null : againMs, leftForDue };
   }
 
   /** Lazily places the waits of one priority, each against the slots that are free when it is requested. */
   *#search(priority: number, search: PlacementPass): Generator<AssignItem, undefined> {
-    const { waiting, roster, reservations } = this.#options.picture;
-    const { nowMs, hopeless } = search;
-    const triedMax = Math.ceil(Math.min(PLACEMENTS_PER_PASS, roster.placementsPerTurn) / search.lines);
-    const examinedMax = WAITS_EXAMINED_PER_PASS / search.lines;
+    const { waiting, roster, reservations } = this.#options.cache;
+    const { nowMs, unplaceable } = search;
+    const triedMax = Math.ceil(Math.min(PLACEMENTS_PER_PASS, roster.placementsPerTurn) / search.queues);
+    const examinedMax = WAITS_EXAMINED_PER_PASS / search.queues;
     const hasRates = search.limits.some(({ rate }) => rate !== undefined);
     let examined = 0;
     let tried = 0;
     let failedStreak = 0;
-    for (const wait of waiting.line(priority)) {
+    for (const wait of waiting.queued(priority)) {
       if (tried >= triedMax || examined >= examinedMax) {
         // Rotate the queue so that the next pass reaches the rest.
         waiting.postpone(priority, examined);
-        search.isCut = true;
+        search.isTruncated = true;
         return;
       }
       examined += 1;
       if (failedStreak > FAILED_STREAK_MAX) {
-        search.inVain += 1;
+        search.fruitless += 1;
         if (nowMs < this.#fromMs) return;
       }
       failedStreak += 1;
       const { run, ordinal } = wait;
       const node = this.#nodeOf(wait, nowMs);
       const group = this.#groupOf(wait, node);
-      if (hopeless.has(group)) continue;
+      if (unplaceable.has(group)) continue;
       if (wait.isBehind === true || reservations.has(keys.wait(run, ordinal))) {
         failedStreak -= 1;
         continue;
@@ -210,7 +210,7 @@ export class Placing {
       if (!(isWhole ? hasUnits : ratesAllow)(search.limits, units, nowMs)) {
         // The job lookup costs as much as a placement.
         tried += 1;
-        hopeless.add(group);
+        unplaceable.add(group);
         if (isWhole) this.#reserveUnits(wait, units, search);
         else if (units !== null) search.rateMs = Math.min(search.rateMs, ratesAllowAtMs(search.limits, units, nowMs));
         continue;
@@ -219,12 +219,12 @@ export class Placing {
       if (found === undefined) continue;
       tried += 1;
       if (found.type !== 'placed') {
-        hopeless.add(group);
+        unplaceable.add(group);
         continue;
       }
       const attempts = found.targets.length;
       if (!ratesAllow(search.limits, units, nowMs, attempts)) {
-        hopeless.add(group);
+        unplaceable.add(group);
         this.#reserveUnits(wait, units, search);
         continue;
       }
@@ -263,7 +263,7 @@ export class Placing {
 
   /** Reserves units for a run that lacks nothing else, so that later runs needing fewer cannot starve it. */
   #reserveUnits(wait: WaitRow, units: Units | null, search: PlacementPass): void {
-    const { roster } = this.#options.picture;
+    const { roster } = this.#options.cache;
     if (units === null || limitTooSmall(search.limits, units) !== undefined) return;
     const { limits, nowMs } = search;
     const found = this.#find(wait, null, nowMs);
@@ -288,8 +288,8 @@ export class Placing {
    * the other nodes have their own targets; any other run moves elsewhere.
    */
   #nodeOf({ run, node, tries, fromMs }: WaitRow, nowMs: number): string | null {
-    const { state, picture } = this.#options;
-    const { roster } = picture;
+    const { state, cache } = this.#options;
+    const { roster } = cache;
     const row = node === null ? undefined : roster.row(node);
     if (node === null || row === undefined) return null;
     const takesWork = roster.takesWork(node);
@@ -327,8 +327,8 @@ export class Placing {
 
   /** Returns undefined if the job is gone, or if the answer must wait for the next pass. */
   #find({ run, ordinal, avoid }: WaitRow, node: string | null, nowMs: number): Placed | undefined {
-    const { state, picture, random } = this.#options;
-    const { roster } = picture;
+    const { state, cache, random } = this.#options;
+    const { roster } = cache;
     const job = jobOfRun(state, run);
     if (job === undefined) return undefined;
     if (ordinal === null) {
@@ -341,7 +341,7 @@ export class Placing {
     if (takenByOwn === null) return undefined;
     // Runs of such a job may overlap, but only on different nodes (`busy-nodes.ts`).
     const isAlone = forbidsOverlapPerNode(state, job);
-    const taken = (other: string) => takenByOwn(other) || (isAlone && roster.isBusyBeside(run, other));
+    const taken = (other: string) => takenByOwn(other) || (isAlone && roster.hasOtherRunOn(run, other));
     const elsewhere =
       avoid === undefined ? null : roster.placeOne(job, null, random, (other) => other === avoid || taken(other));
     // If no other node matches, retry on the node that failed.

@@ -41,10 +41,10 @@ export class Proposals {
     this.#propose(command, { class: 'internal', isQuiet: QUIET.has(command.type) }, settled);
   }
 
-  /** `takeBack` runs if raft does not append the command. */
-  proposeOr(command: Command, takeBack: () => void): void {
+  /** `rollBack` runs if raft does not append the command. */
+  proposeOr(command: Command, rollBack: () => void): void {
     this.propose(command, (outcome) => {
-      if (!isAppended(outcome)) takeBack();
+      if (!isAppended(outcome)) rollBack();
     });
   }
 

@@ -20,7 +20,7 @@ import type { Leader } from './leader.ts';
 export function notificationFromRow(
   state: State,
   { about, term: writtenIn, tries, undelivered }: MessageRow,
-  { term, picture }: Pick<Leader, 'term' | 'picture'>,
+  { term, cache }: Pick<Leader, 'term' | 'cache'>,
 ): Exclude<NotifierMessage, { type: 'wishes' }> {
   const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
   const { nextMs = null, paused = null, lastSuccessMs = null } = state.get<StatusRow>(keys.status(uid)) ?? {};
@@ -42,7 +42,7 @@ export function notificationFromRow(
     job,
     nominalMs,
     run: run && { ...run, state: state.get<RunRow>(keys.run(...partsOfRun(run.id)))?.state ?? run.state },
-    reason: `${reasonOf(state, about, picture.roster)}${happening === 'failed' && isPaused ? describePause(paused) : ''}`,
+    reason: `${reasonOf(state, about, cache.roster)}${happening === 'failed' && isPaused ? describePause(paused) : ''}`,
     failures,
     lastSuccessMs,
     heldBack,

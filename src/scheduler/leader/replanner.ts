@@ -28,7 +28,7 @@ import type { Schedules } from './planning/schedules.ts';
 export interface ReplannerOptions {
   readonly state: State;
   readonly schedules: Schedules;
-  readonly leader: Pick<Leader, 'nowMs' | 'propose' | 'after' | 'inTurn'>;
+  readonly leader: Pick<Leader, 'nowMs' | 'propose' | 'after' | 'bindToActor'>;
   readonly log: Log;
 }
 
@@ -73,7 +73,7 @@ export class Replanner {
   }
 
   /** Called after each sweep. */
-  look(): void {
+  poll(): void {
     const { state, schedules, log } = this.#options;
     const { version } = schedules.zones;
     const { zoneVersion, cluster, calendarsChanged, calendarsPlanned } = state.meta;

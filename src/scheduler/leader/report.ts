@@ -41,7 +41,7 @@ export class Report {
     this.#outcomes = new OutcomeCounter(metrics, { fires: 'carillon_fires_total', runs: 'carillon_runs_total' });
   }
 
-  hear(event: StateEvent): void {
+  onEvent(event: StateEvent): void {
     const { metrics } = this.#options;
     this.#outcomes.count(event);
     switch (event.type) {

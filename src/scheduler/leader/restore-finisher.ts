@@ -39,7 +39,7 @@ export class RestoreFinisher {
     this.#hasWaited = false;
   }
 
-  look(): void {
+  poll(): void {
     const { restoring } = this.#state.meta;
     if (this.#isBusy || restoring?.isComplete !== true) return;
     this.#isBusy = true;
@@ -51,7 +51,7 @@ export class RestoreFinisher {
   #end(): void {
     const open: string[] = [];
     const waits: Pick<WaitRow, 'run' | 'ordinal'>[] = [];
-    const take = (read: () => void) => this.#leader.inTurn(read)();
+    const take = (read: () => void) => this.#leader.bindToActor(read)();
     scanAll(
       this.#state,
       [
@@ -92,7 +92,7 @@ export class RestoreFinisher {
   #propose([first, ...rest]: readonly Command[]): void {
     const again = () => {
       this.#isBusy = false;
-      this.look();
+      this.poll();
     };
     if (first === undefined) return this.#leader.after(RETRY_MS, again);
     this.#leader.propose(first, (outcome: AskOutcome<RaftAnswer>) => {

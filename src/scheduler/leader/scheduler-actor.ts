@@ -62,13 +62,13 @@ export interface Pace {
   /** Interval between sweeps, which load the jobs due next and catch what events missed. */
   readonly sweepMs: number;
   /** Maximum interval between scheduling passes, since the wall clock may be adjusted while a timer runs. */
-  readonly lookMs: number;
+  readonly pollMs: number;
 }
 
-const PACE: Pace = { sweepMs: 5_000, lookMs: 500 };
+const PACE: Pace = { sweepMs: 5_000, pollMs: 500 };
 /** A new leader waits this long for heartbeats before telling a client that no node matches. */
 const SETTLE_MS = 1_500;
-/** Coalescing delay for passes requested by `lookSoon`. */
+/** Coalescing delay for passes requested by `pollSoon`. */
 const PAUSE_MS = 20;
 /** Retry delay after Raft rejects a proposal. */
 const REFUSED_MS = 50;
@@ -88,13 +88,13 @@ export function createSchedulerActor<NodeMessage>(
 class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>, CompleteAnswer>, Leader {
   readonly #options: SchedulerOptions<NodeMessage>;
   readonly #context: ActorContext<SchedulerMessage<NodeMessage>, CompleteAnswer>;
-  readonly picture: LeaderCache;
+  readonly cache: LeaderCache;
   readonly #firing: Firing;
   readonly #placing: Placing;
   readonly #proposals: Proposals;
   readonly #calls: ClientRequests;
   readonly #report: Report;
-  readonly #zoneRenewal: Replanner;
+  readonly #replanner: Replanner;
   readonly #notifications: NotificationDispatcher;
   readonly #restoring: RestoreFinisher;
   readonly #timers: TimerPoller;
@@ -117,18 +117,18 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#options = options;
     this.#context = context;
     this.#pace = options.pace ?? PACE;
-    this.picture = new LeaderCache(options.state, 2 * this.#pace.sweepMs);
-    const { roster, reservations } = this.picture;
+    this.cache = new LeaderCache(options.state, 2 * this.#pace.sweepMs);
+    const { roster, reservations } = this.cache;
     const { clock, random, log, metrics } = context;
     const { state, schedules } = options;
     this.#firing = new Firing({
       state,
       schedules,
-      picture: this.picture,
+      cache: this.cache,
       random,
       isSettled: () => this.#ledMs >= options.downMs,
     });
-    this.#placing = new Placing({ state, schedules, picture: this.picture, random });
+    this.#placing = new Placing({ state, schedules, cache: this.cache, random });
     this.#proposals = new Proposals(this, () => {
       this.#refusedUntilMs = this.nowMs + REFUSED_MS;
       this.#wake(this.#refusedUntilMs);
@@ -151,7 +151,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       jobName: (uid) => jobRow(options.state, uid)?.job.name ?? uid,
       nodeName: (node) => options.state.get<NodeRow>(keys.node(node))?.name ?? node,
     });
-    this.#zoneRenewal = new Replanner({ state, schedules, leader: this, log });
+    this.#replanner = new Replanner({ state, schedules, leader: this, log });
     this.#restoring = new RestoreFinisher(state, this);
     this.#timers = new TimerPoller(state, this);
     this.#notifications = new NotificationDispatcher({
@@ -190,10 +190,10 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#refusedUntilMs = 0;
     this.#timer?.cancel();
     this.#timerAtMs = Number.POSITIVE_INFINITY;
-    this.picture.restart();
+    this.cache.restart();
     this.#firing.restart();
     this.#calls.restart();
-    this.#zoneRenewal.restart();
+    this.#replanner.restart();
     this.#notifications.restart();
     this.#restoring.restart();
     this.#timers.restart();
@@ -205,7 +205,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   }
 
   #proposeGenesis(): void {
-    const { reservations } = this.picture;
+    const { reservations } = this.cache;
     if (this.#options.state.meta.cluster !== '' || reservations.has('genesis')) return;
     if (!this.#options.time.isKnown) return;
     const { cluster, settings } = this.#options.genesis;
@@ -217,19 +217,19 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
 
   #onEvents(events: readonly StateEvent[]): void {
     for (const event of events) {
-      this.picture.hear(event);
-      this.#timers.hear(event);
+      this.cache.onEvent(event);
+      this.#timers.onEvent(event);
       if (event.type === 'answered') this.#calls.ended(event.scope);
       else if (event.type === 'job-deleted') this.#firing.forget(event.uid);
       else if (event.type === 'purge-left') this.#purge(event.uid);
       else if (event.type === 'quarantine-ended') this.#reloadWaits(event.uid);
-      else if (event.type === 'restore-complete') this.#restoring.look();
+      else if (event.type === 'restore-complete') this.#restoring.poll();
       // Reload everything: the cache describes the empty cluster before the restore.
       else if (event.type === 'restored')
         return this.#onLeadershipChange({ type: 'leading', isLeading: true, term: this.term });
-      this.#report.hear(event);
-      this.#notifications.hear(event);
-      this.#dispatcher.hear(event);
+      this.#report.onEvent(event);
+      this.#notifications.onEvent(event);
+      this.#dispatcher.onEvent(event);
     }
     // Run a pass immediately, so that freed slots go to waiting runs before the next request.
     this.#poll();
@@ -247,7 +247,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       for (const key of found) {
         // Read again: the wait may have changed during the scan.
         const wait = state.get<WaitRow>(key);
-        if (wait !== undefined) this.picture.waiting.add(wait);
+        if (wait !== undefined) this.cache.waiting.add(wait);
       }
       this.#poll();
     });
@@ -260,14 +260,14 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     return row !== undefined && schedules.isBlackout(row, this.nowMs);
   }
 
-  lookSoon(): void {
+  pollSoon(): void {
     this.#wake(this.nowMs + PAUSE_MS);
   }
 
   fillSlots(): void {
     const { nowMs } = this;
     if (isRestoring(this.#options.state)) return;
-    if (this.picture.waiting.size > 0 || this.#firing.wantsSlots(nowMs)) this.#fillSlots(nowMs);
+    if (this.cache.waiting.size > 0 || this.#firing.wantsSlots(nowMs)) this.#fillSlots(nowMs);
   }
 
   #poll(): void {
@@ -275,7 +275,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     if (isRestoring(this.#options.state)) return;
     this.#startChildren();
     const { nowMs } = this;
-    this.#timers.look(nowMs);
+    this.#timers.poll(nowMs);
     // Expire first, so that an overdue wait cannot block its job's next fire.
     this.#expireWaiting(nowMs);
     this.#fillSlots(nowMs);
@@ -284,7 +284,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
 
   /** Proposes one entry at a time, so that clients and other jobs can interleave. */
   #startChildren(): void {
-    const { reservations } = this.picture;
+    const { reservations } = this.cache;
     if (pendingTriggers(this.#options.state) === 0 || reservations.has('start-children')) return;
     reservations.hold('start-children', [], this.#context.clock.monotonic());
     this.#proposals.proposeOr({ type: 'start-children', nowMs: this.nowMs }, () =>
@@ -297,13 +297,13 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     const leftForDue = this.#placeWaiting(nowMs);
     this.#fireDue(nowMs);
     // The due jobs may not have used all the slots left for them.
-    if (leftForDue > 0 && this.picture.roster.freeSlots > 0) this.#placeWaiting(nowMs);
+    if (leftForDue > 0 && this.cache.roster.freeSlots > 0) this.#placeWaiting(nowMs);
   }
 
   #fireDue(nowMs: number): void {
     if (this.#dispatcher.isLeftToNext) return;
     for (const { uids, items } of this.#firing.fire(nowMs, this.#context.clock.monotonic())) {
-      this.#proposals.proposeOr({ type: 'fire', nowMs, items }, () => this.picture.takeBackFires(uids));
+      this.#proposals.proposeOr({ type: 'fire', nowMs, items }, () => this.cache.releaseFires(uids));
     }
   }
 
@@ -313,15 +313,15 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     const { items, againMs, leftForDue } = this.#placing.place(nowMs, this.#context.clock.monotonic(), isAnyDue);
     if (againMs !== null) this.#wake(againMs);
     if (items.length === 0) return leftForDue;
-    this.#proposals.proposeOr({ type: 'assign', nowMs, items }, () => this.picture.takeBackPlaces(items));
+    this.#proposals.proposeOr({ type: 'assign', nowMs, items }, () => this.cache.releaseAssignments(items));
     return leftForDue;
   }
 
   #expireWaiting(nowMs: number): void {
-    const over = this.picture.waiting.expired(nowMs, COMMAND_ITEMS_MAX, nowMs + SETTLE_MS);
+    const over = this.cache.waiting.expired(nowMs, COMMAND_ITEMS_MAX, nowMs + SETTLE_MS);
     if (over.length === 0 || this.#ledMs < this.#options.downMs) return;
-    const lackOf = nodeShortageLookup(this.#options.state, this.picture.roster);
-    const waits = over.map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? lackOf(run) : {}) }));
+    const shortageOf = nodeShortageLookup(this.#options.state, this.cache.roster);
+    const waits = over.map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? shortageOf(run) : {}) }));
     this.propose({ type: 'expire', nowMs, waits });
   }
 
@@ -359,37 +359,37 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     return this.#context.after(delayMs, { type: 'run', epoch: this.#epoch, run }, looseMs);
   }
 
-  inTurn(run: () => void): () => void {
+  bindToActor(run: () => void): () => void {
     const epoch = this.#epoch;
     return () => this.#context.self.send({ type: 'run', epoch, run });
   }
 
   #sweep(isFirst: boolean): void {
     const onSwept = afterRead(this, (found: SweepResult) => this.#onSwept(isFirst, found));
-    this.picture.sweep(this.nowMs, onSwept);
+    this.cache.sweep(this.nowMs, onSwept);
   }
 
   #onSwept(isFirst: boolean, found: SweepResult): void {
     // Schedule the next sweep only now, so that sweeps never overlap.
     this.after(this.#pace.sweepMs, () => this.#sweep(false));
     // During a restore the sweep has seen only part of the backup.
-    if (isRestoring(this.#options.state)) return this.#restoring.look();
-    this.picture.take(found);
-    this.picture.reservations.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
+    if (isRestoring(this.#options.state)) return this.#restoring.poll();
+    this.cache.take(found);
+    this.cache.reservations.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
     for (const uid of found.purges) this.#purge(uid);
     this.#dispatcher.review(isFirst);
-    this.#zoneRenewal.look();
-    this.#notifications.look();
+    this.#replanner.poll();
+    this.#notifications.poll();
     this.#poll();
   }
 
   #scheduleNextPoll(nowMs: number): void {
-    const { waiting } = this.picture;
+    const { waiting } = this.cache;
     const nextMs = Math.min(this.#firing.nextMs, this.#timers.nextMs);
     // Nothing is pending, so wait for the next event or sweep.
     if (nextMs === Number.POSITIVE_INFINITY && waiting.size === 0 && this.#options.state.meta.cluster !== '') return;
     const dueMs = this.#dispatcher.isLeftToNext ? Number.POSITIVE_INFINITY : nextMs;
-    this.#wake(Math.min(dueMs, waiting.nextMs, nowMs + this.#pace.lookMs));
+    this.#wake(Math.min(dueMs, waiting.nextMs, nowMs + this.#pace.pollMs));
   }
 
   /** Sets the single timer to the earliest requested time, but not before the retry delay of a rejected proposal. */
@@ -399,13 +399,13 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#timer?.cancel();
     this.#timerAtMs = atMs;
     const { time } = this.#options;
-    const { lookMs } = this.#pace;
-    const delayMs = time.isKnown ? Math.min(Math.max(0, atMs - time.now()), lookMs) : TIME_UNKNOWN_MS;
+    const { pollMs } = this.#pace;
+    const delayMs = time.isKnown ? Math.min(Math.max(0, atMs - time.now()), pollMs) : TIME_UNKNOWN_MS;
     const onTimer = () => {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
       this.#poll();
     };
-    this.#timer = this.after(delayMs, onTimer, delayMs === lookMs ? IDLE_SLACK_MS : 0);
+    this.#timer = this.after(delayMs, onTimer, delayMs === pollMs ? IDLE_SLACK_MS : 0);
   }
 
   get nowMs(): number {

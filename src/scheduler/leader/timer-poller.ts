@@ -20,7 +20,7 @@ const FIRST = 'later/';
 
 export class TimerPoller {
   readonly #state: State;
-  readonly #leader: Pick<Leader, 'propose' | 'inTurn' | 'lookSoon'>;
+  readonly #leader: Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>;
   /** The timers up to the horizon. */
   readonly #upcoming = new DeadlineQueue();
   /** Start key of the next page. */
@@ -30,7 +30,7 @@ export class TimerPoller {
   /** The next page starts at the first row again: due rows of a quarantined job were passed over. */
   #mustRewind = false;
 
-  constructor(state: State, leader: Pick<Leader, 'propose' | 'inTurn' | 'lookSoon'>) {
+  constructor(state: State, leader: Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>) {
     this.#state = state;
     this.#leader = leader;
     this.#upcoming.horizonMs = 0;
@@ -45,7 +45,7 @@ export class TimerPoller {
     this.#isEnding = false;
   }
 
-  hear(event: StateEvent): void {
+  onEvent(event: StateEvent): void {
     if (event.type === 'later') this.#upcoming.set(event.id, event.atMs);
     else if (event.type === 'delays-ended') this.#isEnding = false;
     else if (event.type === 'quarantine-ended') this.#mustRewind = true;
@@ -57,7 +57,7 @@ export class TimerPoller {
     return this.#isReading ? this.#upcoming.nextMs : Math.min(this.#upcoming.nextMs, this.#readMs);
   }
 
-  look(nowMs: number): void {
+  poll(nowMs: number): void {
     if (!this.#hasTimers) return;
     if (!this.#isReading && this.#readMs <= nowMs) this.#read(nowMs + AHEAD_MS);
     if (this.#isEnding || !this.#hasCapacity) return;
@@ -98,7 +98,7 @@ export class TimerPoller {
       this.#from = nextFrom ?? to;
       // The remaining timers of the last ms come with the next page.
       if (nextFrom !== null) this.#upcoming.horizonMs = partsOf(nextFrom)[1];
-      this.#leader.lookSoon();
+      this.#leader.pollSoon();
     });
     this.#state.scan({ from: this.#from, to, limit: PAGE_ROWS }, onRows);
   }

@@ -32,7 +32,7 @@ export interface ComparisonOptions {
   /** Returns the name of the storage in use. */
   readonly storageName: () => string;
   /** This process started with an empty state because the previous one was unusable. */
-  readonly isAnew: boolean;
+  readonly wasReset: boolean;
   /** Durably marks the state so that the next start rebuilds it. */
   readonly distrust: (storage: string, why: string, done: (error: Error | null) => void) => void;
   /** Best-effort delivery. */
@@ -69,7 +69,7 @@ class ComparisonActor implements Actor<ComparisonMessage> {
       doubts: rateLimited(log, clock, LINES_PER_MINUTE),
     };
     this.#storage = options.storageName();
-    this.#isUnconfirmed = options.isAnew;
+    this.#isUnconfirmed = options.wasReset;
     // Initialise to 0 so that `increase()` sees the first mismatch.
     for (const outcome of ['equal', 'different']) context.metrics.count(METRIC, { outcome }, 0);
   }
@@ -107,7 +107,7 @@ class ComparisonActor implements Actor<ComparisonMessage> {
 
   #onPeerHashes({ from, notes }: Extract<ComparisonMessage, { type: 'told' }>): void {
     if (!this.#others().includes(from)) return;
-    this.#comparison.hear(from, notes);
+    this.#comparison.receive(from, notes);
     this.#compare([from]);
   }
 

@@ -46,7 +46,7 @@ export class Comparison {
     this.#own = [...this.#own, note].slice(-HASHES_MAX);
   }
 
-  hear(server: string, notes: readonly StateHash[]): void {
+  receive(server: string, notes: readonly StateHash[]): void {
     this.#others.set(server, notes.slice(-HASHES_MAX));
   }
 

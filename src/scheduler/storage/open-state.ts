@@ -25,7 +25,7 @@ import { findCorruption } from './verify.ts';
 
 export interface OpenedState extends OpenedStorage {
   /** The state is empty and replaces an unusable one. */
-  readonly isAnew: boolean;
+  readonly wasReset: boolean;
 }
 
 export interface OpeningOptions {
@@ -42,7 +42,7 @@ export async function openVerifiedState({ disk, log, findSource }: OpeningOption
   if (fault === null) {
     // The state was rebuilt from the log without a snapshot, so the old one can go.
     if (names.kept !== null && stateMeta(storage).index > 0) await pointToState(disk, names.name);
-    return { ...names, storage, isAnew: false };
+    return { ...names, storage, wasReset: false };
   }
   await storage?.close();
   const found = `the state in ${disk.label}/${names.name} cannot be used: ${fault}`;
@@ -55,7 +55,7 @@ export async function openVerifiedState({ disk, log, findSource }: OpeningOption
       : `Rebuilding it from the leader, and ${disk.label}/${fresh.kept} is kept until then`;
   log.warn(`${found}. ${from}. Check the disk`);
   await clearDistrust(disk);
-  return { ...fresh, isAnew: true };
+  return { ...fresh, wasReset: true };
 }
 
 type Verified =

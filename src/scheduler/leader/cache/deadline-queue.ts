@@ -27,7 +27,7 @@ export class DeadlineQueue {
   }
 
   /** Makes every key due immediately. */
-  ring(): void {
+  expireAll(): void {
     for (const key of this.#times.keys()) this.#times.set(key, 0);
     this.#rebuild();
   }

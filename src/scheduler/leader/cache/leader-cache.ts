@@ -60,7 +60,7 @@ export class LeaderCache {
     this.#isLoaded = false;
   }
 
-  hear(event: StateEvent): void {
+  onEvent(event: StateEvent): void {
     const { due, waiting, roster, reservations } = this;
     switch (event.type) {
       case 'due-moved':
@@ -151,12 +151,12 @@ export class LeaderCache {
       if (touched.has(execution)) continue;
       if (this.#hasJob(execution) || holdsOrphanedUnits(this.#state, execution)) this.open.set(execution, row);
     }
-    this.roster.takeIn(nodes.filter(({ node }) => !touched.has(keys.node(node))));
+    this.roster.load(nodes.filter(({ node }) => !touched.has(keys.node(node))));
     for (const [execution, { node }] of this.open) this.roster.opened(node, execution);
   }
 
   /** Makes jobs due again after Raft rejected their fires. */
-  takeBackFires(uids: readonly string[]): void {
+  releaseFires(uids: readonly string[]): void {
     for (const uid of uids) {
       this.reservations.release(uid);
       const status = this.#state.get<StatusRow>(keys.status(uid));
@@ -165,14 +165,14 @@ export class LeaderCache {
   }
 
   /** Makes waits assignable again after Raft rejected their assignments. */
-  takeBackPlaces(items: readonly AssignItem[]): void {
+  releaseAssignments(items: readonly AssignItem[]): void {
     for (const { run, ordinal } of items) this.reservations.release(keys.wait(run, ordinal));
   }
 
   /** Re-examines paused jobs after a pause may have changed: a few per turn, since there may be a million. */
   #decidePaused(result: Result): void {
     const { paused } = this;
-    if (result.type === 'pauses') paused.ring();
+    if (result.type === 'pauses') paused.expireAll();
     else if (result.type === 'job' && paused.has(result.job.uid)) paused.set(result.job.uid, 0);
   }
 

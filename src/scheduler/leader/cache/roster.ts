@@ -112,7 +112,7 @@ export class Roster {
   }
 
   /** Adds the nodes that the first sweep read and no event has updated since. */
-  takeIn(found: readonly NodeRow[]): void {
+  load(found: readonly NodeRow[]): void {
     this.#isLoaded = true;
     for (const row of found) this.register(row);
   }
@@ -161,7 +161,7 @@ export class Roster {
   }
 
   /** Bounds the orphans by the node's reported execution count, since an order may never have arrived. */
-  hearHeld(node: string, boot: number, held: number): void {
+  boundOrphans(node: string, boot: number, held: number): void {
     const entry = this.#nodes.get(node);
     if (entry?.row.boot !== boot) return;
     entry.orphansMax = Math.max(0, held - entry.open.size);
@@ -268,7 +268,7 @@ export class Roster {
   }
 
   /** Whether another run of the same job has an execution on the node. */
-  isBusyBeside(run: string, node: string): boolean {
+  hasOtherRunOn(run: string, node: string): boolean {
     const [uid] = partsOfRun(run);
     for (const execution of this.#nodes.get(node)?.open ?? [])
       if (execution.startsWith(`${uid}-`) && !execution.startsWith(`${run}-`)) return true;
@@ -293,7 +293,7 @@ export class Roster {
   }
 
   /** No node takes work, and none is still awaited. */
-  get isDeserted(): boolean {
+  get hasNoLiveNode(): boolean {
     for (const entry of this.#nodes.values()) if (entry.isLive || entry.isAwaited) return false;
     return true;
   }

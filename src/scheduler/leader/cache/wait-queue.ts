@@ -60,7 +60,7 @@ export class WaitQueue {
   }
 
   /** Yields waits oldest first. For a job with run priorities, its best-ranked run takes the turn of its oldest. */
-  *line(priority: number): Iterable<WaitRow> {
+  *queued(priority: number): Iterable<WaitRow> {
     const hasOrders = this.#orders.size > 0 || this.#rotated.has(priority);
     const turns = new Map<string, Iterator<WaitRow>>();
     for (const key of this.#queues.get(priority) ?? []) {

@@ -48,7 +48,7 @@ import { tooManyBootJobs } from './boot-jobs.ts';
 export const CHILDREN_MAX = 1_000;
 
 export function putJob(applying: ApplyContext, command: Extract<Command, { type: 'put-job' }>): Applied {
-  const put = putOne(applying, command, { place: 0, scope: command.request.scope, mayStay: false });
+  const put = putOne(applying, command, { place: 0, scope: command.request.scope, skipsUnchanged: false });
   if (put.type === 'refused') return { result: put, answer: put };
   const { uid, job } = put.job;
   const isNew = put.change === 'created';
@@ -66,7 +66,7 @@ export function putJobs(applying: ApplyContext, command: Extract<Command, { type
   const jobs = command.puts.map((put, position): JobResult => {
     const { name } = put.job;
     if (![name, ...triggersOf(put.job).parents].some((other) => later.has(other))) {
-      const result = putListItem(applying, put, { place: position, scope, mayStay: true });
+      const result = putListItem(applying, put, { place: position, scope, skipsUnchanged: true });
       if (result.type !== 'later') return result;
     }
     later.add(name);
@@ -106,19 +106,19 @@ interface PutContext {
   /** The request's scope, used for the id of the first run. */
   readonly scope: string;
   /** Leave an unchanged job alone. False for a single put, which always starts a new generation. */
-  readonly mayStay: boolean;
+  readonly skipsUnchanged: boolean;
 }
 
 function putOne(
   applying: ApplyContext,
   { job: short, closing, opening, firstRun, expectedIndex }: JobPut,
-  { place: position, scope, mayStay }: PutContext,
+  { place: position, scope, skipsUnchanged }: PutContext,
 ): Exclude<JobResult, { type: 'later' }> {
   const { state, index } = applying;
   const job = fullJob(short);
   const known = state.get<NameRow>(keys.name(job.name));
   const before = known && jobRow(state, known.uid);
-  const isNoOp = mayStay && before !== undefined && isUnchanged(state, before, job, opening);
+  const isNoOp = skipsUnchanged && before !== undefined && isUnchanged(state, before, job, opening);
   if (!isNoOp && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
   const conflict = versionConflict(job.name, before, expectedIndex);
   if (conflict !== undefined) return conflict;

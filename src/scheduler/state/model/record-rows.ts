@@ -63,7 +63,7 @@ export interface RecordCounts extends Partial<Readonly<Record<RecordKind, number
 
 interface Version {
   readonly closed: readonly string[];
-  /** See `nextChange`. Absent in commands. */
+  /** See `nextCalendarVersion`. Absent in commands. */
   readonly version?: number;
 }
 

@@ -291,11 +291,11 @@ function recordOutcome(applying: ApplyContext, uid: string, run: Ended): void {
   const { state: end, hasStarted, reason } = run;
   const wasCancelledUnstarted =
     !hasStarted && (end === 'cancelled' || (end !== 'missed' && isAtLevel(applying.state, 5)));
-  const ledgerMs = fireTimeOf(run);
-  if (ledgerMs !== null && end === 'missed')
-    resolveFire(applying, uid, ledgerMs, { outcome: 'missed', reason, latenessMs: null });
-  if (ledgerMs !== null && wasCancelledUnstarted)
-    resolveFire(applying, uid, ledgerMs, { outcome: 'skipped', reason: 'stopped', latenessMs: null });
+  const fireMs = fireTimeOf(run);
+  if (fireMs !== null && end === 'missed')
+    resolveFire(applying, uid, fireMs, { outcome: 'missed', reason, latenessMs: null });
+  if (fireMs !== null && wasCancelledUnstarted)
+    resolveFire(applying, uid, fireMs, { outcome: 'skipped', reason: 'stopped', latenessMs: null });
   if (run.isFilling === true) endBackfill(applying, uid, run);
 }
 

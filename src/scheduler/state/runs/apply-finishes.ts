@@ -67,8 +67,8 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   if (hasStarted && job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, run, key);
   if (hasStarted) {
     if (!wasCancelled(state, run, finish)) countOutcome(state, uid, finish);
-    const ledgerMs = fireTimeOf(run);
-    if (ledgerMs !== null) resolveFire(applying, uid, ledgerMs, { outcome: 'ran', reason: '', latenessMs });
+    const fireMs = fireTimeOf(run);
+    if (fireMs !== null) resolveFire(applying, uid, fireMs, { outcome: 'ran', reason: '', latenessMs });
   }
 
   const target = [parts.ordinal, parts.attempt] as const;
