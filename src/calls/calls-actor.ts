@@ -43,7 +43,6 @@ export interface CallsOptions {
   readonly removeGoneAfterMs: number;
 }
 
-/** A client waiting for its response. */
 interface Client {
   readonly reply: Reply<CallsAnswer>;
   readonly waitMs: number | null;

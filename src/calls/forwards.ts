@@ -9,7 +9,6 @@ import type { CompleteMessage } from '../scheduler/leader/leader.ts';
 import type { CompleteAnswer, WriteCall } from '../scheduler/state/model/intent.ts';
 import type { MembershipAnswer, MembershipRequest } from './membership-requests.ts';
 
-/** Sent to the leader. */
 export type LeaderRequest =
   | { readonly type: 'forward'; readonly call: WriteCall }
   | { readonly type: 'membership-request'; readonly id: number; readonly request: MembershipRequest };
@@ -34,7 +33,6 @@ export type ForwardFrame =
   | { readonly type: 'forwards'; readonly messages: readonly WriteMessage[] }
   | Exclude<ForwardMessage, WriteMessage>;
 
-/** Passed on to the calls actor. */
 export interface ForwardedMessage {
   readonly type: 'forwarded';
   readonly from: string;

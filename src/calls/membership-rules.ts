@@ -55,7 +55,6 @@ export class UnreachableServers {
     return nowMs - (this.#sinceMs.get(node) ?? nowMs);
   }
 
-  /** Call on every change of leader. */
   forget(): void {
     this.#sinceMs.clear();
   }

@@ -57,7 +57,6 @@ export class Watchers {
     for (const watcher of watchers) watcher.notify(finished);
   }
 
-  /** Releases the watchers of a deleted job's runs. */
   onJobDeleted(uid: string): void {
     for (const run of this.#byRun.keys()) if (run.startsWith(`${uid}-`)) this.#notify(run, null);
   }

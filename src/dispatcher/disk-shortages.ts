@@ -33,7 +33,6 @@ export class DiskShortages {
   readonly #options: DiskShortagesOptions;
   readonly #reports = new Map<string, DiskReport>();
   #sinceMs = 0;
-  /** The status that was last logged. */
   #logged: ClusterShortage | null = null;
 
   constructor(options: DiskShortagesOptions) {

@@ -79,7 +79,6 @@ const EXECUTOR_UPDATES_MAX = 100;
 export class Sessions {
   readonly #options: SessionsOptions;
   readonly #detector: FailureDetector;
-  /** Nodes whose session is being opened. */
   readonly #opening = new Map<string, Opening>();
   /** Nodes whose session is being closed. The entry may be in flight, so no message from them can keep it open. */
   readonly #closing = new Map<string, Closing>();
@@ -218,7 +217,6 @@ export class Sessions {
     return row.isOpen && !this.#isClosing(row) && this.#detector.isAwaited(row.node, this.#monotonicMs);
   }
 
-  /** Closes the sessions of all silent nodes. */
   closeSilent(rows: readonly NodeRow[]): void {
     for (const row of rows) {
       const closing = this.#closing.get(row.node);

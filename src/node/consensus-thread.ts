@@ -39,7 +39,6 @@ export interface MetricsMessage {
   readonly type: 'metrics';
 }
 
-/** Control messages for the thread itself. */
 export type ThreadMessage =
   | { readonly type: 'log-level'; readonly level: LogLevel }
   /** Moves the thread's connections to another NATS server. */

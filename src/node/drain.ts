@@ -53,7 +53,6 @@ export async function drain(options: DrainOptions): Promise<boolean> {
   return isDrained;
 }
 
-/** Returns whether all running attempts finished within the timeout. */
 async function waitUntilIdle(executor: ExecutorRef, timeoutMs: number): Promise<boolean> {
   return (await askPromise(executor, { type: 'drain' }, timeoutMs)).type === 'answer';
 }

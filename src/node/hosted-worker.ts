@@ -61,11 +61,9 @@ export interface HostedWorkerOptions extends WorkerServices {
 /** A worker that is silent for longer is considered gone, and its attempts are lost. */
 const WORKER_TIMEOUT_MS = 15_000;
 const CHECK_MS = 1_000;
-/** Maximum duration of a long poll. */
 const POLL_MS_MAX = 10_000;
 /** Shorter long poll while an attempt is running that the worker must abort if its lease expires. */
 const LEASED_POLL_MS_MAX = 1_500;
-/** Safety factor for clock drift. */
 const CLOCK_DRIFT_FACTOR = 1.25;
 const SETTLED = '.settled';
 const CALLS_MAX = 20;

@@ -39,7 +39,6 @@ type TransportChannel = Exclude<Channel, 'alive'>;
 const CONSENSUS_CHANNELS: readonly TransportChannel[] = ['raft', 'bulk', 'report', 'forward'];
 const WORK_CHANNELS: readonly TransportChannel[] = ['exec', 'leader'];
 
-/** Opens the transport of the consensus thread. */
 export function openConsensusTransport(
   access: NatsAccess,
   self: Self,

@@ -64,7 +64,6 @@ export interface Platform {
   readonly messenger?: (tools: NotifierTools) => Notifier;
   /** Returns a random id of 32 hex characters. */
   readonly mint: () => string;
-  /** Additional readiness checks. */
   readonly checks?: () => HealthView['checks'];
   /** Returns the metrics of all threads, for `/metrics`. */
   readonly metricsText?: () => Promise<string>;

@@ -35,11 +35,9 @@ export interface Recovered {
 export interface RecoveryOptions {
   readonly disk: Disk;
   readonly log: Log;
-  /** This build's version. */
   readonly version: string;
   readonly knownLevel: number;
   readonly nowMs: number;
-  /** Returns a random node id. */
   readonly mint: () => string;
 }
 

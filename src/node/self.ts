@@ -19,7 +19,6 @@ export interface Self {
   readonly outlivedMs?: number;
 }
 
-/** Failure detection timeouts. */
 export interface Timing {
   /** A node starts attempts only if a leader has answered a heartbeat sent within this time. Default: 5,000. */
   readonly leaseMs: number;

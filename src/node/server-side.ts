@@ -52,14 +52,12 @@ export interface ServerSideOptions {
   readonly diskSpace: DiskSpaceMonitor;
 }
 
-/** Returns the timeout of a worker job, or null if it has none. */
 function timeoutOf(config: ExecutorConfig): number | null {
   const read = readWorkerOptions(config);
   return read.type === 'options' ? read.options.timeoutMs : null;
 }
 
 export class ServerSide {
-  /** Receives updates from the consensus side. */
   readonly actor: ActorRef<BackendMessage>;
   /** The state machine's progress; null until the first update. */
   progress: Progress | null = null;
@@ -134,7 +132,6 @@ export class ServerSide {
     });
   }
 
-  /** Creates the backend and starts serving clients. */
   open(consensus: ConsensusHandle, { output, outputStorage }: Work): void {
     const { config, platform, self } = this.#options;
     const reader = new DiskReader(consensus.reader);

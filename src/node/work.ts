@@ -32,7 +32,6 @@ export interface WorkOptions
   /** Whether attempts receive their trace context. */
   readonly isTraced: boolean;
   readonly transport: Transport | null;
-  /** Returns the current server ids. */
   readonly servers: () => readonly string[];
   /** Whether a job was deleted, as far as this server knows. */
   readonly isJobGone: (uid: string) => boolean;

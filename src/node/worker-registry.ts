@@ -38,7 +38,6 @@ const WORKERS_MAX = 10_000;
 export class WorkerRegistry {
   readonly #options: WorkerRegistryOptions;
   readonly #workers = new Map<string, HostedWorker>();
-  /** Takeovers in progress. */
   readonly #takeovers = new Map<string, Promise<void>>();
   /** The latest incarnation of each worker here, whose session may not be open yet. */
   readonly #boots = new Map<string, number>();

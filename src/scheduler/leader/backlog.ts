@@ -53,7 +53,6 @@ export class Backlog {
     this.#admitFromMs = 0;
   }
 
-  /** Returns null if the job is not in the backlog. */
   sinceMs(uid: string): number | null {
     return this.#queues.get(this.#selectors.get(uid) ?? '')?.get(uid) ?? null;
   }

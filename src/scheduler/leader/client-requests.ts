@@ -152,7 +152,6 @@ class JobSerializer {
     return true;
   }
 
-  /** Marks a request as in flight. */
   begin({ intent, request: { scope } }: WriteCall): void {
     const job = changedJob(intent);
     if (job === null) return;
@@ -177,7 +176,6 @@ class JobSerializer {
     if (waiting.size === 0) this.#waiting.delete(job);
   }
 
-  /** Clears everything and returns the queued requests. */
   clear(): readonly WaitingCall[] {
     const waiting = [...this.#waiting.values()].flatMap((calls) => [...calls.values()]);
     this.#turns.clear();

@@ -52,7 +52,6 @@ export class ClusterTime {
     this.#log = rateLimited(options.log, options.clock, LINES_PER_MINUTE);
   }
 
-  /** Updates the set of voters. */
   follow(voters: readonly string[]): void {
     this.#others = new Set(voters.filter((voter) => voter !== this.#options.node));
     for (const node of this.#samples.keys()) if (!this.#others.has(node)) this.#samples.delete(node);

@@ -28,7 +28,6 @@ import type {
   WriteCall,
 } from '../state/model/intent.ts';
 import { jobView } from '../state/model/reader.ts';
-import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Roster } from './cache/roster.ts';
 import { backfillPositionOf, closeChain, openChain, reopenChain, withRecentTime } from './planning/chain.ts';
@@ -39,7 +38,6 @@ export type Completed =
   | { readonly type: 'result'; readonly result: Result }
   | Extract<CompleteAnswer, { readonly type: 'later' }>;
 
-/** Maximum node names in an error message. */
 const NAMES_MAX = 10;
 
 export interface CompletionContext {
@@ -145,7 +143,6 @@ function completeListItem(
   return { job: short, closing, opening, firstRun: runOnCreate ? [] : null, ...expected };
 }
 
-/** Returns the opening for `job`, and the existing row of that name. */
 function openingOf({ state, schedules, nowMs }: CompletionContext, job: Job) {
   const row = jobNamed(state, job.name);
   const { defaultZone } = state.meta.settings;

@@ -28,7 +28,6 @@ export interface FiringOptions {
   readonly isSettled: () => boolean;
 }
 
-/** The contents of one `fire` command. */
 export interface Fired {
   /** The jobs that fire; reserved until the command is applied. */
   readonly uids: readonly string[];
@@ -61,12 +60,10 @@ export class Firing {
     this.#backlog.clear();
   }
 
-  /** Drops a deleted job. */
   forget(uid: string): void {
     this.#backlog.remove(uid);
   }
 
-  /** Whether any due or backlogged job could use a free slot. */
   wantsSlots(nowMs: number): boolean {
     return this.#backlog.size > 0 || this.#dueMs <= nowMs;
   }
@@ -147,9 +144,7 @@ export class Firing {
     return [];
   }
 
-  /**
-   * Returns when to decide a due job: after its jitter, or at the next interval if its pause is already being recorded.
-   */
+  /** Returns when to decide a due job: after its jitter, or at the next interval if its pause is being recorded. */
   #decidedMs(row: JobRow, nowMs: number): number {
     const { state, schedules } = this.#options;
     const { job, uid } = row;

@@ -26,7 +26,6 @@ export type SchedulerMessage<NodeMessage> =
 /** The services that the scheduler actor offers its components. */
 export interface Leader {
   readonly cache: LeaderCache;
-  /** The Raft term. */
   readonly term: number;
   /** Logged time of the newest entry when this leader took office. */
   readonly sinceMs: number;

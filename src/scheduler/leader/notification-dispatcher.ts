@@ -40,9 +40,7 @@ const SUBSCRIPTIONS_TIMEOUT_MS = 5_000;
 const SETTLE_MS = 20;
 const REFUSED_MS = 1_000;
 const SUBSCRIPTIONS_MAX = 100;
-/**
- * A new leader first collects the results of runs that ended without a leader, since they may have met their deadlines.
- */
+/** A new leader first collects the results of runs that ended without a leader; they may have met deadlines. */
 const RESULTS_GRACE_MS = 10_000;
 
 export class NotificationDispatcher {

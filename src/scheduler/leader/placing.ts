@@ -85,9 +85,7 @@ interface PlacementPass {
 const PLACEMENTS_PER_PASS = 1_000;
 const WAITS_EXAMINED_PER_PASS = 10_000;
 const NEXT_WAITS_MS = 250;
-/**
- * After this many consecutive unplaceable waits, the scan continues only occasionally instead of for every freed slot.
- */
+/** After this many unplaceable waits in a row, the scan continues only occasionally, not for every freed slot. */
 const FAILED_STREAK_MAX = 50;
 const WAITS_PAUSE_MS = 50;
 /** Limits fruitless scanning of a long queue to a few percent of the thread. */

@@ -58,7 +58,6 @@ export class Replanner {
   /** The calendar change number at the start of the scan; undefined if none, or if a job was not replanned. */
   #calendars: number | undefined;
   #moved = 0;
-  /** An example for the log line. */
   #example = '';
   /** Jobs on the current page that are already counted in `#moved`. */
   readonly #counted = new Set<string>();

@@ -99,7 +99,6 @@ const OLD_MS = 60_000;
 const REASONS = { ran: [''], skipped: SKIP_REASONS, missed: MISS_REASONS } as const;
 const RUN_OUTCOMES = ['succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'] satisfies RunState[];
 
-/** Metric names of the two counters. */
 export interface OutcomeNames {
   readonly fires: string;
   readonly runs: string;

@@ -40,7 +40,6 @@ export class TargetSpread {
     return (node) => (taken.get(node) ?? ordinal) !== ordinal;
   }
 
-  /** Records that a target is being assigned to a node. */
   take(run: string, ordinal: number, node: string): void {
     this.#cache.get(run)?.taken.set(node, ordinal);
   }

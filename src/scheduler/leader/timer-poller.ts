@@ -23,7 +23,6 @@ export class TimerPoller {
   readonly #leader: Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>;
   /** The timers up to the horizon. */
   readonly #upcoming = new DeadlineQueue();
-  /** Start key of the next page. */
   #from = FIRST;
   #isReading = false;
   #isEnding = false;
@@ -80,7 +79,6 @@ export class TimerPoller {
     return !isDiskScarce(this.#state) && waits < WAITING_SHARE * settings.pendingRunsMax;
   }
 
-  /** When to read the next page. */
   get #readMs(): number {
     return this.#upcoming.size < PAGE_ROWS ? this.#upcoming.horizonMs - AHEAD_MS / 2 : Number.POSITIVE_INFINITY;
   }

@@ -64,9 +64,7 @@ export class Comparison {
     }
   }
 
-  /**
-   * Compares the newest index that both servers have hashed. Returns null if there is none or it was already compared.
-   */
+  /** Compares the newest index that both servers have hashed; null if there is none or it was already compared. */
   compareWith(server: string): { readonly index: number; readonly isEqual: boolean } | null {
     const note = this.#own.findLast(({ index }) => this.#hashOf(server, index) !== undefined);
     if (note === undefined || note.index <= (this.#compared.get(server) ?? 0)) return null;

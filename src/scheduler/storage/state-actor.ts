@@ -37,9 +37,7 @@ export type StateMessage =
       readonly error: string | null;
       readonly changes: Changes | null;
     }
-  /**
-   * Turns on or off the change summaries in the backend's progress messages. The first reports everything as changed.
-   */
+  /** Turns the change summaries in the backend's progress messages on or off. The first marks all as changed. */
   | { readonly type: 'follow'; readonly isOn: boolean };
 
 /** `job` is the name of the job to read, or null to wait for the state to reach the disk. */
@@ -69,7 +67,6 @@ export type ConfigurationMessage = Extract<RaftEvent, { readonly type: 'configur
 export interface LeadingMessage {
   readonly type: 'leading';
   readonly isLeading: boolean;
-  /** The Raft term. */
   readonly term: number;
 }
 

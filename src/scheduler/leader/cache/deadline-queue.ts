@@ -26,7 +26,6 @@ export class DeadlineQueue {
     if (this.#heap.size > 2 * this.#times.size + STALE_MAX) this.#rebuild();
   }
 
-  /** Makes every key due immediately. */
   expireAll(): void {
     for (const key of this.#times.keys()) this.#times.set(key, 0);
     this.#rebuild();
@@ -55,7 +54,6 @@ export class DeadlineQueue {
     }
   }
 
-  /** Removes and returns up to `max` due keys. */
   take(nowMs: number, max = Number.POSITIVE_INFINITY): string[] {
     const due: string[] = [];
     while (due.length < max && this.nextMs <= nowMs) {

@@ -22,9 +22,7 @@ import { Roster } from './roster.ts';
 import { WaitQueue } from './wait-queue.ts';
 
 export class LeaderCache {
-  /**
-   * Jobs by next scheduled time. Only the start of the on-disk due index is held, since there may be a million jobs.
-   */
+  /** Jobs by next scheduled time. Holds only the start of the due index, since there may be a million jobs. */
   readonly due = new DeadlineQueue();
   /** Due jobs that are paused or in their jitter, by when to decide them. Batching makes skips cheaper than runs. */
   readonly paused = new DeadlineQueue();
@@ -129,9 +127,7 @@ export class LeaderCache {
     }
   }
 
-  /**
-   * Reads the rows for `take`: everything the first time, and later only due jobs and purges. Run one sweep at a time.
-   */
+  /** Reads the rows for `take`: everything at first, later only due jobs and purges. Run one sweep at a time. */
   sweep(nowMs: number, done: (error: Error | null, found: SweepResult) => void): void {
     const horizonMs = nowMs + this.#aheadMs;
     // Extend the horizon first, so that a job moved into the new window during the read is not lost.

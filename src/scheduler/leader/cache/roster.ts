@@ -222,7 +222,6 @@ export class Roster {
       .map(({ name }) => name);
   }
 
-  /** Returns the names of matching nodes that are drained. */
   drainedFor(job: JobOfRun): readonly string[] {
     return this.rows
       .filter((row) => row.isDrained && row.isOpen && matchesPin(row, job) && isCandidate(row, job))
@@ -285,7 +284,6 @@ export class Roster {
     return Math.ceil(NODES_PER_TURN / Math.max(1, this.#nodes.size));
   }
 
-  /** Total free slots on live nodes. */
   get freeSlots(): number {
     let free = 0;
     for (const entry of this.#nodes.values()) if (entry.isLive) free += entry.freeSlots;

@@ -159,7 +159,6 @@ function orderOf({ run }: WaitRow): string {
   return `${partsOfRun(run)[0]} ${priorityOf(run)}`;
 }
 
-/** Queue priority by run cause. */
 const PRIORITIES: Readonly<Record<Cause, number>> = {
   [CAUSE.hand]: 6,
   [CAUSE.schedule]: 5,
@@ -193,7 +192,6 @@ export class PriorityTurns {
     return own ?? waiting.at(-1);
   }
 
-  /** Records that a run of this priority got a slot. */
   took(priority: number, waiting: readonly number[]): void {
     for (const higher of waiting) if (higher > priority) this.#preferred.delete(higher);
     const hasLower = waiting.some((other) => other < priority);

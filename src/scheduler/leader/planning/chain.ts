@@ -47,9 +47,7 @@ export function delayMs({ name, jitterMs }: Job, source: FireSource): number {
 /** Hash index for jitter, after those of the schedule's fields. */
 const JITTER = 6;
 
-/**
- * Returns the job's due links, without targets. `backloggedSinceMs` is when the job entered the backlog for lack of a slot.
- */
+/** Returns the job's due links, without targets. `backloggedSinceMs` is when the job entered the backlog. */
 export function dueItems(
   schedules: Schedules,
   state: State,

@@ -38,7 +38,6 @@ export class Schedules {
   readonly #compiled = new Map<string, Schedule>();
   readonly #calendars = new Map<string, Calendar>();
   readonly zones: Zones;
-  /** The source of calendars. */
   readonly #rows: Pick<RowSource, 'get'>;
 
   constructor(zones: Zones, rows: Pick<RowSource, 'get'> = { get: () => undefined }) {
@@ -103,7 +102,6 @@ export class Schedules {
     return this.sourceOf({ ...old, job: { ...row.job, schedule: old.schedule, ...NO_PARENTS } }, 0);
   }
 
-  /** Whether the job is in a blackout at `nowMs`. */
   isBlackout({ job, zone }: Pick<JobRow, 'job' | 'zone'>, nowMs: number): boolean {
     if (job.blackout === null) return false;
     const versions = Object.entries(currentVersions(this.#rows, job.blackout));

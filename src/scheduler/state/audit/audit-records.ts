@@ -144,7 +144,6 @@ function withoutSecrets(value: object): AuditedFields {
   return Object.fromEntries(Object.entries(value).filter(([name]) => !HIDDEN_FIELDS.has(name))) as AuditedFields;
 }
 
-/** Keeps only the fields that differ. */
 function withoutEqual(
   before: AuditedFields | undefined,
   after: AuditedFields | undefined,
@@ -164,7 +163,6 @@ const RECORD_OPERATIONS: Readonly<Record<RecordKind, readonly [set: string, remo
   calendar: ['calendar-put', 'calendar-delete'],
 };
 
-/** Returns the command's API operation name. */
 function operationOf(command: ClientCommand): string {
   switch (command.type) {
     case 'run-job':

@@ -84,9 +84,7 @@ function dropFirst(state: State, list: AuditList, { first, next }: NonNullable<A
   count(state, { [list]: { first: first + 1, next, sinceMs: following?.atMs ?? 0 } });
 }
 
-/**
- * Appends a row and returns its number. A full list drops its oldest row immediately, since one entry may add hundreds.
- */
+/** Appends a row and returns its number. A full list drops its oldest row now, since an entry may add hundreds. */
 function add({ state, index, loggedMs, signature }: ApplyContext, list: AuditList, done: AuditRecord): number {
   const full = state.meta.audit?.[list];
   if (full !== undefined && full.next - full.first >= AUDIT_MAX[list]) dropFirst(state, list, full);
@@ -124,7 +122,6 @@ function count(state: State, change: AuditCounts): void {
 //
 //   version/<name>/<n>   first ─── next ◄── the replaced definition        job/<uid>   the current version
 
-/** Earlier versions kept per job. */
 const VERSIONS_MAX = 50;
 
 /** Returns the last entry that changed the job, ignoring puts that changed nothing. */

@@ -19,7 +19,6 @@ export const INDEX_GAP = 1_000_000_000;
 /** Exceeds any cluster's id rate. The ids fit in a uid and in a safe integer until the year 2500. */
 const IDS_PER_MS = 16;
 
-/** Returns the index from which ids are derived. */
 export function idIndex({ appliedIndex, indexOffset = 0 }: Indexed): number {
   return appliedIndex + indexOffset;
 }

@@ -11,7 +11,6 @@ import type { CalendarRecord, RecordChange, RecordKind, RecordRow } from '../mod
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow } from '../model/rows.ts';
 
-/** Maximum number of records per kind. */
 const RECORDS_MAX: Readonly<Record<RecordKind, number>> = { token: 1_000, secret: 1_000, calendar: 1_000 };
 
 const NAME = new RegExp(`^${RECORD_NAME_PATTERN}$`);
@@ -68,7 +67,6 @@ export function nextCalendarVersion(
   return Math.max(loggedMs, calendarsChanged + 1, (known?.version ?? 0) + 1);
 }
 
-/** Returns the record to store for a new version. */
 function nextVersion(known: CalendarRecord | undefined, { closed }: CalendarRecord, version: number): CalendarRecord {
   if (known === undefined) return { closed, version };
   const { earlier = [], ...newest } = known;
@@ -106,7 +104,6 @@ function isCalendarInUse({ calendarJobs = {} }: Pick<MetaRow, 'calendarJobs'>, n
   return Object.hasOwn(calendarJobs, name);
 }
 
-/** Returns the names of the job's calendars, including blackout calendars. */
 export function calendarsOf({ calendars, blackout }: CalendarFields): readonly string[] {
   return [...new Set([...(calendars ?? []), ...(blackout ?? [])])];
 }

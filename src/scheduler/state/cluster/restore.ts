@@ -207,9 +207,7 @@ function restoreRecord({ state, index }: ApplyContext, key: string, row: RecordR
   state.meta = { ...state.meta, records: { ...records, [kind]: count + 1, index } };
 }
 
-/**
- * Finishes a restore once all its active runs have ended. The outcomes of scheduled times up to `untilMs` are unknown.
- */
+/** Finishes a restore once its active runs have ended. Scheduled times up to `untilMs` have unknown outcomes. */
 export function endRestore({ state, index, loggedMs, events }: ApplyContext): void {
   const { restoring, ...meta } = state.meta;
   if (restoring?.isComplete !== true) return;

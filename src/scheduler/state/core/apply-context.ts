@@ -96,7 +96,6 @@ export function markSubjectsChanged({ state, index }: ApplyContext, job: Job): v
   if (triggersOf(job).subjects.length > 0) state.meta = { ...state.meta, subjectsIndex: index };
 }
 
-/** The outcome of a client command. */
 export interface Applied {
   readonly result: Result;
   /** The response as stored in the request row. */

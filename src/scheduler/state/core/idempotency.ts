@@ -142,7 +142,6 @@ export function storeResponse(applying: ApplyContext, request: RequestKey, given
   else append(state, scope, { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer });
 }
 
-/** Appends a row to the expiry list. */
 function append(state: State, scope: string, row: RequestRow): void {
   const { requests, refusals, requestOldest, requestNewest } = state.meta;
   if (requestNewest !== null) {

@@ -19,7 +19,6 @@ export interface Cell {
   writing: number;
   /** Accessed since it was last considered for eviction. */
   isUsed: boolean;
-  /** Its eviction queue. */
   queue: Ring<Cell> | null;
 }
 

@@ -71,7 +71,6 @@ export class State {
   /** Cells of flushes in progress, and of flushes that finished during a scan. */
   #flushed: (readonly Cell[])[] = [];
   #flushing = 0;
-  /** The first flush error. */
   #failure: Error | null = null;
   /** Runs once all flushes have finished. */
   #last: (() => void) | null = null;
@@ -174,7 +173,6 @@ export class State {
     return this.#dirty.length;
   }
 
-  /** Returns the keys that the next flush will write. */
   unflushedKeys(): string[] {
     return this.#dirty.map((cell) => cell.key);
   }
@@ -390,7 +388,6 @@ export function readRowHash(storage: Pick<Storage, 'get'>): number {
   return bytes === undefined ? 0 : Number(Buffer.from(bytes).toString('utf8'));
 }
 
-/** What one row adds to the row hash. */
 export function hashRow(key: string, value: Uint8Array): number {
   return mix32(crc32Of(value, crc32Of(key)));
 }

@@ -109,7 +109,6 @@ function storeOrphans(state: State, name: string, children: readonly string[]): 
 
 const STARTED_PER_ENTRY = 50;
 
-/** Returns the number of trigger rows. */
 export function pendingTriggers({ meta }: Pick<State, 'meta'>): number {
   return meta.triggers === undefined ? 0 : meta.triggers.next - meta.triggers.first;
 }

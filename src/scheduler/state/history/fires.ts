@@ -132,7 +132,6 @@ function numberOf(row: FireRow | undefined): number {
 
 type Kind = Pick<FireRow, 'outcome' | 'reason' | 'generation' | 'isMadeUp' | 'fills'>;
 
-/** Whether two neighbouring rows can be merged. */
 function canMerge(left: Kind, right: Kind): boolean {
   return (
     left.outcome !== 'open' &&
@@ -220,7 +219,6 @@ export function endBackfill({ state, index }: ApplyContext, uid: string, { sched
 
 export type Decision = Pick<NewFire, 'outcome' | 'reason'>;
 
-/** Decides the outcome of triggering this child now. */
 export function decideTrigger({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, overlaps: boolean): Decision {
   if (job.disabled) return { outcome: 'skipped', reason: 'disabled' };
   if (isAtLevel(state, 8)) {
@@ -249,9 +247,7 @@ export function recordTrigger(applying: ApplyContext, { uid, generation }: JobRo
   return atMs;
 }
 
-/**
- * Returns the newest trigger's time, which can be a few ms ahead of logged time. A new schedule must start after it.
- */
+/** Returns the newest trigger's time, possibly a few ms ahead of logged time. A new schedule must start after it. */
 export function lastTriggerMs(state: State, uid: string): number {
   const head = newestFire(state, uid);
   return head?.isTrigger === true ? head.lastMs : 0;

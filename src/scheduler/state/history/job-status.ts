@@ -32,16 +32,13 @@ export function statusAfterRun(applying: ApplyContext, { job }: JobRow, status: 
   };
 }
 
-/** Whether the run's outcome counts towards its job's status. */
 export function affectsStatus(state: State, { state: end, isStopped, change }: RunRow): boolean {
   const wasCancelled = isStopped === true && end !== 'succeeded';
   if (isAtLevel(state, 7)) return !wasCancelled && isOwnWork(change);
   return !isAtLevel(state, 4) || !(wasCancelled || change !== undefined);
 }
 
-/**
- * A run with a different payload, environment or tags still does the job's work; one with a different command does not.
- */
+/** A run with another payload, environment or tags still does the job's work; one with another command does not. */
 function isOwnWork(change: RunOverrides | undefined): boolean {
   return Object.keys(change?.executorConfig ?? {}).every((option) => INPUTS.has(option));
 }

@@ -16,7 +16,6 @@ import { isAtLevel } from '../model/feature-level.ts';
 import type { DesiredJob, Intent, Refusal, WriteCall } from '../model/intent.ts';
 import { type ClusterShortage, shortageText } from '../model/meta-fields.ts';
 
-/** Stores the shortage that the leader reports. */
 export function setShortage(state: State, found: ClusterShortage | null): void {
   const { shortage: _past, ...meta } = state.meta;
   state.meta = found === null ? meta : { ...meta, shortage: found };
@@ -92,7 +91,6 @@ export function tooManyWaiting(state: State): Refusal {
   return { type: 'refused', code: 'overloaded', message: `${waits} ${remedy}` };
 }
 
-/** Returns a refusal if the limit on delayed runs is reached. */
 export function tooManyDelayed({ meta: { later = 0 } }: State): Refusal | undefined {
   if (later < TIMERS_MAX) return undefined;
   const message = `${later} runs are delayed already, as many as the cluster takes: stop some, or try again later`;

@@ -81,7 +81,6 @@ function changeUsed(state: State, units: Units, sign: 1 | -1): void {
   state.meta = { ...state.meta, goneLimits: counted.filter(({ used }) => used > 0) };
 }
 
-/** Removes and returns the usage tracked for a deleted limit. */
 function takeDeletedUsage(state: State, name: string): number {
   const { goneLimits } = state.meta;
   const gone = goneLimits?.find((limit) => limit.name === name);

@@ -15,7 +15,6 @@ export type AuditedFields = Readonly<Record<string, Json | undefined>>;
 /** `audit/<list>/<n>`. */
 export interface AuditRow extends Attributed {
   readonly type: 'audit';
-  /** Index of the log entry. */
   readonly index: number;
   /** Logged time. */
   readonly atMs: number;

@@ -191,9 +191,7 @@ type InternalChange =
   | { readonly type: 'raise-level'; readonly level: number; readonly version: string; readonly sinceMs?: number }
   /** Records low disk space on the servers; null clears it. */
   | { readonly type: 'note-shortage'; readonly shortage: ClusterShortage | null }
-  /**
-   * The subscriptions of the leader's notification rules. This command and the next two exist since feature level 7.
-   */
+  /** The subscriptions of the leader's notification rules. Since feature level 7, like the next two. */
   | { readonly type: 'note-wishes'; readonly wishes: readonly NotificationSubscription[] }
   /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */
   | {
@@ -221,9 +219,7 @@ type InternalChange =
   /** Removes more rows of a deleted job. */
   | { readonly type: 'purge'; readonly uid: string };
 
-/**
- * Per-command limits on links or waits, targets and results, so that no command overflows an entry or stalls a server.
- */
+/** Limits on links or waits, targets and results, so that no command overflows an entry or stalls a server. */
 export const COMMAND_ITEMS_MAX = 200;
 export const COMMAND_TARGETS_MAX = 1_000;
 export const FINISHES_MAX = 100;

@@ -27,7 +27,6 @@ export type StateEvent =
   | { readonly type: 'waiting'; readonly wait: WaitRow }
   /** A timer in `later/…` is set to `atMs`, or removed if that is null. */
   | { readonly type: 'later'; readonly id: string; readonly atMs: number | null }
-  /** An `end-delays` was applied. */
   | { readonly type: 'delays-ended' }
   | { readonly type: 'wait-ended'; readonly run: string; readonly ordinal: number | null }
   | {
@@ -70,7 +69,6 @@ export type StateEvent =
   | { readonly type: 'purge-left'; readonly uid: string }
   /** A `start-children` was applied; more may be left (`children.ts`). */
   | { readonly type: 'children-started' }
-  /** The cluster's feature level was raised. */
   | { readonly type: 'level-raised' }
   /** A new notification is due. Retries are found by sweeps instead. */
   | { readonly type: 'message-due'; readonly key: string }

@@ -21,7 +21,6 @@ export interface VersionCondition {
   readonly expectedIndex?: number | null;
 }
 
-/** A job definition to save. */
 export interface DesiredJob extends VersionCondition {
   readonly job: ShortJob;
   readonly runOnCreate: boolean;
@@ -137,7 +136,6 @@ export interface WriteCall {
   readonly awaitsEnd?: true;
 }
 
-/** The result for one job of a list. */
 export type JobResult =
   | { readonly type: 'job'; readonly job: JobView; readonly change: JobChange }
   | Refusal
@@ -146,7 +144,6 @@ export type JobResult =
 
 export type JobChange = 'created' | 'changed' | 'unchanged';
 
-/** The result for one run of a request. */
 export type RunOutcome = { readonly type: 'run'; readonly run: RunView; readonly isRepeated?: true } | Refusal;
 
 export interface Refusal {
@@ -202,7 +199,6 @@ export interface ImportedResults {
   readonly status: JobStatus;
 }
 
-/** One job of a `put-jobs` response. */
 export interface StoredJob {
   readonly uid: string;
   readonly name: string;

@@ -3,7 +3,6 @@
 import { formatFreeSpace } from '../../../store/disk-space.ts';
 import type { WrittenRow } from './feature-level.ts';
 
-/** A restore in progress. */
 export interface Restoring {
   /** The backup file's checksum, or the id that `carillon cluster recover` gave the state. */
   readonly backup: string;

@@ -7,7 +7,6 @@ import type { JobNotification, NotificationRun, OutputDue, Undelivered } from '.
 
 type NotifiedJob = Omit<JobNotification['job'], 'nextMs'>;
 
-/** An event to notify about. */
 export interface NotifiedEvent {
   readonly type: 'news';
   readonly happening: Happening;

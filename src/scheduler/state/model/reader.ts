@@ -18,7 +18,6 @@ import {
 import type { StatusRow } from './status-row.ts';
 import type { ExecutionView, JobView, MissView, PauseView, RunView } from './views.ts';
 
-/** A key-value source of rows. */
 export interface RowSource {
   get<Row extends StateRow>(key: string): Row | undefined;
   /** Pauses by label or of all jobs. */
@@ -78,7 +77,6 @@ function newestTriggers(source: RowSource, uid: string, { fireHead }: StatusRow)
   return { triggered: { firstMs, lastMs, count, outcome, reason } };
 }
 
-/** Returns the pause that ends last. */
 export function longestPause(pauses: readonly PauseView[]): PauseView | null {
   let longest: PauseView | null = null;
   for (const pause of pauses) {

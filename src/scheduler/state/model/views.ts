@@ -22,9 +22,7 @@ export interface JobView extends Attributed {
   readonly nextMs: number | null;
   /** Scheduled runs counted towards `max_runs`; absent if 0. */
   readonly startedRuns?: number;
-  /** Names of the children. */
   readonly dependentJobs: readonly string[];
-  /** The schedule's time zone. */
   readonly zone: string;
   /** Where `@every` counts from; absent for a job that was deleted. */
   readonly anchorMs?: number;

@@ -21,7 +21,6 @@ export function addCheck(state: State, uid: string, check: Check): void {
   if (!checks.some(isNear)) store(state, uid, [...checks, check]);
 }
 
-/** Removes and returns the checks that match `isOver`. */
 export function takeChecks(state: State, uid: string, isOver: (check: Check) => boolean): readonly Check[] {
   const checks = checksOf(state, uid);
   const over = checks.filter(isOver);

@@ -4,11 +4,8 @@ import type { BatchRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 
-/** Retention of an ended batch. */
 const RETENTION_MS = 7 * 86_400_000;
-/**
- * How long to wait for the remaining parts of a request. After that, the receiving server has died or the job is gone.
- */
+/** How long to wait for a request's remaining parts. By then, the receiving server has died or the job is gone. */
 const PARTS_TIMEOUT_MS = 3_600_000;
 const ID_PREFIX = 'm';
 

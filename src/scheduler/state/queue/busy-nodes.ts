@@ -42,9 +42,7 @@ export function forbidsOverlapPerNode(state: State, job: JobRow['job']): boolean
   return job.concurrency === 'forbid' && runsOnAllNodes(job, state.meta.settings.defaultTargets);
 }
 
-/**
- * Whether a child run can start on a node where an active run has finished. The leader later assigns all free nodes.
- */
+/** Whether a child run can start on a node where an active run has finished. The leader assigns all free nodes. */
 export function canWaitForFreeNodes(state: State, { uid, job }: JobRow): boolean {
   if (!isAtLevel(state, 8) || !forbidsOverlapPerNode(state, job)) return false;
   const nodes = [...(nodesOfActiveRuns(state, uid) ?? [])];

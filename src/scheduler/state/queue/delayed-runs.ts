@@ -1,6 +1,4 @@
-/**
- * Delayed runs. A job lists them separately from its active runs, so their number does not slow down overlap checks.
- */
+/** Delayed runs. A job lists them apart from its active runs, so that they do not slow down overlap checks. */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import {

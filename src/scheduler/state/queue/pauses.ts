@@ -24,7 +24,6 @@ import type { JobRow, RunRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import type { PauseView } from '../model/views.ts';
 
-/** Returns the job's active pauses. */
 export function activePauses(source: RowSource, uid: string, nowMs: number): readonly PauseView[] {
   const row = source.get<JobRow>(keys.job(uid));
   const status = source.get<StatusRow>(keys.status(uid));

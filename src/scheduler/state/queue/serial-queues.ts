@@ -60,7 +60,6 @@ export function leaveQueue(state: State, { id, line }: RunRow): RunRow | undefin
   return next === undefined ? undefined : state.get<RunRow>(keys.run(uid, next));
 }
 
-/** Whether other runs are waiting for this run to end. */
 export function hasRunsBehind(state: State, { id, line }: RunRow): boolean {
   const [uid, own] = partsOfRun(id);
   const row = line === undefined ? undefined : state.get<SerialQueueRow>(keyOf(uid, line));
@@ -100,7 +99,6 @@ export function passTurn(
   return state.get<RunRow>(keys.run(uid, turn));
 }
 
-/** Deletes the queue of a deleted job's run. */
 export function dropQueue(state: State, { id, line }: RunRow): void {
   if (line !== undefined) state.delete(keyOf(partsOfRun(id)[0], line));
 }
@@ -144,7 +142,6 @@ function patch(
   state.put(keys.run(uid, run), withoutUndefined({ ...row, ...change }) as RunRow);
 }
 
-/** Drops properties whose value is undefined. */
 function withoutUndefined(fields: object): object {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }

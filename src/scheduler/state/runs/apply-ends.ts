@@ -244,9 +244,7 @@ export function prepareExclusiveRun(applying: ApplyContext, { uid, job }: JobRow
   return !isAtLevel(state, 9) || hasBlockingRun(state, uid, () => false);
 }
 
-/**
- * Cancels a run: waits end immediately, running attempts are signalled, and no retries or children follow. Idempotent.
- */
+/** Cancels a run: waits end now, running attempts are signalled, and no retries or children follow. Idempotent. */
 export function cancelActiveRun(applying: ApplyContext, before: RunRow): void {
   if (isFinished(before.state) || before.isStopped === true) return;
   const { state, events } = applying;

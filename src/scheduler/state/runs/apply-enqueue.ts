@@ -42,7 +42,6 @@ type RunJobs = Extract<Command, { type: 'run-jobs' }>;
 /** Each event adds a request row, so a large batch removes more expired rows than other entries do. */
 const EVENTS_PER_SWEEP = 50;
 
-/** One requested run. */
 interface RunRequest
   extends Pick<RunJob, 'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent'> {
   /** The request's scope, if the request contains only this run. */

@@ -22,9 +22,7 @@ import { endWait, findWait, resumeWait } from './apply-runs.ts';
 
 /** Time allowed for assigning a target to a node that has just reconnected. */
 const RECONNECT_GRACE_MS = 1_000;
-/**
- * Refusal reasons of a departing node. Its target moves to another node or is skipped, and does not count as a failure.
- */
+/** Refusal reasons of a departing node. Its target moves to another node or is skipped, and is not a failure. */
 export const DEPARTURE_REASONS: ReadonlySet<string> = new Set([
   'draining',
   'node-gone',
@@ -108,9 +106,7 @@ function yieldQueueTurn(applying: ApplyContext, waiting: WaitRow, endMs: number)
   return { ...waiting, untilMs: endMs, isBehind: true };
 }
 
-/**
- * Whether a pause defers the run. Pauses never extend `start_within`, because the run is useless after that deadline.
- */
+/** Whether a pause defers the run. Pauses never extend `start_within`, after which the run is useless. */
 function isDeferredByPause({ state, loggedMs }: ApplyContext, run: string): boolean {
   const [uid] = partsOfRun(run);
   if (jobRow(state, uid)?.job.startWithinMs !== null) return false;

@@ -185,7 +185,6 @@ function dropListedRun(applying: ApplyContext, uid: string, key: string): RunRow
   return dropRun(applying, uid, listed.run);
 }
 
-/** Removes a run and all its executions, and returns the removed row. */
 function dropRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
   const { state } = applying;
   const run = state.get<RunRow>(keys.run(uid, key));
