@@ -190,7 +190,7 @@ function placementWarnings(
     const tagged = wanted.length === 0 ? 'has slots' : `matches the tags ${shown(wanted)}`;
     const able = `${wanted.length === 0 ? '' : `${tagged} and `}has the executor ${job.executor}`;
     const requirement = matching.length === 0 ? tagged : `${able}${describeRequirements(job.executor)}`;
-    return [`no node that is alive now ${requirement}: ${fate}`];
+    return [`no live node ${requirement}: ${fate}`];
   }
   // No warning is needed with a single node, or if the job sets tags or `targets` explicitly.
   if (nodes.length < 2 || wanted.length > 0 || job.targets !== null || defaultTargets !== 'all') return [];

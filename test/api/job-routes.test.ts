@@ -171,7 +171,7 @@ test('tags that no live node has are taken with a warning', async () => {
   const reply = await call('POST', '/v1/jobs', { ...DOCUMENT, tags: { role: 'web:1' } });
 
   assert.equal(reply.status, 201);
-  assert.match(String(reply.headers['carillon-warning']), /^no node that is alive now matches the tags role=web: /);
+  assert.match(String(reply.headers['carillon-warning']), /^no live node matches the tags role=web: /);
 });
 
 test('all our own fields are read', async () => {

@@ -41,7 +41,7 @@ for (const word of ['again', 'retry']) {
 
     const { code, out, error } = await cli(['run', word]);
 
-    assert.deepEqual([code, error, out], [0, '', `${run.id} of a is repeated by 0-2a-hrun0\n`]);
+    assert.deepEqual([code, error, out], [0, '', `${run.id} of a is retried as 0-2a-hrun0\n`]);
   });
 }
 

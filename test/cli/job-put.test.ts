@@ -41,7 +41,7 @@ test('put says that a job was there, and how one runs that has no next time', as
   const second = await put('a', '--schedule', '@hourly', '--disabled');
   const child = await put('b', '--parent-job', 'a');
 
-  assert.equal(first.out, `job a is stored, without a next time; to run it: carillon job run a --url ${url}\n`);
+  assert.equal(first.out, `job a is stored, with no scheduled time; to run it: carillon job run a --url ${url}\n`);
   assert.equal(second.out, 'job a is stored in place of the one before, disabled\n');
   assert.equal(child.out, 'job b is stored, runs after a\n');
 });

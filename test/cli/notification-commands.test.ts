@@ -22,7 +22,7 @@ test('message list says whom each message has not reached, and why', async () =>
   ];
   const some = await cli(['message', 'list']);
 
-  assert.deepEqual([none.code, none.out], [0, 'every message was delivered\n']);
+  assert.deepEqual([none.code, none.out], [0, 'all notifications were delivered\n']);
   assert.match(some.out, /^backup +failed +.* given up after 30 tries +ops: status 404$/m);
 });
 
@@ -40,9 +40,9 @@ test('message test says what came of each receiver, and fails if one was not rea
   assert.deepEqual([all.code, all.out], [0, 'RECEIVER  RESULT\nall       has the message\n']);
   assert.deepEqual([refused.code, refused.out], [1, 'RECEIVER  RESULT\nops       status 404\n']);
   assert.equal(nobody.code, 1);
-  assert.match(nobody.out, /to test the mails to the owner of a job: carillon message test --job NAME/);
+  assert.match(nobody.out, /to test emails to a job's owner: carillon notification test --job NAME/);
   assert.equal(nobodyOfJob.code, 1);
-  assert.match(nobodyOfJob.out, /^nobody receives messages about job backup: give it an owner_email/);
+  assert.match(nobodyOfJob.out, /^job backup has no notification recipients: set its owner_email/);
 });
 
 test('message test fails if one receiver of several was not reached', async () => {

@@ -17,7 +17,7 @@ test('runs are repeated page after page until there are as many as the limit say
 
   const { code, out, error } = await cli(['run', 'again', '--limit', '2']);
 
-  assert.deepEqual([code, out], [0, `${run.id} of a is repeated by 0-2a-hrun0\n`.repeat(2)]);
+  assert.deepEqual([code, out], [0, `${run.id} of a is retried as 0-2a-hrun0\n`.repeat(2)]);
   assert.match(error, /there may be more/);
   assert.deepEqual(backend.runFilter?.cursor, next);
 });

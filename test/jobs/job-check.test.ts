@@ -133,12 +133,12 @@ const FATE = `manual runs are refused; other runs ${WAIT}`;
 
 test('a job that no live node can run is warned about', () => {
   const tags = { my_role: 'web:1', dc: 'dc1' };
-  const expected = [`no node that is alive now matches the tags my_role=web, dc=dc1: ${FATE}`];
+  const expected = [`no live node matches the tags my_role=web, dc=dc1: ${FATE}`];
 
   assert.deepEqual(checkJob(job({ tags }), context).warnings, expected);
   assert.deepEqual(checkJob(job({ tags }), { ...context, nodes: null }).warnings, []);
   assert.deepEqual(checkJob(job({ tags: null }), { ...context, nodes: [] }).warnings, [
-    `no node that is alive now has slots: ${FATE}`,
+    `no live node has slots: ${FATE}`,
   ]);
   const long = checkJob(job({ tags: { dc: 'x'.repeat(5_000) } }), context).warnings.join();
   assert.ok(long.length < 400, long);
@@ -154,7 +154,7 @@ for (const [changes, fate] of [
   test(`without a node a job with ${JSON.stringify(changes)} is told: ${fate}`, () => {
     const [warning] = checkJob(job({ tags: { dc: 'dc1' }, ...changes }), context).warnings;
 
-    assert.equal(warning, `no node that is alive now matches the tags dc=dc1: ${fate}`);
+    assert.equal(warning, `no live node matches the tags dc=dc1: ${fate}`);
   });
 }
 
@@ -166,10 +166,10 @@ test('a job whose executor no live node has is warned about, and told what a nod
 
   assert.deepEqual(check('backup', { my_role: 'web' }), []);
   assert.deepEqual(checkJob(job({ executor: 'backup', tags: null }), { ...context, executors }).warnings, [
-    `no node that is alive now has the executor backup: ${FATE}`,
+    `no live node has the executor backup: ${FATE}`,
   ]);
   assert.deepEqual(checkJob(job({ executor: 'backup' }), { ...context, executors }).warnings, [
-    `no node that is alive now matches the tags my_role=web and has the executor backup: ${FATE}`,
+    `no live node matches the tags my_role=web and has the executor backup: ${FATE}`,
   ]);
   const work = job({ executor: 'worker', executorConfig: {}, tags: null });
   assert.deepEqual(checkJob(work, { ...context, executors: ['worker'] }).warnings, [

@@ -41,7 +41,7 @@ function messagesText({ given_up: givenUp, waiting, items }: Messages, nowMs: nu
   ]);
   const more = givenUp + waiting - items.length;
   const rest = more > 0 ? `and ${more} more\n` : '';
-  return table(['JOB', 'WHAT', 'SINCE', 'NEXT TRY', 'NOT REACHED'], rows, 'every message was delivered') + rest;
+  return table(['JOB', 'WHAT', 'SINCE', 'NEXT TRY', 'NOT REACHED'], rows, 'all notifications were delivered') + rest;
 }
 
 function nextText({ next_try_at: next, tries }: WaitingMessage, nowMs: number): string {
@@ -57,7 +57,7 @@ function testedText(tested: readonly Tested[], job: string | undefined, where: s
   const rows = tested.map(({ receiver, error }) => [receiver, error ?? 'has the message']);
   const nobody =
     job === undefined
-      ? `the rules of this server name no receivers (--messages-file); to test the mails to the owner of a job: carillon message test --job NAME${where}`
-      : `nobody receives messages about job ${job}: give it an owner_email or notify, and the servers --mail-host or --messages-file`;
+      ? `this server has no notification channels (--messages-file); to test emails to a job's owner: carillon notification test --job NAME${where}`
+      : `job ${job} has no notification recipients: set its owner_email or notify, and start the servers with --mail-host or --messages-file`;
   return table(['RECEIVER', 'RESULT'], rows, nobody);
 }

@@ -244,7 +244,7 @@ function nextText(job: Document, where: string): string {
   if (next !== '-') return `next ${next}`;
   const parents = describeDependencies(job);
   if (parents !== '') return `runs ${parents}`;
-  return `without a next time; to run it: carillon job run ${cellText(job['name'])}${where}`;
+  return `with no scheduled time; to run it: carillon job run ${cellText(job['name'])}${where}`;
 }
 
 function summaryText(stored: number, refused: number): string {

@@ -139,7 +139,7 @@ export function runText(run: WholeRun, nowMs: number): string {
     stateOf(execution),
   ]);
   const results = executions.flatMap(({ result }) => (result === null ? [] : [resultLine(result)]));
-  const attempts = rows.length === 0 ? '' : `\n${table(['NODE', 'ATTEMPT', 'BEGAN', 'STATE'], rows, '')}`;
+  const attempts = rows.length === 0 ? '' : `\n${table(['NODE', 'ATTEMPT', 'STARTED', 'STATE'], rows, '')}`;
   const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
   return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${updated}${attempts}${results.join('')}`;
 }

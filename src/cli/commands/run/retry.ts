@@ -29,7 +29,7 @@ export function addRunRetry(run: Command): void {
       const outcome =
         id === undefined
           ? `refused: ${problem?.detail}`
-          : `${repeated === true ? 'was repeated by' : 'is repeated by'} ${id}`;
+          : `${repeated === true ? 'was already retried as' : 'is retried as'} ${id}`;
       if (!session.isJson) session.print(`${of} of ${job} ${outcome}\n`);
     }
     if (next !== null) noteMore(session, 'there may be more: repeat the command with a higher --limit', flags.limit);
