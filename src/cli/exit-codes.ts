@@ -27,7 +27,7 @@ export interface EndedExecution {
   readonly signal: string | null;
 }
 
-/** Returns the highest exit code among each target's last attempt. Without one, the run's state decides. */
+/** Returns the highest exit code among the last attempts on each node. If none failed, the run's state decides. */
 export function exitCodeOfRun(state: string, executions: readonly EndedExecution[]): number {
   if (state === 'succeeded') return 0;
   const codes = lastAttempts(executions).map(exitCodeOf);
@@ -36,7 +36,7 @@ export function exitCodeOfRun(state: string, executions: readonly EndedExecution
   return state === 'cancelled' ? JOB_CANCELLED : JOB_FAILED;
 }
 
-/** Returns the last attempt on each target; only these determine a run's outcome. */
+/** Returns the last attempt on each node that the run targets. Only these attempts determine the run's outcome. */
 export function lastAttempts<Execution extends { readonly id: string }>(executions: readonly Execution[]): Execution[] {
   const last = new Map<string, { readonly attempt: number; readonly execution: Execution }>();
   for (const execution of executions) {
@@ -103,7 +103,7 @@ export const NODE_EXITS = {
   },
 } as const satisfies Readonly<Partial<Record<ErrorCode, ExitCode>>>;
 
-/** The remaining node exit codes, and those of client commands, for the reference. */
+/** The remaining node exit codes, and those of client commands. Used to generate the reference documentation. */
 export const OTHER_EXITS = {
   node: [
     { code: 0, meaning: 'the node stopped after a signal' },

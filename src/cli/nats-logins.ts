@@ -7,11 +7,16 @@ interface Account {
 }
 
 export const DEFAULT_PUBLISHER = 'default';
-/** Names are shorter than the 22-character random token in other clients' inboxes, so they cannot collide with one. */
+/**
+ * A publisher is an application that sends NATS messages to trigger jobs. Its name becomes part of its inbox subject,
+ * and is kept shorter than the 22 random characters in other clients' inboxes so that it cannot collide with them.
+ */
 export const PUBLISHER_NAME = /^[a-z0-9][a-z0-9_-]{0,19}$/;
 export const PUBLISHER_NAMES = 'up to 20 lower-case letters, digits, - and _';
 
-/** Each key gets its own user, because NATS allows only one password per user. */
+/**
+ * The user name depends on the key too: NATS allows one password per user, and two keys are valid during a rotation.
+ */
 export function account(purpose: 'node' | 'route' | `publisher-${string}`, clusterKey: Uint8Array): Account {
   const derived = (text: string) => createHmac('sha256', clusterKey).update(`nats ${text}`).digest('hex');
   return { user: `${purpose}-${derived(`user ${purpose}`).slice(0, 8)}`, password: derived(purpose) };

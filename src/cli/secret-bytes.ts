@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { decodeText } from '../base/text/decode.ts';
 
-/** A string describes what is wrong with the file. */
+/** Either the parsed value, or a string that describes what is wrong with the file. */
 export type ParseResult<Value> = { readonly value: Value } | string;
 
 /** Derives the default API token. It is the same on all servers and does not reveal the key. */
@@ -55,7 +55,7 @@ function tooShort(length: number): string {
   return `has only ${length} bytes and could be guessed: generate one with openssl rand -hex 32`;
 }
 
-/** Returns undefined if the bytes are not text. The decoding error would reveal part of a secret. */
+/** Returns undefined if the bytes are not text. The error is dropped because it would quote part of a secret. */
 function decodeOrUndefined(bytes: Uint8Array): string | undefined {
   try {
     return decodeText(bytes, 'the file');

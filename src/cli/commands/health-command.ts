@@ -82,7 +82,7 @@ function readProbe({ status, text }: ClientReply): Health {
   };
 }
 
-/** Only a starting node has the `cluster` check, so describe it as waiting rather than failed. */
+/** The `cluster` check exists only while a node is starting, so its failure is reworded as "waiting". */
 function issueText(check: string): string {
   return check.replace(/^cluster failed: /, 'waits for its cluster to be ready: ');
 }

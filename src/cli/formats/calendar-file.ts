@@ -44,7 +44,6 @@ function hostOf(address: string): string {
   throw new CodedError('invalid', `${address} is not a valid calendar URL`);
 }
 
-/** `webcal:` URLs are fetched over HTTPS. */
 async function download(address: string, what: string): Promise<string> {
   const url = new URL(address.replace(/^webcals?:/i, 'https:'));
   const headers = extractBasicAuth(url);

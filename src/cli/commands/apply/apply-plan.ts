@@ -1,4 +1,4 @@
-/** Applies a plan. Jobs that have changed since the plan was made are left untouched. */
+/** Applies a plan (jobs to create, update and delete). Jobs that changed since it was made are left untouched. */
 import type { PutOutcome } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { failureOf, isRequestError, type Problem, parseItems } from '../../../client/client.ts';
@@ -33,7 +33,7 @@ export async function applyPlan(session: Session, { puts, removals }: JobPlan): 
       }
       if (documents.length > part.length) session.note(`${applied.stored} of ${documents.length} jobs are stored`);
     }
-    // Remove last: the updates above may detach a job's children. After a failed update it may still have some.
+    // Delete last, and only if all updates succeeded: they may remove dependencies on the jobs to be deleted.
     for (const job of applied.failed > 0 ? [] : removals) {
       const failure = await remove(session, job);
       if (failure === undefined) applied.removed += 1;
@@ -56,7 +56,7 @@ export function summaryText({ stored, removed, failed }: Applied): string {
   return [`${count(stored)} stored`, ...others].join(', ');
 }
 
-/** Adds the job version that the plan was based on. */
+/** Adds the job version that the plan was based on, so that the server rejects the job if it has changed since. */
 function versionedDocument({ found: { document }, planned }: PlannedPut): Document {
   const kept = planned.disabled === true ? { disabled: true } : {};
   return { ...document, ...kept, modified_index: planned.modified_index ?? null };

@@ -15,7 +15,7 @@ export interface LoadedJob {
 
 export interface LoadedJobs {
   readonly jobs: readonly LoadedJob[];
-  /** Whether any file had content. An empty list counts, because it is deliberate; an empty file does not. */
+  /** Whether any file had content. An explicit `[]` counts as content, because it is deliberate. */
   readonly hasLists: boolean;
   /** Error messages, each prefixed with its file. */
   readonly faults: readonly string[];
@@ -65,7 +65,6 @@ function filesIn(paths: readonly string[], { ignored, faults }: Collected<'ignor
     if (stats.isDirectory()) {
       seen.add(real);
       for (const name of readdirSync(path).sort()) {
-        // Skip hidden entries such as .git and .github.
         if (!name.startsWith('.')) attempt(join(path, name), false);
       }
     } else if (isNamed || (stats.isFile() && JOB_FILE.test(path))) {

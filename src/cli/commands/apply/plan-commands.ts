@@ -92,10 +92,10 @@ function savedPlan(path: string, { file, prune, label }: PlanFlags, others: read
   throw new CodedError('invalid', '--plan cannot be used with -f, --prune or --label');
 }
 
-/** Sorts line 9 before line 10. */
+/** Sorts error messages by their `file:line` prefix, with line 9 before line 10. */
 const byLocation = new Intl.Collator('en', { numeric: true });
 
-/** Returns undefined if there were errors, after printing them. */
+/** Builds the plan. On errors, prints them followed by "nothing was <undone>", and returns undefined. */
 export async function planFiles(
   session: Session,
   flags: PlanFlags,
@@ -180,7 +180,7 @@ async function confirmRemoval(count: number): Promise<void> {
 }
 
 const FORMAT = 1;
-/** Jobs may contain passwords. */
+/** File mode of a saved plan, whose jobs may contain passwords. */
 const OWNER_ONLY = 0o600;
 
 /** Saves a plan for `apply --plan`, including the job versions it was based on. */

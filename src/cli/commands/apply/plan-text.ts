@@ -56,7 +56,7 @@ function removalText({ name, next, zone }: Document): string {
   return `- ${cellText(name)}\n${aligned([['next', `${shown} -> never`]])}`;
 }
 
-/** A job without a next time has Go's zero time, as in Dkron. */
+/** Returns the job's next run time as a list. As in Dkron, the API reports "none" as a time in the year 0001. */
 function timesOf(next: unknown): readonly string[] {
   return typeof next === 'string' && !next.startsWith('0001-') ? [next] : [];
 }

@@ -1,6 +1,6 @@
 /**
- * Builds the plan for a set of job files. The server validates and diffs each job. Dependencies between jobs are
- * checked here, because the server sees only one batch at a time.
+ * Builds a plan: the jobs to create, update and delete so that the cluster matches a set of job files. The server
+ * validates and diffs each job. Dependencies are checked here, because the server sees only one batch at a time.
  */
 import type { PlannedJob } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
@@ -60,7 +60,7 @@ export async function planJobs(
   };
 }
 
-/** Splits the batch in half if the response is too large for NATS. */
+/** Asks the server to validate and diff a batch of jobs. Splits the batch if the response is too large for NATS. */
 async function ask(session: Session, part: readonly Document[]): Promise<readonly PlannedJob[]> {
   try {
     const reply = await session.ask({ operation: 'plan', body: JSON.stringify(part) });
@@ -101,7 +101,7 @@ async function dependencyErrors(
     const name = String(found.document['name']);
     const field = after === null ? 'parent_job' : 'after';
     const { parents: stored = [] } = now;
-    // Stored dependencies apply only where no file overrides them.
+    // A cycle through jobs stored in the cluster counts only if no file redefines any of those jobs.
     const isStoredCycle = stored.includes(name) && stored.every((one) => one === name || !inFiles.has(one));
     const isCycle = isStoredCycle || ancestorsOf(found.document, inFiles).has(name);
     for (const parent of parentsIn(found.document)) {
@@ -122,12 +122,11 @@ function ancestorsOf(document: Document, parents: ReadonlyMap<string, readonly s
 }
 
 interface Removals {
-  /** Stored jobs, children first. */
   readonly removals: readonly Document[];
   readonly faults: readonly string[];
 }
 
-/** Finds the jobs to prune: those that have the labels and are not among the files' job `names`. */
+/** Finds the jobs to prune, children first: those that have all `labels` and are not among the files' job `names`. */
 async function findRemovals(
   session: Session,
   labels: readonly string[],

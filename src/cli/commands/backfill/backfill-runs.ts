@@ -7,7 +7,7 @@ import type { Document, Session } from '../common/session.ts';
 import type { RunResponse } from '../run/finished-run.ts';
 import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-times.ts';
 
-/** Most runs finish within the first request. */
+/** How long the request that starts a run waits for the result. Most runs finish within this time. */
 const FIRST_WAIT = '5s';
 
 export interface BackfillRun {
@@ -55,7 +55,7 @@ export function pausedText(name: string, left: number): string {
 
 async function runFor(session: Session, name: string, time: string) {
   const body = JSON.stringify({ scheduled_at: time });
-  // Wait in this request: concurrent runs could evict the run (`keep_runs`) before a second one sees its result.
+  // Start and wait in one request: retention (`keep_runs`) could delete the run before a second request reads it.
   const job = parseReply(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
   const { id, ...run } = job['run'] as RunResponse;
   const state = run.executions === undefined ? await finalState(session, id) : run.state;
@@ -66,14 +66,14 @@ async function finalState(session: Session, id: string): Promise<string> {
   try {
     return (await pollUntilFinished(session, id, Number.POSITIVE_INFINITY)).run.state;
   } catch (cause) {
-    // The run finished between two polls and has already been evicted.
+    // The run finished between two polls, and retention has already deleted it.
     if (cause instanceof CodedError && cause.code === 'not-found') return 'unknown';
     throw cause;
   }
 }
 
 export const TIMES_MAX = 10_000;
-/** Page size. */
+/** Page size for schedule previews. */
 const PREVIEW_MAX = 100;
 const TIMES_PAGE_MAX = 1_000;
 
@@ -82,7 +82,7 @@ export interface Period {
   readonly toMs: number;
 }
 
-/** Lists the individual times that a summary counts, oldest first. */
+/** Expands a job's summary of missed times (`whole`) into the individual times, oldest first. */
 export async function recordedTimes(
   session: Pick<Session, 'ask'>,
   whole: MissedLine,

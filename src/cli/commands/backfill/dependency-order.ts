@@ -10,8 +10,8 @@ import { fetchMissed, type MissedFlags } from './missed-times.ts';
 type Requester = Pick<Session, 'ask' | 'note'>;
 
 /**
- * Groups jobs into waves that can be backfilled in parallel. A parent's run triggers its children, which may leave them
- * nothing to backfill. Jobs with an unmet dependency come last, because any other job may trigger that parent.
+ * Groups jobs into waves; the jobs of one wave can be backfilled in parallel. A parent's run triggers its children,
+ * which may then need no backfill. Jobs still waiting for a parent come last: an earlier wave may trigger that parent.
  */
 export function wavesOf(lines: readonly MissedLine[]): readonly (readonly MissedLine[])[] {
   const lacking = lines.filter((line) => line.lacking_parents.length > 0);
@@ -51,13 +51,13 @@ async function waitForAncestors(session: Requester, names: readonly string[], se
       await waitForAncestors(session, parentsIn(parseReply(await session.ask({ operation: 'get', name }))), seen);
       await waitForChildRun(session, name);
     } catch (error) {
-      // The job or its run was deleted, or the token cannot access it.
+      // Do not wait for this job: it or its run was deleted, or the token cannot access it.
       if (!(error instanceof CodedError && isRequestError(error))) throw error;
     }
   }
 }
 
-/** Active runs are listed first. */
+/** One page of this size is enough, because the server lists active runs first. */
 const RUNS_MAX = 100;
 /** Stop waiting for a run that is still pending after this long: it could wait for days. */
 const PENDING_MS_MAX = 30_000;

@@ -1,4 +1,4 @@
-/** `carillon job missed`, and its query for scheduled times that did not run, which `job backfill --missing` shares. */
+/** `carillon job missed` lists scheduled times that did not run. `job backfill --missing` uses the same query. */
 import type { Command } from 'commander';
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { parseItems } from '../../../client/client.ts';
@@ -38,7 +38,7 @@ export function addMissedOptions(command: Command): Command {
 /** Initial page size; halved whenever a response is too large for NATS. */
 const JOBS_PER_CALL = 500;
 
-/** Returns one summary per job that has missed times, including times that the flags exclude. */
+/** Returns one summary per job with missed times. Times that the flags exclude are only counted, in `others`. */
 export async function fetchMissed(
   { ask }: Pick<Session, 'ask'>,
   { name, label, from, to, ...flags }: MissedQuery,

@@ -119,14 +119,13 @@ function isDirectory(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
 }
 
-/** Returns the file name that the server suggests, provided it matches our pattern. */
+/** Returns the file name that the server suggests. Throws unless it is a plain `NAME.jsonl.gz` without a path. */
 function suggestedName({ header }: ClientFile): string {
   const name = /filename="([\w-]+\.jsonl\.gz)"/.exec(header('Content-Disposition') ?? '')?.[1];
   if (name === undefined) throw new CodedError('invalid', 'the server did not suggest a file name: specify one');
   return name;
 }
 
-/** Works offline, without a server. */
 function showCommand(): Command {
   const show = new Command('show')
     .description('verify a backup and summarize its contents')
@@ -156,7 +155,7 @@ function listCommand(): Command {
   });
 }
 
-/** Reads global options too, because the parent `backup` command consumes `--json`. */
+/** Sets an action that needs no server. It also reads the options of the parent command, which consumes `--json`. */
 function offlineAction<Flags extends object>(
   command: Command,
   read: (from: string, flags: Flags) => Promise<{ readonly json: object; readonly text: string }>,

@@ -14,13 +14,13 @@ interface RestoreFlags extends ClientFlags {
   readonly replace?: boolean;
 }
 
-/** Half the maximum size of a log entry. */
+/** Size limit for the rows sent in one request: half the maximum size of a Raft log entry. */
 const STEP_BYTES = 256 * 1024;
 const STEP_ROWS = 500;
 const PROGRESS_EVERY_MS = 5_000;
 /** Poll interval while the cluster finalizes runs that were active in the backup. */
 const ENDING_POLL_MS = 100;
-/** How long to retry while a newly formed cluster is still determining its feature level. */
+/** How long to retry while a new cluster is still agreeing on the features that all its servers support. */
 const FORMING_MS = 15_000;
 
 export function restoreCommand(): Command {

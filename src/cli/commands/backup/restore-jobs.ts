@@ -16,7 +16,7 @@ import type { JobRow, MetaRow, StateRow } from '../../../scheduler/state/model/r
 import { type Document, definedFields, type Session } from '../common/session.ts';
 import { putJobs } from '../job/put.ts';
 
-/** Calendars, and the rows that `jobView` reads, except for fires, which are not restored. */
+/** Keys of the backup rows needed to rebuild jobs and calendars. The `meta` row holds the limits and shared pauses. */
 const NEEDED = /^(?:job|status|name|calendar)\/|^meta$/;
 
 export async function restoreJobs(session: Session, backup: Backup, isReplacing: boolean): Promise<number> {

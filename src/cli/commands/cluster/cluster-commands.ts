@@ -25,7 +25,7 @@ export function clusterCommands(): Command {
         cellText(member['version']),
       ]);
       const shown = table(['NAME', 'ROLE', 'STATUS', 'SLOTS', 'TAGS', 'ADDRESS', 'VERSION'], rows, 'no members');
-      // Only a leader detects failed nodes.
+      // Only a leader detects failed nodes, so without one the statuses may be stale.
       const hasLeader = members.some((member) => member['is_leader'] === true);
       return hasLeader ? shown : `${shown}there is no leader: the status may be out of date\n`;
     },
@@ -50,7 +50,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const STATUS_MS = 2_000;
 
-/** Returns the IDs of unreachable servers. The member list shows them as alive until their session expires. */
+/** Returns the IDs of unreachable servers. The member list still shows them as alive until a timeout expires. */
 async function unreachableServers(client: Client, members: readonly Fields[]): Promise<readonly unknown[]> {
   if (!members.some((member) => member['is_server'] === true && member['is_leader'] !== true)) return [];
   // The status request can fail during an election; show the list anyway.

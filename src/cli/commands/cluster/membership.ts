@@ -93,7 +93,7 @@ function addMembershipChange(command: Command, buildCall: (flags: ChangeFlags, n
   });
 }
 
-/** Waits until a newly started server has been discovered. Any other problem is reported by the change request. */
+/** Waits until the cluster has discovered a newly started server. On failure it just returns: the caller reports it. */
 async function waitForDiscovery({ ask, note }: Session, name: string, { operation }: ClientCall): Promise<void> {
   const endMs = Date.now() + START_MS;
   for (let isNoted = false; Date.now() < endMs; isNoted = true) {
@@ -177,7 +177,7 @@ function describeCluster(view: Fields): string {
   return lines.join('');
 }
 
-/** A new leader does not know the log position of a server that has not responded yet. */
+/** Formats a server's replication lag in log entries. It is unknown until the server responds to the current leader. */
 function behindText({ is_leader: isLeader, alive, match_index: matchIndex }: Fields, lastIndex: number): string {
   if (isLeader === true || alive === null) return '-';
   return alive === false && matchIndex === 0 ? 'unknown' : String(Math.max(0, lastIndex - Number(matchIndex)));

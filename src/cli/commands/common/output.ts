@@ -7,7 +7,7 @@ import { writeInstant, writeInstantIn } from '../../../jobs/schedule/time/instan
 import { readStaleness } from '../../../jobs/staleness.ts';
 import { cellText, type Session } from './session.ts';
 
-/** Formats aligned columns under a header, or prints `empty` if there are no rows. */
+/** Formats aligned columns under a header, or returns the text `empty` if there are no rows. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[], empty: string): string {
   if (rows.length === 0) return `${empty}\n`;
   const lines = [header, ...rows].map((row) => row.map(oneLine));
@@ -32,7 +32,7 @@ export function relativeTime(instant: unknown, nowMs: number, zone?: unknown): s
   return `${relative} (${time})`;
 }
 
-/** Shows the two largest units. */
+/** Formats a duration with its two largest units, such as `1h 5m`. */
 export function duration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)}ms`;
   if (ms < 10_000) return `${(Math.floor(ms / 100) / 10).toString()}s`;
@@ -87,7 +87,7 @@ export function formatTime(instantMs: number, zone?: string): string {
   return writeInstantIn(instantMs, { zone: '', transitionsMs: [], offsetsMs: [offsetMs] });
 }
 
-/** The last line of output that would otherwise read as an all-clear. Empty if the response is up to date. */
+/** Returns a caveat to print last if the server's data is stale, so that "no failures" does not mislead; else ''. */
 export function staleCaveat({ header }: ClientReply, zone?: string): string {
   const staleness = readStaleness(header);
   if (staleness === null) return '';
@@ -144,7 +144,7 @@ export function changesText(changes: readonly FieldChange[] = []): string {
 
 function changeText({ field, before, after, secret }: FieldChange): string {
   if (secret === true) return `${field} (not shown)`;
-  // The values are no longer retained.
+  // The server no longer has the old and new values, only the name of the changed field.
   if (before === null && after === null) return field;
   if (before === null) return `${field}: ${shown(after)}`;
   return `${field}: ${shown(before)} -> ${after === null ? 'nothing' : shown(after)}`;

@@ -2,7 +2,9 @@ import { parentsIn } from '../../../jobs/dependencies.ts';
 import { formatTime, relativeTime } from './output.ts';
 import { cellText, type Document } from './session.ts';
 
-/** Describes a job's `paused` field or a shared pause. `zone` is the job's time zone. */
+/**
+ * Describes a job's own pause, or a shared pause (of all jobs or those with a label). `zone` is the job's time zone.
+ */
 export function pauseText(paused: unknown, zone?: unknown): string {
   const nowMs = Date.now();
   const { label, reason, until = null } = (paused ?? {}) as Document;
@@ -17,14 +19,14 @@ export function pauseText(paused: unknown, zone?: unknown): string {
   return `${whose}${end}${reason === '' ? '' : `: ${cellText(reason)}`}`;
 }
 
-/** The short form for tables: scope, end and reason. */
+/** The short form for tables: which jobs are paused, until when, and why. */
 export function shortPauseText({ label, until, reason }: Document, zone: unknown): string {
   const whose = label === undefined ? '' : ` (${label === null ? 'all jobs' : cellText(label)})`;
   const end = typeof until === 'string' ? ` until ${formatTime(Date.parse(until), zone as string | undefined)}` : '';
   return `paused${whose}${end}${cellText(reason) === '-' ? '' : `: ${cellText(reason)}`}`;
 }
 
-/** Returns a suffix explaining that a job which would otherwise fire is paused, or ''. */
+/** Returns a note to append if only a pause keeps the job from running on its schedule or after its parents, or ''. */
 export function pausedSuffix(job: Document): string {
   const { disabled, next, paused, zone } = job;
   const isFired = disabled !== true && (relativeTime(next, 0) !== '-' || parentsIn(job).length > 0);

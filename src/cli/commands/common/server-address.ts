@@ -1,4 +1,4 @@
-/** Server addresses: the default, normalization, credentials, and how suggested commands repeat them. */
+/** Parses the server address given to a client command, and formats it again for the commands that hints suggest. */
 import { percentDecoded } from '../../../base/net/percent-decode.ts';
 import { redactUrl } from '../../../client/client.ts';
 

@@ -55,7 +55,7 @@ export interface Session extends Reporter {
   /** The connection flags to append to a suggested command. */
   readonly where: string;
   readonly retryPolicy: RetryPolicy;
-  /** Sends a request, throws if it is rejected, and prints any warning prefixed with the subject. */
+  /** Sends a request and throws if it is rejected. Prints any server warning, prefixed with `subject` if given. */
   readonly ask: SendRequest;
   print(text: string): void;
 }
@@ -69,7 +69,9 @@ const NAMES: OptionNames = {
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
-/** Older CLI versions sent no user agent; for them, servers omit fields that have their default value. */
+/**
+ * Servers omit fields with default values for clients without a user agent, which is what older CLI versions expect.
+ */
 const USER_AGENT = 'carillon';
 
 /** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
@@ -177,7 +179,7 @@ export function requestAction<Flags extends ClientFlags>(
   });
 }
 
-/** Notes that the list is truncated, except with `--json` and an explicit limit. */
+/** Notes on stderr that a list is truncated. Stays silent if the user passed both `--json` and `--limit`. */
 export function noteMore({ isJson, note }: Session, text: string, limit: string | undefined): void {
   if (!isJson || limit === undefined) note(text);
 }
@@ -213,7 +215,7 @@ function readOptions(flags: ClientFlags) {
   };
 }
 
-/** Errors never include the value, which may be some other secret. */
+/** Reads the API token. Errors never quote the value, in case the user passed some other secret by mistake. */
 function readToken(flags: ClientFlags): string | undefined {
   const variable = process.env['CARILLON_TOKEN'];
   if (flags.tokenFile === undefined && (variable === undefined || variable === '')) return undefined;

@@ -2,13 +2,13 @@ import { CodedError, noSuch } from '../../../base/errors.ts';
 import { nearestName } from '../../../base/text/nearest-name.ts';
 import type { Client } from '../../../client/client.ts';
 
-/** Returns '' if no known name is close. */
+/** Returns a suffix such as `; did you mean 'backup'?`, or '' if no known name is close. */
 export function didYouMean(name: string, known: readonly string[]): string {
   const nearest = nearestName(name, known);
   return nearest === undefined ? '' : `; did you mean '${nearest}'?`;
 }
 
-/** Only this many jobs, in name order, are compared. */
+/** Only this many jobs, in name order, are searched for a similar name. */
 const JOBS_MAX = 1_000;
 const NAMES_TIMEOUT_MS = 3_000;
 

@@ -45,7 +45,7 @@ function addDkron(group: Command): void {
 }
 
 const RESULTS = ['success_count', 'error_count', 'last_success', 'last_error', 'status'];
-/** The most that fit in one log entry. */
+/** The maximum number of job results that fit in one Raft log entry. */
 const RESULTS_AT_ONCE = 500;
 
 function addResults(group: Command): void {

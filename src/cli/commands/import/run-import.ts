@@ -97,7 +97,7 @@ const ANY_NODE: Note = {
   text: 'the jobs run on any one node: to keep them on this machine, start its node with a tag, and import with --tag name=value',
 };
 
-/** Any other path may be a copy from an unknown machine. */
+/** Whether the crontab is assumed to be this machine's. A file elsewhere may be a copy from another machine. */
 function isLocalCrontab(file: string): boolean {
   return /^(?:-$|\/etc\/|\/var\/spool\/)/.test(file);
 }
@@ -160,7 +160,7 @@ export async function readDkronJobs(source: string): Promise<unknown> {
   return texts.flatMap(({ value }) => value);
 }
 
-/** Accepts the URL of the server, its API or its web UI. */
+/** Fetches the jobs from Dkron. `source` may be the URL of the server, its API or its web UI. */
 async function download(source: string): Promise<string> {
   const url = new URL(withScheme(source));
   url.pathname = `${url.pathname.replace(/\/(?:v1|ui)(?:\/.*)?$/, '').replace(/\/+$/, '')}/v1/jobs`;
@@ -188,7 +188,7 @@ export function checkJobs(
   const context: JobCheckContext = {
     ...at,
     defaultZone: 'UTC',
-    // Unknown executors may be custom ones on the nodes.
+    // Accept every executor that the jobs use: an unknown one may be a custom executor installed on the nodes.
     executors: [...new Set([...Object.keys(EXECUTORS), ...jobs.flatMap(({ document }) => executorOf(document))])],
     nodes: null,
     defaultTargets: 'all',

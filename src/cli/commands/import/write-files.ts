@@ -15,7 +15,7 @@ export interface OutFlags {
   readonly json?: boolean;
 }
 
-/** Writes the jobs, prints notes to stderr, and returns the exit code. For `gone`, see `matchPrevious`. */
+/** Writes the jobs and returns the exit code. `gone` lists earlier imports whose crontab entries no longer exist. */
 export function writeImported(
   source: string,
   { jobs, notes, crontab }: Imported,
@@ -83,7 +83,7 @@ function writeFiles(out: string, jobs: readonly ImportedJob[], { json, overwrite
   }
 }
 
-/** Keeps a file that is not named after its job, and returns false: it was written by hand and may hold other jobs. */
+/** Deletes a job's file. Returns false and keeps it if it is not named after the job: it may hold other jobs too. */
 function removeFile({ file, document }: PreviousJob): boolean {
   const isOwn = basename(file).replace(/\.(?:yaml|json)$/, '') === document['name'];
   if (isOwn) rmSync(file);

@@ -8,7 +8,9 @@ import { formatOutput } from '../run/finished-run.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** Pending runs are listed first; this many fit in a NATS response. */
+/**
+ * How many runs to fetch in order to count the pending ones, which are listed first. This many fit in a NATS message.
+ */
 const RUNS_MAX = 1_000;
 
 export function addHistoryCommands(job: Command): void {
@@ -66,7 +68,7 @@ interface ExecutionsFlags extends ClientFlags {
   readonly output?: boolean;
 }
 
-/** Pending runs have no executions yet, so the table would not show them. */
+/** Reports the number of pending runs, which the table omits because they have no executions yet. */
 function waitingText(runs: number): string {
   if (runs === 0) return '';
   if (runs === RUNS_MAX) return `${runs} runs or more wait for a node with a free slot\n`;

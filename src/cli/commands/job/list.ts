@@ -89,7 +89,7 @@ async function activeRuns(ask: Session['ask'], nowMs: number): Promise<ReadonlyM
   return new Map(texts.sort(([, left], [, right]) => Number(left === 'running') - Number(right === 'running')));
 }
 
-/** Includes running and waiting runs, because a stuck job looks healthy judging by its finished runs. */
+/** Formats the STATUS column. It includes active runs, because a stuck job looks healthy by its finished runs alone. */
 function stateText(job: Document, active: string | undefined): string {
   const status = statusText(job);
   const parts = [status === '-' ? undefined : status, active, waitingText(job)].filter((part) => part !== undefined);
@@ -98,7 +98,7 @@ function stateText(job: Document, active: string | undefined): string {
 
 const LONG_WAIT_MS = 60_000;
 
-/** Reports only long waits, which mean that the run cannot be placed or is paused. */
+/** Reports only long waits, which mean that no node can take the run or that the job is paused. */
 function waitingText({ waiting_since: since }: Document): string | undefined {
   const forMs = typeof since === 'string' ? Date.now() - Date.parse(since) : 0;
   return forMs < LONG_WAIT_MS ? undefined : `waits for ${duration(forMs)}`;

@@ -82,13 +82,13 @@ async function unmatchedLabelText(ask: Session['ask'], label: string | undefined
   return jobs.length > 0 ? '' : `no job has ${label} now\n`;
 }
 
-/** The job's pause may be a shared one. */
+/** Describes the pause that applies to a job: its own, or a shared one (of all jobs or of those with a label). */
 function jobText(name: string, { paused, zone }: Document): string {
   const { label } = (paused ?? {}) as Document;
   return `job ${name}${label === undefined ? '' : ':'} ${pauseText(paused, zone)}`;
 }
 
-/** Resuming a job by name does not lift a shared pause. */
+/** Says how to lift a shared pause, which remains in effect when a job is resumed by name. */
 function resumeAdvice(paused: unknown, where: string): string {
   if (!isPaused(paused, Date.now())) return '';
   const { label } = paused as Document;
@@ -119,7 +119,7 @@ async function activeRunsText(session: Session, name: string | undefined, label:
   };
   const found = await fetchPages(session, { operation: 'run-list', query }, RUNS_MAX).catch((error: unknown) => {
     if (!(error instanceof CodedError)) throw error;
-    // The pause itself has succeeded.
+    // Only print a note: the pause itself has succeeded.
     session.note(`the active runs could not be counted: ${error.message}`);
   });
   const items = found?.items ?? [];

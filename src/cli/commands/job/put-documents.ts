@@ -17,8 +17,8 @@ import { fieldsOf, type JobFlags, REMOVED } from './put-options.ts';
 type PutFlags = JobFlags & Pick<ClientFlags, 'json'>;
 
 /**
- * Returns the jobs to store, parents first. Unknown fields are rejected as likely typos. In a list they reject only
- * that job, so `putJobs` checks for them instead.
+ * Returns the jobs to store, parents first. For a single job, throws on an unknown field, which is probably a typo. For
+ * a list, `putJobs` makes that check instead, so that only the affected job is rejected.
  */
 export async function jobDocuments(file: string | undefined, flags: PutFlags): Promise<readonly Document[]> {
   const fields = fieldsOf(flags);
@@ -46,8 +46,8 @@ export async function jobDocuments(file: string | undefined, flags: PutFlags): P
 export const QUOTE_SCHEDULE = "a schedule with spaces must be quoted, as in --schedule '@every 5m'";
 
 /**
- * Merges flags into a document. Existing `executor_config` options are kept when the flags replace only the command, or
- * set options without the executor's main one.
+ * Merges flags into a document. Its `executor_config` options are kept if the flags change only the command, or set
+ * options other than the one that says what to run (such as `command` or `url`). Otherwise they are replaced.
  */
 function mergeFlags(before: Document, given: Document): Document {
   const { document, fields } = withoutRemoved({ document: before, fields: given });
@@ -103,7 +103,7 @@ export function readDocument(subject: string, value: unknown): Document {
   return Object.fromEntries(Object.entries(document).map(([name, own]) => [name, withoutQuotes(name, own)]));
 }
 
-/** Accepts quoted numbers and booleans. */
+/** Converts a quoted value such as "3" or "true" if the field expects a number or a boolean. */
 function withoutQuotes(name: string, value: unknown): unknown {
   if (typeof value !== 'string') return value;
   if (NUMBERS.has(name) && /^[0-9]{1,15}$/.test(value)) return Number(value);

@@ -84,10 +84,10 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
   return fields;
 }
 
-/** Marks an entry that a flag such as `--tag zone-` removes. It cannot occur in JSON. */
+/** The value that marks a map entry for removal, as in `--tag zone-`. It cannot occur in JSON. */
 export const REMOVED = undefined;
 
-/** Processor values are JSON options, such as `files={"log_dir": "/logs"}`, or empty: `log=`. */
+/** Parses `name=value` pairs. For `--processors`, a value is JSON (`files={"log_dir": "/logs"}`) or empty (`log=`). */
 function valuesOf(flag: string, set: readonly string[]): Readonly<Record<string, Json>> {
   const values = pairs(flag, set);
   if (flag !== '--processors') return values;

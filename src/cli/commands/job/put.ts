@@ -20,7 +20,7 @@ import {
   withVersions,
 } from './stored-jobs.ts';
 
-/** Servers accept a third more; the margin is for the fields they add to each job. */
+/** Size limit for a batch. Servers accept a third more, which leaves room for the fields that they add to each job. */
 const BYTES_PER_CALL = 384 * 1024;
 
 export interface PutOptions {
@@ -29,7 +29,7 @@ export interface PutOptions {
   readonly isPiped: boolean;
 }
 
-/** A rejected job does not stop the rest of a list, though its children are rejected too. */
+/** Stores jobs. If one is rejected, the rest of the list is still stored, except for jobs that depend on it. */
 export async function putJobs(
   session: Session,
   documents: readonly Document[],
@@ -46,7 +46,7 @@ export async function putJobs(
   let stored = 0;
   let refused = 0;
   try {
-    // One log entry per batch, so that an error can say exactly which jobs were stored.
+    // Each batch fits in one Raft log entry and so is atomic. An error can then say exactly which jobs were stored.
     for (const batch of batchesOf(documents, context.paused, JOBS_PER_ENTRY_MAX)) {
       for (const outcome of await putKnown(session, batch, context)) {
         if (outcome instanceof CodedError) {
@@ -111,7 +111,7 @@ interface PutContext {
   readonly isPiped: boolean;
   readonly isLong: boolean;
   readonly paused: ReadonlySet<Document>;
-  /** Set if the list's documents carry versions. */
+  /** The cluster's current jobs. Set only if the piped documents carry a version (`modified_index`) to check. */
   readonly stored?: StoredJobs;
 }
 
@@ -149,7 +149,7 @@ async function jobsBefore(
   batch: readonly Document[],
   { isPiped, isLong }: PutContext,
 ): Promise<readonly (Document | undefined)[]> {
-  // Skip the lookups for long lists, where the warnings would not be read.
+  // The old jobs are needed only to warn about dropped settings. Skip that for JSON output and long lists.
   if (session.isJson || isLong) return [];
   return Promise.all(
     batch.map(async (document) => {
@@ -204,7 +204,7 @@ async function putSingle(session: Session, document: Document, context: PutConte
   const put = async (wanted: Document): Promise<Stored | CodedError> => {
     const call = { operation: 'put', body: JSON.stringify(wanted), ifMatch } as const;
     try {
-      // Do not run the temporary disabled version of a paused job.
+      // `putPaused` first saves a disabled copy of the job. Do not apply --run-on-create to that copy.
       const reply = await session.ask({ ...call, query: wanted === document ? query : {} }, subjectOf(document));
       const isReplaced = reply.header('Carillon-Replaced') === 'true';
       return { job: session.isJson ? {} : parseReply(reply), text: reply.text, isReplaced };
@@ -272,7 +272,7 @@ export function lostSettings({ before, wanted, after }: Replacement): readonly s
   });
 }
 
-/** Changing these is the usual purpose of the command. */
+/** Fields never reported as lost, because changing them is the usual purpose of `job put`. */
 const REPLACED: ReadonlySet<string> = new Set(['command', 'executor', 'executor_config', 'schedule']);
 
 /** Show only the names in this field: the values may be secrets. */

@@ -161,7 +161,7 @@ async function startOnce(session: Session, call: RunCall, flags: RunFlags): Prom
   return started;
 }
 
-/** Reports a deduplicated run. If there is no key, the repeat was this command's own retry after a lost response. */
+/** Reports that an existing run with the same key was reused. Without a key, the request was only our own retry. */
 function noteKey(session: Session, started: ClientReply, flags: RunFlags): void {
   const { key = parseReply(started)['key'] } = flags;
   const run = runIn(started);
@@ -169,7 +169,7 @@ function noteKey(session: Session, started: ClientReply, flags: RunFlags): void 
   if (key) session.note(`run ${run.id} has the key ${key}, and is ${run.state}${news}`);
 }
 
-/** Idempotent: repeating the request returns the same run. */
+/** Starts the run without waiting for it. Repeating the request returns the same run. */
 function startRun({ ask }: Session, call: RunCall, query: ClientCall['query'] = {}): Promise<ClientReply> {
   return ask({ ...call, query: { wait: 'false', ...query } }).catch((cause: unknown) => {
     throw withMayHaveStarted(call.name, cause);
@@ -198,7 +198,8 @@ async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeou
   const waiting = noteWaiting(session, call.name);
   const answer = session.ask({ ...call, query: { timeout: flags.timeout }, timeoutMs: timeoutMs + GRACE_MS });
   if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name));
-  // Fetch the ID only on the signal: an earlier second request could overtake the first, whose job might then be gone.
+  // Fetch the run ID only once a signal arrives, by repeating the request. Sent earlier, the repeat could overtake the
+  // first request and run an ephemeral job, which would be deleted before the first request finds it.
   else stopOnInterrupt(session, async () => runIn(await startRun(session, call)).id);
   const reply = await answer
     .catch((cause: unknown) => {
@@ -254,7 +255,7 @@ export function overridesOf(
   return change === '{}' ? {} : { body: change };
 }
 
-/** After a timeout or an unknown outcome, adds that the run may have started anyway. */
+/** After a timeout or an unknown outcome, adds a hint to the error that the run may have started anyway. */
 function withMayHaveStarted(name: string, cause: unknown): unknown {
   const isUnknown = cause instanceof CodedError && (cause.code === 'outcome-unknown' || cause.code === 'deadline');
   if (!isUnknown) return cause;

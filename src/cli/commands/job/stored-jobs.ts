@@ -29,8 +29,8 @@ export async function storedJobs(session: Session, documents: readonly Document[
 }
 
 /**
- * Adds to each document the version that `apply` must find. Returns undefined if no document has a version from this
- * cluster, as in a handwritten or foreign list.
+ * Sets each document's `modified_index` to the version that the stored job must have for the save to succeed. Returns
+ * undefined if no document has a version from this cluster (the list is handwritten or from another cluster).
  */
 export function withVersions(documents: readonly Document[], stored: StoredJobs): readonly Document[] | undefined {
   const isSeen = (document: Document) => versionOf(document, stored.get(document['name'])) !== undefined;

@@ -36,7 +36,7 @@ export function addWhy(job: Command): void {
   });
 }
 
-/** Users paste step times, which have milliseconds; scheduled times never do. */
+/** Matches a time pasted from this command's output, to strip the milliseconds that scheduled times never have. */
 const STEP_TIME = /^(\d{1,2}:\d\d:\d\d)\.\d+$/;
 
 function ask(session: Session, name: string, time: string | undefined) {

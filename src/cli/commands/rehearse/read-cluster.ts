@@ -74,7 +74,7 @@ function timeIn(value: unknown): number | null {
   return typeof value === 'string' ? Date.parse(value) : null;
 }
 
-/** More runs would barely improve the duration estimates. */
+/** How many past runs are fetched at most. More would barely improve the duration estimates. */
 const HISTORY_MAX = 50_000;
 /** Assumed duration for a job without successful runs. */
 export const DEFAULT_DURATION_MS = 60_000;
@@ -85,7 +85,7 @@ export interface History {
   knows(job: Job): boolean;
 }
 
-/** A simulated run takes as long as the real run for the same time, or else the job's median. */
+/** Fetches past run durations. A simulated run takes as long as the real run did, or else the job's median. */
 export async function readHistory(session: Session, fromMs: number): Promise<History> {
   const query = { since: new Date(fromMs).toISOString(), state: 'succeeded' };
   const { items, next } = await fetchPages(session, { operation: 'run-list', query }, HISTORY_MAX);
@@ -119,7 +119,7 @@ function median(values: readonly number[]): number {
   return values.toSorted((left, right) => left - right)[Math.floor(values.length / 2)] ?? 0;
 }
 
-/** Returns the live nodes, plus those that `without` removes at a given time (even if they are down now). */
+/** Returns the nodes to simulate. `without` maps a node name to the time it goes down; undefined omits the node. */
 export function nodesOf(
   members: readonly Member[],
   without: ReadonlyMap<string, number | undefined>,

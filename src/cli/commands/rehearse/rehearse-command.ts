@@ -126,7 +126,7 @@ function noteUnknown({ note }: Session, history: History, jobs: Scenario['jobs']
 function noteUnscheduledParents({ note }: Session, jobs: Scenario['jobs']): void {
   const awaited = new Set<string>();
   const names: string[] = [];
-  // Children first.
+  // Visit children before parents, so that `awaited` propagates up the dependency chain.
   for (const { job } of jobs.toReversed()) {
     const { isScheduled, parents, isOnBoot } = triggersOf(job);
     const isAwaited = awaited.has(job.name);

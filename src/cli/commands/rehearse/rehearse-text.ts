@@ -34,7 +34,7 @@ export function rehearsedText({ fromMs, untilMs, before, after }: Rehearsals): s
   return `${[head, ...(lines.length === 0 ? [NOTHING_WORSE] : lines), ...rest].join('\n')}\n`;
 }
 
-/** The number of runs may still differ. */
+/** Deliberately does not say "no change": the number of runs may still differ. */
 const NOTHING_WORSE = 'the change makes no run late, overlapping, skipped or missed';
 
 function countText({ kind, count }: Pick<Finding, 'kind' | 'count'>): string {

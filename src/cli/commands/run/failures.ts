@@ -12,7 +12,7 @@ interface FailuresFlags extends ClientFlags {
   readonly limit: string;
 }
 
-/** --json has a longer excerpt. */
+/** Maximum length of the LAST LINE column. `--json` shows a longer excerpt. */
 const LINE_MAX = 100;
 
 export function addRunFailures(run: Command): void {
@@ -68,7 +68,7 @@ function failsText({ is_lasting: isLasting, disabled, taken }: Document, nowMs: 
   return until === undefined ? 'still' : `still; ${by} is on it for ${duration(Date.parse(until) - nowMs)} more`;
 }
 
-/** For example `3 runs failed, 1 missed`. The count is a lower bound if older runs were evicted. */
+/** For example `3 runs failed, 1 missed`. The count is a lower bound if retention has deleted older runs. */
 function countsOf({ failed, missed, counted_from: from }: Document): string {
   const counts = [
     ...(failed === 0

@@ -41,7 +41,7 @@ interface RunEnd {
   readonly reason?: string;
 }
 
-/** Describes how an attempt ended. Empty for a first attempt that succeeded without a reason. */
+/** Describes how an attempt ended. Returns '' if a first attempt succeeded and has no `reason` to report. */
 export function endText(execution: AttemptEnd): string {
   const { node_name: node, attempt, outcome, exit_code: exitCode, signal, reason = '' } = execution;
   if (outcome === 'succeeded') {
@@ -102,12 +102,12 @@ function withResult(output: string, result: unknown): string {
   return `${output}${separator}${resultLine(result)}`;
 }
 
-/** The result must come from `parseExactly`, so that large integers are not rounded. */
+/** Formats a run's result. Parse it with `parseExactly` beforehand, so that large integers are not rounded. */
 export function resultLine(result: unknown): string {
   return `result ${writeJson(result as JsonOut)}\n`;
 }
 
-/** Counts each U+FFFD as the one invalid byte it replaced, so that the size never exceeds the original's. */
+/** Returns the size in bytes. U+FFFD counts as the one invalid byte it replaced, so as not to exceed the true size. */
 function sizeOf(text: string): number {
   return Buffer.byteLength(text.replaceAll('\ufffd', '?'), 'utf8');
 }

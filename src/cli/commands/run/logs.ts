@@ -66,7 +66,7 @@ async function showLogs(
 /** Streams a run's output and returns its exit code. Throws after `timeout`. */
 export async function watchRun(session: Session, id: string, timeout?: string): Promise<number> {
   const printer = new LogPrinter(true);
-  // Streaming can fail while the run continues (say, with too many targets); the final state is printed instead.
+  // Ignore a failed stream (for example, if the run is on too many nodes): the finished run is then printed below.
   const shown = showLogs(session, id, { follow: true }, printer).catch(() => undefined);
   const { run } = await waitUntilFinished(session, id, timeout);
   await shown;
@@ -121,7 +121,7 @@ class LogPrinter {
           note: this.#errorLines.rest(event) + endText(event),
         };
       case 'end':
-        // If a followed run ends without a final state, it was evicted in the meantime.
+        // If the stream of a followed run ends without a final state, retention has deleted the run.
         if (isKnown || (this.#isFollowing && !isFinished(event.run.state)))
           return { output: this.#lineEnd(), note: '' };
         this.hasPrinted = true;

@@ -104,7 +104,7 @@ function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
   });
 }
 
-/** A run that had already finished keeps its state. */
+/** Describes the result of a stop request. A run that had already finished keeps its state. */
 function stateText(reply: ClientReply): string {
   const run = parseReply(reply)['run'] as { readonly id: string; readonly state: string };
   return reply.status === 202 ? `run ${run.id} is being stopped\n` : `run ${run.id}: ${run.state}\n`;

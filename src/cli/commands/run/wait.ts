@@ -11,7 +11,7 @@ import { type ClientFlags, cellText, type Session, sessionAction } from '../comm
 import { printFinishedRun, type RunResponse } from './finished-run.ts';
 import { waitText } from './waiting-notes.ts';
 
-/** How long to wait for a stopped run to exit. Slower runs are still stopped. */
+/** How long to wait for a cancelled run to exit. A run that takes longer is still cancelled. */
 export const STOP_WAIT = '25s';
 
 export function addRunWait(run: Command): void {
@@ -32,7 +32,7 @@ export function addRunWait(run: Command): void {
   });
 }
 
-/** Returns the exit code. The server must already have responded once. */
+/** Waits for all runs of a batch and returns the exit code. Call it only after the server has responded once. */
 export async function waitForBatch(session: Session, id: string, timeout?: string): Promise<number> {
   const advice = `the runs of batch ${id} may still be running; to wait for them: carillon run wait --batch ${id}`;
   const { ask } = acrossRestarts(session, advice);

@@ -20,7 +20,7 @@ export function waitText(
   return command === undefined ? words : `${words}; see: ${command}${where}`;
 }
 
-/** The command to suggest for each kind of wait. Others, such as a pause, have no further details. */
+/** The command to suggest for each thing that can block a run. For the rest, such as a pause, no command shows more. */
 const COMMANDS: Readonly<Partial<Record<Blocker, string>>> = {
   limit: 'carillon limit list',
   rate: 'carillon limit list',
@@ -39,13 +39,13 @@ export function nextTryText({ next_try_at: next }: Document, nowMs: number): str
   return waitMs > 0 ? `next try in ${duration(waitMs)}` : 'next try is due';
 }
 
-/** Delay before the first note. A run can wait ten minutes for a free slot. */
+/** How long a run may wait before the first note explains why. It could wait ten minutes for a free slot. */
 const FIRST_NOTE_MS = 3_000;
 
 /** The poll interval doubles up to this limit. */
 const POLL_MS_MAX = 60_000;
 
-/** Call `end` when the run has finished. */
+/** Prints notes on why the job's manual run has not started or finished. Call `end` when the run has finished. */
 export function noteWaiting(
   session: Pick<Session, 'ask' | 'note' | 'where'>,
   name: string,
@@ -99,8 +99,8 @@ function holderText(run: Readonly<Record<string, unknown>>, id: string, where: s
 const UNREACHABLE_MS = 10_000;
 
 /**
- * While following output, notes once if the run is silent because it has not started or its node is unreachable. Call
- * the returned function on every event.
+ * While output is being followed, prints one note if the run is silent because it has not started or its node is
+ * unreachable. Call the returned function on every event.
  */
 export function noteSilence(
   session: Pick<Session, 'ask' | 'note' | 'where'>,
@@ -119,7 +119,6 @@ export function noteSilence(
       timer = pollAfter(silentMs);
     }
   };
-  // The timer must not keep the process alive.
   const pollAfter = (ms: number) => setTimeout(poll, ms).unref();
   let timer = pollAfter(Math.min(silentMs, FIRST_NOTE_MS));
   return () => void (isNoted || timer.refresh());
