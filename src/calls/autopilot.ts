@@ -30,7 +30,6 @@ export class Autopilot {
     options.metrics.count('carillon_servers_removed_total', {}, 0);
   }
 
-  /** Called on every change of leader. */
   follow(isLeading: boolean): void {
     this.#isLeading = isLeading;
     this.#unreachable.forget();

@@ -1,13 +1,13 @@
 /**
- * Runs on every server. Forwards client writes and membership changes to the leader and returns the responses. It also
- * notifies clients that are waiting for a run to finish.
+ * The calls actor runs on every server. It forwards client writes ("calls") and membership changes to the leader and
+ * returns the responses. It also notifies clients that are waiting for a run to finish.
  *
  *   write ───────► here ──► leader's scheduler ──► raft ──► … ──► local apply ──► response
  *   membership ──► here ──► leader's actor, `membership-requests.ts` ──► response
  *
- * A write that was lost with a leader is resent under the same request ID, so it takes effect once. Rejections go
- * through the log too, because a copy of the request may still reach another leader that would accept it. A membership
- * change is sent only once.
+ * A write that was lost in a failover is resent under the same idempotency key (`scope`: a hash of the operation, job
+ * and request ID), so it takes effect once. Rejections go through the log too, because a copy of the request may still
+ * reach another leader that would accept it. A membership change is sent only once.
  */
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../actors/actor.ts';
 import type { Timer } from '../base/clock.ts';
@@ -60,11 +60,11 @@ interface Pending {
   mayBeProposed: boolean;
   /** Unanswered messages to the local scheduler. While there are any, the request may still take effect. */
   pendingAsks: number;
-  /** The leader's last reason for deferring the call was its job's backlog. */
+  /** The leader last deferred the request because its job must first catch up on overdue scheduled times. */
   isCatchingUp: boolean;
 }
 
-/** Each retry of a pending request counts as a client. */
+/** Maximum clients waiting for a response. A client's retry of a pending request counts as another client. */
 const CLIENTS_MAX = 10_000;
 /** A request that was never proposed fails with `no-leader` after this long. Many clients time out at 5 s. */
 const NO_LEADER_MS = 4_500;
@@ -93,9 +93,8 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   readonly #autopilot: Autopilot;
   #leader: string | null = null;
   #nextId = 1;
-  /** Total across all pending requests. */
   #clients = 0;
-  /** Whether clients are waiting, as last reported to Raft; null before the first report. */
+  /** Whether clients are waiting on this server, as last reported to Raft; null before the first report. */
   #isAttended: boolean | null = null;
   #checkTimer: Timer | null = null;
   /** When that timer fires (monotonic). */
@@ -224,7 +223,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     if (order.type === 'membership-request' && pending.sentTo !== null) return;
     pending.sentTo = this.#leader;
     if (this.#leader === node && order.type === 'forward') return this.#complete(pending, order.call);
-    // The leader may carry it out without this server being notified.
+    // From now on the outcome is uncertain: the leader may carry out the request and its response may be lost.
     pending.mayBeProposed = true;
     if (this.#leader !== node) toServer(this.#leader, order);
     else if (order.type === 'membership-request') {
@@ -283,9 +282,9 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     const pending = this.#pending.get(event.scope);
     if (pending?.order.type !== 'forward') return;
     const { bodyHash, callId } = pending.order.call.request;
-    // A request on another server may use the same ID. If its body differs, this one gets a separate response.
+    // The entry may belong to another request with the same ID. If the bodies differ, keep waiting for our own.
     if (event.bodyHash !== bodyHash) return;
-    // A success applies to both requests, but a rejection only to the other one, so this one must be resent.
+    // If another server submitted the same request, its success counts for ours too. After its rejection, resend ours.
     const isRefusedElsewhere = event.result.type === 'refused' && event.callId !== callId;
     if (event.isStale || isRefusedElsewhere) return this.#send(pending);
     const index = this.#options.state.meta.appliedIndex;

@@ -1,4 +1,4 @@
-/** The messages that the calls actor receives, and its replies. */
+/** Messages and replies of the calls actor, which forwards a server's client requests to the leader. */
 import type { FinishedRun, Result, Submission } from '../scheduler/state/model/intent.ts';
 import type { EventsMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { ForwardedMessage } from './forwards.ts';
@@ -16,7 +16,7 @@ export type CallsMessage =
   | ForwardedMessage
   /** Internal: runs the callback of a timer or reply. */
   | { readonly type: 'run'; readonly run: () => void }
-  /** The server is shutting down: releases all clients that are waiting for runs. */
+  /** Sent when the server shuts down: every client that is waiting for a run gets a response now, as on a timeout. */
   | { readonly type: 'let-go' };
 
 export type SubmitAnswer =

@@ -1,7 +1,7 @@
 /**
- * Carries requests from the receiving server to the leader, and the responses back. Writes go straight to the leader's
- * scheduler. All writes for a server in one turn share a frame, because a frame costs more to sign, send and verify
- * than a request does to handle.
+ * Carries client requests from the server that received them to the leader, and the responses back. Writes go straight
+ * to the leader's scheduler. Writes queued for the same server in one event loop turn share a network message (a
+ * "frame"), because signing, sending and verifying a frame costs more than handling a request.
  */
 import type { ActorRef, AskOutcome } from '../actors/actor.ts';
 import { encodeFrame } from '../cluster/transport/json-frame.ts';
@@ -13,7 +13,6 @@ export type LeaderRequest =
   | { readonly type: 'forward'; readonly call: WriteCall }
   | { readonly type: 'membership-request'; readonly id: number; readonly request: MembershipRequest };
 
-/** Sent back to the server that received the request. */
 export type LeaderResponse =
   | {
       readonly type: 'forward-answer';

@@ -54,7 +54,7 @@ const PEER_GRACE_MS = 300;
 export class MembershipRequests {
   readonly #options: MembershipRequestsOptions;
   #requests = 0;
-  /** When this server was first seen here as the leader of this term. */
+  /** When this class first saw this server as the leader of the term (monotonic). */
   #leadership = { term: -1, sinceMs: 0 };
 
   constructor(options: MembershipRequestsOptions) {
@@ -107,7 +107,7 @@ export class MembershipRequests {
     const untilMs = clock.monotonic() + COMMIT_MS;
     askRaft({ type: 'configure', change }, (answer) => {
       if (answer?.type === 'configured') return this.#confirm(change, untilMs, respond);
-      // The change may be in the log.
+      // Raft did not reply in time, so the change may or may not be in the log.
       if (answer?.type !== 'configure-refused') return respond(UNKNOWN);
       const { code, message } = answer;
       respond(code === 'conflict' || code === 'invalid' ? { type: 'failed', code, message } : NO_LEADER);

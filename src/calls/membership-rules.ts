@@ -29,7 +29,7 @@ export function checkChange(
   );
 }
 
-/** A transfer to a server that cannot take over would leave the cluster without a leader for nothing. */
+/** Rejects a transfer to a server that cannot take over, which would needlessly leave the cluster without a leader. */
 export function checkTransfer(status: RaftStatus, to: string, nameOf: (node: string) => string): Verdict {
   const { configuration, peers } = status;
   if (!configuration.voters.includes(to)) return unsafe(`${nameOf(to)} does not vote, so it cannot lead`);
@@ -90,7 +90,7 @@ export function chooseDeadServer(
   if (rest.length < VOTERS_LEFT_MIN) {
     return { type: 'keep', ...longest, why: `only ${rest.length} voters would remain: replace it` };
   }
-  // Do not remove a voter while another is unhealthy, or the cluster could shrink step by step to an arbitrary rest.
+  // Do not remove a voter while another is unhealthy, or the cluster could shrink one voter at a time.
   if (!rest.every((voter) => isHealthy(status, own, voter))) {
     return { type: 'keep', ...longest, why: 'not all other servers are healthy' };
   }

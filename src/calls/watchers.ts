@@ -1,4 +1,4 @@
-/** Tracks the clients that are waiting for runs to finish. Their number is bounded, and expired waits are dropped. */
+/** A watcher is a client that waits for a run to finish. Watchers are limited in number, and each has a timeout. */
 import { parseRunId, partsOfRun } from '../jobs/ids.ts';
 import { isFinished } from '../jobs/run.ts';
 import type { State } from '../scheduler/state/core/state.ts';
@@ -35,7 +35,7 @@ export class Watchers {
   add(run: string, isNew: boolean, watcher: Watcher): void {
     const row = this.#rowOf(run);
     if (row !== undefined && isFinished(row.state)) return watcher.notify(this.#read(run));
-    // The state may be ahead of the events, so a new run that is already deleted still has an end event to come.
+    // Events can lag behind the state. If a new run is already deleted, its `run-ended` event is still to come.
     if (row === undefined && !isNew) return watcher.notify(null);
     if (this.#size >= WATCHERS_MAX) return watcher.notify();
     const watchers = this.#byRun.get(run);

@@ -1,4 +1,4 @@
-/** Splits orders and results into batches of bounded size, and buffers results until they are proposed. */
+/** Splits attempts to start, and their results (`Finish`), into bounded batches. Buffers results for the log. */
 import type { ExecuteItem } from '../executors/protocol.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { FINISHES_MAX } from '../scheduler/state/model/command.ts';
@@ -53,7 +53,6 @@ function batches<Item>(
   return parts;
 }
 
-/** Returns the JSON-encoded size, in which a control character takes six bytes. */
 function jsonBytes(text: string): number {
   return text === '' ? 0 : Buffer.byteLength(JSON.stringify(text));
 }
@@ -61,7 +60,7 @@ function jsonBytes(text: string): number {
 /** Maximum number of finishes waiting to be proposed. Further ones are dropped, and their nodes resend them. */
 const WAITING_MAX = 20_000;
 
-/** Deduplicates finishes on their way into the log, and remembers which node to acknowledge each one to. */
+/** Deduplicates the results of attempts on their way into the log, and remembers which node reported each. */
 export class PendingFinishes {
   readonly #waiting = new Map<string, Finish>();
   /** The node that reported each waiting or proposed finish, or null if the leader created the finish. */

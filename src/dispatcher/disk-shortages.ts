@@ -1,7 +1,7 @@
 /**
- * Derives the cluster's disk space status from the voters' heartbeats: the best status that a quorum meets. So one full
- * server blocks nothing, but if a quorum is nearly full, the cluster refuses work before the log and the state run out
- * of space.
+ * Derives the cluster's disk space status from the voters' heartbeats: enough, low, or nearly full (`isScarce`). The
+ * best status that a quorum meets applies. So one full server blocks nothing, but if a quorum is nearly full, the
+ * cluster refuses work before the log and the state run out of space.
  */
 
 import type { Clock } from '../base/clock.ts';

@@ -1,13 +1,14 @@
 /**
- * The dispatcher sends committed assignments to the nodes and proposes their results:
+ * The dispatcher sends each committed assignment to its node as an `execute` message (an "order"), and proposes the
+ * result that the node reports (a "finish") to the Raft log:
  *
  *   assigned ──► execute ──► node          hello, heartbeat ──► sessions, liveness
  *   finished ◄── finish  ◄── node          (silent for lease + margin ──► close-session ──► lost)
  *        └────► acknowledge ──► node
  *
- * It runs inside the leader's scheduler actor (`scheduler-actor.ts`), reads the leader's cache and proposes through the
- * leader. The scheduler decides what starts and when; the executors run it. Messages can be lost, so a periodic review
- * resends them.
+ * It runs inside the leader's scheduler actor (`scheduler-actor.ts`), which decides what starts and when. Messages can
+ * be lost, so a periodic review resends them. A faster timer, the "beat", confirms leadership with a quorum and
+ * broadcasts the beacon, which tells the nodes who the leader is.
  */
 import type { AskOutcome } from '../actors/actor.ts';
 import type { Clock } from '../base/clock.ts';
@@ -36,7 +37,7 @@ export interface DispatcherOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly leader: Leader;
-  /** Best-effort delivery. For `onUnheard`, see `Transport`. */
+  /** Best-effort delivery. `onUnheard` is called if the transport reports that the message had no subscriber. */
   readonly toNode: (node: string, message: ToNode, onUnheard?: () => void) => void;
   readonly toAllNodes: (message: ToNode) => void;
   /** Returns the server ids, or null while a membership change is uncommitted. */
@@ -55,9 +56,9 @@ const INITIAL_BEACONS = 4;
 const REVIEW_MS = 20;
 /** Base interval of the exponential backoff for resending orders. */
 const REPEAT_MS = 5_000;
-/** Backpressure: with this many child triggers pending, results wait here and then on their nodes. */
+/** Backpressure: results are held back while this many ended runs still have child jobs to start. */
 const TRIGGERS_LEFT_MAX = 100;
-/** How long results may be deferred in favour of a burst of due jobs, and how often that is rechecked. */
+/** How long results may be deferred in favour of a burst of due jobs. */
 const DEFER_RESULTS_MS_MAX = 1_000;
 const DEFER_RECHECK_MS = 10;
 
@@ -77,7 +78,6 @@ export class Dispatcher implements Dispatching<FromNode> {
   #isRecheckScheduled = false;
   /** False until the leader's cache is loaded, and while a review is scheduled. */
   #mayReview = false;
-  /** Beats since this server became the leader. */
   #beats = 0;
 
   constructor(options: DispatcherOptions) {
@@ -200,7 +200,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     if (changed.length > 0) this.#leader.fillSlots();
   }
 
-  /** Updates a node's liveness in the leader's cache. Returns true if it changed. */
+  /** Returns true if the node's liveness in the leader's cache changed. */
   #updateLiveness(node: string): boolean {
     const row = this.#sessions.row(node);
     if (row === undefined) return false;
@@ -270,7 +270,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#options.time.report();
     this.#recordShortage();
     this.#refreshAllNodes();
-    // A confirmation is valid for the margin. The next must arrive before then, or heartbeats go unanswered.
+    // A quorum's confirmation is valid for `marginMs`. The next must arrive by then, or heartbeats go unanswered.
     this.#leader.after(Math.min(BEAT_MS, this.#options.marginMs / 2), () => this.#beat(), BEAT_LOOSE_MS);
   }
 
@@ -329,7 +329,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#flushSoon();
   }
 
-  /** Resends orders for active executions, and finishes those that were abandoned with a session. */
+  /** Resends the orders of active executions, and ends the executions whose node's session has closed. */
   #repeatOpen(isFirst: boolean): void {
     const { state, toNode } = this.#options;
     const { cache, nowMs } = this.#leader;

@@ -10,9 +10,9 @@ import { SuspendDetector } from '../base/suspend-detector.ts';
 export interface FailureDetectorLimits {
   /** A node heard from within this time receives work. */
   readonly liveMs: number;
-  /** How long a new leader expects to hear from a node at any moment. */
+  /** For this long after an election, a node that has not been heard from yet is assumed to be alive. */
   readonly awaitedMs: number;
-  /** A node that is silent for longer has its session closed. Equals the lease plus the margin. */
+  /** A node that is silent for longer has its session closed. Equals the node's lease plus a safety margin. */
   readonly downMs: number;
 }
 
@@ -22,7 +22,7 @@ const STALL_MS = 1_000;
 export class FailureDetector {
   readonly #limits: FailureDetectorLimits;
   readonly #heardMs = new Map<string, number>();
-  /** Nodes that have been silent since a message to them reached no subscriber. */
+  /** Nodes that have not been heard from since the transport found no subscriber for a message to them. */
   readonly #unreachable = new Set<string>();
   #sinceMs = 0;
   #awakeMs = 0;
@@ -99,7 +99,6 @@ export class LeaderLease {
     this.#marginMs = marginMs;
   }
 
-  /** Resets the confirmation when this server becomes the leader. */
   begin(): void {
     this.#confirmedMs = Number.NEGATIVE_INFINITY;
     this.#suspend.awakeSinceMs(this.#clock);

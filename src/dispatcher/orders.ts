@@ -1,4 +1,4 @@
-/** Builds and buffers the leader's execute, cancel and acknowledge messages, and tracks undelivered orders. */
+/** Builds and buffers the leader's messages to nodes. An "order" is an `execute` item: it starts one attempt. */
 import type { ParentRun } from '../executors/executor.ts';
 import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
@@ -88,7 +88,7 @@ export class Outgoing {
   }
 }
 
-/** Minimum time for an order to reach its node and start, even if it was assigned just before its deadline. */
+/** Minimum time for an order to reach its node and start, even if its start deadline is about to pass. */
 const START_WINDOW_MS_MIN = 1_000;
 
 /** Builds an execution's order. Returns undefined if it has finished, or its run is cancelled or its job deleted. */
@@ -120,7 +120,6 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(row.tries < retries && isRetriedAfterStop({ retries, onLost, retry }, row.tries + 1)
       ? { isRetried: true }
       : {}),
-    // Omit default values to keep orders small.
     ...(job.job.keepOutputBytes === JOB_DEFAULTS.keepOutputBytes ? {} : { keepOutputBytes: job.job.keepOutputBytes }),
     ...(job.job.streams === 'split' ? { isSplit: true } : {}),
     ...(job.job.background === 'end' ? { endsBackground: true } : {}),
@@ -207,10 +206,9 @@ type DeliveryState = 'new' | 'sent' | 'undelivered';
  * Tracks the executions that certainly never started because their order reached no subscriber, which the transport
  * reports when a node's process has just died. They are reassigned at once instead of being lost with the node.
  *
- * That is certain only for an order sent exactly once, by this leader. So this leader must have made the assignment
- * itself, and Raft accepts the resulting finish only in the same term; otherwise another leader might have resent the
- * order. An order marked as undelivered is never sent again: its finish is already proposed, or the next review
- * proposes it.
+ * That is certain only for an order sent exactly once. So this leader must have made the assignment itself, and Raft
+ * accepts the resulting `finish` command only in the same term; otherwise another leader might have resent the order.
+ * An undelivered order is never sent again: its `finish` is already proposed, or the next periodic review proposes it.
  */
 export class Orders {
   readonly #orders = new Map<string, DeliveryState>();

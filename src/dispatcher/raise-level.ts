@@ -13,7 +13,7 @@ export interface RaiseOptions {
   readonly log: Pick<Log, 'info'>;
 }
 
-/** Proposes a higher feature level once every server runs a build that supports it. */
+/** Proposes a higher feature level (the formats and behaviour in use) once every server's build supports it. */
 export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sessions, leader: Leader): void {
   const rows = servers()?.map((server) => sessions.row(server)) ?? [];
   const common = commonLevel(rows, (row) => sessions.isPresent(row));

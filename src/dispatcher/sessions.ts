@@ -1,7 +1,8 @@
 /**
- * Manages node sessions and liveness on the leader. A node's `hello` opens its session, which closes when the node
- * leaves or stays silent for too long. A draining node keeps its session but receives no new work. Agents and removed
- * servers that have long been gone are forgotten. Every change is proposed, and takes effect when its entry is applied.
+ * Manages node sessions on the leader. A session is the period in which a node can be given work: it opens with the
+ * node's `hello`, and closes when the node leaves or stays silent for too long. A draining node keeps its session but
+ * receives no new work. Agents and removed servers that have long been gone are forgotten. Every change goes through
+ * the Raft log. `boot` is a node's incarnation number, which grows each time its process starts.
  *
  *   hello ──► open-session ──► welcome     leave ──► close-session ──► left     long gone ──► forget-nodes
  *   heartbeat ──► welcome, if the lease needs renewing     silent ──► close-session
@@ -27,7 +28,6 @@ export interface SessionsOptions {
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly log: Log;
-  /** A node that is silent for longer is declared down. */
   readonly downMs: number;
   /** Whether it is safe to grant a lease now: no other leader could declare the node down before it expires. */
   readonly mayGrant: () => boolean;
@@ -60,7 +60,7 @@ interface Closing {
 
 /** A node that is silent for this long (2.5 heartbeats) receives no new work. */
 const LIVE_MS = 2_500;
-/** Three beacons, each of which prompts nodes to contact a new leader. */
+/** Time for a new leader to announce itself three times; each announcement prompts nodes to contact it. */
 const AWAITED_MS = 1_500;
 const OPENING_MS = 1_000;
 const LOSSES_PER_MINUTE = 20;
@@ -71,7 +71,7 @@ const LEFT_KEPT_MS = 10 * 60_000;
 const FAILED_KEPT_MS = 24 * 3_600_000;
 /** A drained node is kept longer, so that it is still drained when its machine returns from repair. */
 const DRAINED_KEPT_MS = 7 * 24 * 3_600_000;
-/** The next review forgets the rest. */
+/** Any further nodes are forgotten by the next periodic review. */
 const FORGOTTEN_PER_COMMAND = 100;
 /** In a larger cluster, the remaining nodes' executors are recorded at their next heartbeat. */
 const EXECUTOR_UPDATES_MAX = 100;
@@ -84,7 +84,7 @@ export class Sessions {
   readonly #closing = new Map<string, Closing>();
   /** The incarnation of each node that is draining. */
   readonly #draining = new Map<string, number>();
-  /** The executors that each node has reported. Below feature level 7, rows cannot store them. */
+  /** The executors that each node has reported, kept here because node rows store them only since feature level 7. */
   readonly #executors = new Map<string, readonly string[]>();
   /** Nodes with too little disk space to store the results of new work. */
   readonly #full = new Set<string>();
@@ -116,7 +116,7 @@ export class Sessions {
   hello(message: NodeMessage<'hello'>): void {
     const { node, boot, sentAtMs } = message;
     const row = this.row(node);
-    // Ignore a delayed hello, or one from a copied directory: it does not show that the current incarnation is alive.
+    // Ignore a delayed hello, or one from a copied data directory: it does not show that the current process is alive.
     if (row !== undefined && (row.boot > boot || hasLeftForGood(row, boot))) return;
     const isOpen = row?.isOpen === true && row.boot === boot;
     if (isOpen && this.#isClosing(row)) return;
@@ -150,7 +150,6 @@ export class Sessions {
     this.#close(row, true);
   }
 
-  /** Records any message from a node as a sign of life. */
   heard(node: string): void {
     this.#detector.heard(node, this.#monotonicMs);
   }
@@ -180,12 +179,11 @@ export class Sessions {
     this.#draining.delete(node);
   }
 
-  /** Assigns no more work to a node that had no subscriber, until it is heard from again. */
+  /** Call when a message to the node had no subscriber. The node gets no more work until it is heard from again. */
   unreachable(node: string): void {
     this.#detector.unreachable(node);
   }
 
-  /** Whether the node can take work. */
   isLive(row: NodeRow): boolean {
     return this.isPresent(row) && !this.#full.has(row.node);
   }
@@ -237,7 +235,7 @@ export class Sessions {
       if (isOpen || this.#options.isServer(node) || busy.has(node)) continue;
       // Rows from older builds have no `closedMs`; treat them as long gone.
       const goneMs = nowMs - (closedMs ?? 0);
-      // If another node uses its name, it was replaced or restarted with an empty disk, and will never return.
+      // If another node uses its name, this one was replaced or restarted with an empty disk, and will never return.
       const isReplaced = present.has(name);
       const keptMs = isDrained ? DRAINED_KEPT_MS : hasLeft ? LEFT_KEPT_MS : FAILED_KEPT_MS;
       if (isReplaced || goneMs > keptMs) gone.push({ node, session });
@@ -263,8 +261,8 @@ export class Sessions {
     declared: Omit<Extract<Command, { type: 'open-session' }>, 'type' | 'nowMs'>,
     { sentAtMs, isDraining, executors = declared.executors }: NodeMessage<'hello' | 'heartbeat'>,
   ): void {
-    // A draining node starts nothing, and its results need no session. A worker still needs one, to record its hosting
-    // server.
+    // A draining node starts nothing, and needs no session to report results. A worker (an application connected
+    // through the server `via`) still needs one, because the session records that server.
     if (isDraining && declared.via === undefined) return;
     const { node, boot, name, isServer, tags, slots, version, knownLevel = 1, address } = declared;
     const { machine, outlivedMs, via } = declared;
@@ -286,7 +284,7 @@ export class Sessions {
     this.#options.propose({ type: 'open-session', nowMs: this.#nowMs, ...self, ...viaField, ...outlived });
   }
 
-  /** Records the known executors once feature level 7 is in the log, so that jobs need not wait for heartbeats. */
+  /** Records the reported executors as soon as rows can store them (feature level 7), without awaiting heartbeats. */
   levelRaised(rows: readonly NodeRow[]): void {
     const left = rows.filter(({ isOpen, node, executors }) => isOpen && !executors && this.#executors.has(node));
     for (const { node, session } of left.slice(0, EXECUTOR_UPDATES_MAX)) {

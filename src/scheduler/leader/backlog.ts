@@ -1,8 +1,8 @@
 /**
- * The backlog: due jobs for which no matching node has a free slot. A wait row costs as much as a run, so only a few
- * jobs per second get one, to make the waiting visible. The rest are kept outside the log, and most get a slot moments
- * later. There is one FIFO queue per node selector, so a pass costs time proportional to the free slots and not to the
- * backlog.
+ * The backlog: due jobs for which no matching node has a free slot, held in the leader's memory. Recording a waiting
+ * run in the log (as a wait row) costs as much as starting one, so only a few jobs per second are recorded, to make the
+ * waiting visible. Most of the others get a slot moments later. There is one FIFO queue per node selector (a job's
+ * tags, targets and executor), so a scheduling pass takes time proportional to the free slots and not to the backlog.
  */
 import type { Job } from '../../jobs/job.ts';
 
@@ -18,7 +18,7 @@ export class Backlog {
   /** By node selector: job uids with the time at which they were added. */
   readonly #queues = new Map<string, Map<string, number>>();
   readonly #selectors = new Map<string, string>();
-  /** Selectors already found full by recent passes that ended before reaching the others. */
+  /** Selectors whose nodes were found full by a pass that stopped early. The next pass skips their queues. */
   readonly #skipped = new Set<string>();
   #admitted = 0;
   #admitFromMs = 0;

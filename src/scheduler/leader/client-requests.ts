@@ -23,7 +23,7 @@ export interface ClientRequestsOptions {
   readonly reservations: Reservations;
   readonly clock: Clock;
   readonly random: Random;
-  /** Returns null until the cluster time and settings are known. */
+  /** Returns the current cluster time, or null until that time and the cluster settings are known. */
   readonly moment: () => Pick<CompletionContext, 'nowMs' | 'isSettled'> | null;
   /** `isQuiet`: no client is waiting for the commit itself. */
   readonly propose: (
@@ -31,7 +31,7 @@ export interface ClientRequestsOptions {
     isQuiet: boolean,
     settled: (outcome: AskOutcome<RaftAnswer>) => void,
   ) => void;
-  /** Called when completing a request throws. */
+  /** Called when building a request's command throws. */
   readonly onError: (error: unknown, intent: Intent) => void;
 }
 
@@ -88,7 +88,6 @@ export class ClientRequests {
     this.#turns.end(scope);
   }
 
-  /** Resets on a leadership change. */
   restart(): void {
     // Only queued requests get a reply; those already proposed may still commit.
     for (const { reply } of this.#turns.clear()) reply({ type: 'later' });
@@ -125,11 +124,10 @@ const WAITING_MAX = 1_000;
  */
 class JobSerializer {
   readonly #complete: (call: WaitingCall) => void;
-  /** Scope of the in-flight request, by job name. */
+  /** By job name: the idempotency key (`scope`) of the request that is changing the job now. */
   readonly #turns = new Map<string, string>();
   /** Queued requests by job name and call id, in arrival order. */
   readonly #waiting = new Map<string, Map<string, WaitingCall>>();
-  /** Job name by request scope. */
   readonly #jobs = new Map<string, string>();
 
   /** `complete` is called for each queued request when its turn comes. */
@@ -168,7 +166,7 @@ class JobSerializer {
     this.#turns.delete(job);
     const waiting = this.#waiting.get(job) ?? new Map<string, WaitingCall>();
     for (const [callId, next] of waiting) {
-      // Requests answered without an entry do not take the turn; stop at the first that does.
+      // A request that is answered without a log entry does not block the job; stop at the first that does.
       if (this.#turns.has(job)) return;
       waiting.delete(callId);
       this.#complete(next);

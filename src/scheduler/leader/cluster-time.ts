@@ -1,7 +1,8 @@
 /**
- * Cluster time. Logged time never goes back, so one forward jump of the leader's clock would miss everything due in
- * between and then stall the cluster until real time caught up. The leader therefore uses its own clock only while it
- * agrees with the majority's, and otherwise uses theirs. Without a quorum of clock samples, time stands still.
+ * Cluster time: the timestamp that the leader puts on each log entry. It never goes back, so one forward jump of the
+ * leader's clock would miss everything due in between and then stall the cluster until real time caught up. The leader
+ * therefore uses its own clock only while it agrees with the majority's, and otherwise uses theirs. Without a quorum of
+ * clock samples, time stands still.
  *
  * Heartbeats carry each server's wall clock. It is stored as an offset from the leader's monotonic clock, so that a
  * jump of any wall clock shows immediately.
@@ -12,7 +13,6 @@ import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 
 export interface ClusterTimeOptions {
-  /** This server. */
   readonly node: string;
   /** The initial voters. */
   readonly voters: readonly string[];
@@ -82,7 +82,7 @@ export class ClusterTime {
     return this.#hasQuorum(this.#offsetsMs());
   }
 
-  /** Returns the wall time in ms, or minus infinity while it is unknown, so that logged time takes precedence. */
+  /** Returns the wall time in ms, or minus infinity while it is unknown, so that `stampMs` uses the last timestamp. */
   now(): number {
     const ownMs = this.#options.clock.now();
     if (this.#others.size === 0) return ownMs;
@@ -92,7 +92,7 @@ export class ClusterTime {
     return Math.abs(ownMs - agreedMs) <= SKEW_MS_MAX ? ownMs : agreedMs;
   }
 
-  /** Returns a command's timestamp. It never precedes logged time, so a leader that is behind waits. */
+  /** Returns a command's timestamp: never before `loggedMs`, the timestamp of the last applied entry. */
   stampMs(loggedMs: number): number {
     return Math.max(this.now(), loggedMs);
   }
@@ -121,7 +121,7 @@ export class ClusterTime {
     this.#log.warn('cluster time is paused: the leader lacks clock readings from a quorum, so no job becomes due');
   }
 
-  /** Returns the lower median, erring on the early side because logged time cannot go back. */
+  /** Returns the lower median. Too early is safer than too late, because timestamps in the log cannot go back. */
   #medianMs(ownMs: number, othersMs: readonly number[]): number {
     const monotonicMs = this.#options.clock.monotonic();
     const offsetsMs = [...othersMs, ownMs - monotonicMs].sort((left, right) => left - right);

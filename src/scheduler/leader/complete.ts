@@ -1,6 +1,7 @@
 /**
- * Turns intents into commands by adding what only the leader can decide: the time, the next scheduled times, the
- * closing links and the targets. Refusals become commands too, so that no copy of the request can succeed later.
+ * "Completes" a client's request (an intent) into a log command by adding what only the leader can decide: the time,
+ * the outcomes of a changed job's overdue scheduled times (`closing`), its next scheduled time (`opening`) and the
+ * nodes to run on. Refusals become commands too, so that no copy of the request can succeed later.
  */
 
 import { noSuch, unreachable } from '../../base/errors.ts';
@@ -55,7 +56,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
   const { request, intent } = call;
   const repeated = storedResponse(state, request, nowMs - RESPONSE_RETENTION_MS);
   if (repeated !== undefined) return { type: 'result', result: repeated };
-  // Any command would be refused during a restore; this one needs no further data.
+  // During a restore `apply` refuses every command, so propose the one that is cheapest to build.
   if (isRestoring(state) && intent.type !== 'restore')
     return command({ type: 'refuse', nowMs, request, name: '', uid: null, message: RESTORING_MESSAGE });
   switch (intent.type) {
@@ -132,13 +133,13 @@ function completeListItem(
   const { state, schedules, nowMs } = completing;
   const job = fullJob(short);
   const { row, opening: next } = openingOf(completing, job);
-  // Without a closing the job cannot change: if too much is overdue to close its chain, `apply` answers `later`.
+  // If too many times are overdue to record in one entry, `closing` is null and `apply` answers `later`.
   const closing =
     row === undefined || isUnchanged(state, row, job, next)
       ? null
       : (closeChain(schedules, state, row, nowMs, job.disabled) ?? null);
   const opening = withRecentTime(schedules, state, job, { opening: next, closing, nowMs });
-  // First runs of a list get no targets here; they wait for free slots.
+  // In a bulk request, first runs are not assigned to nodes here; they wait for free slots.
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
   return { job: short, closing, opening, firstRun: runOnCreate ? [] : null, ...expected };
 }
@@ -191,7 +192,7 @@ function completeRun(
     return command({ type: 'run-job', nowMs, request, ...run });
   }
   const placed = roster.place(job, state.meta.settings.defaultTargets, random);
-  // Workers connect and disconnect with their applications, so the run waits for one.
+  // Workers connect and disconnect with their applications, so the run waits for one instead of being refused.
   const isAwaited = job.executor === 'worker' && change?.node === undefined;
   if (placed.type === 'no-target' && !isAwaited) {
     if (!isSettled) return { type: 'later' };
@@ -203,7 +204,7 @@ function completeRun(
     return command({ type: 'refuse', nowMs, request, name, uid: row.uid, message });
   }
   const isBackfill = scheduledAtMs !== undefined;
-  // A backfill waits behind all other runs. A run also waits if older runs are waiting for the same units.
+  // A backfill waits behind all other runs. A run also waits if older runs are waiting for the same shared limit.
   const isBlackout = completing.schedules.isBlackout(row, nowMs);
   const mayStart =
     placed.type === 'placed' &&
@@ -233,7 +234,7 @@ function completeDrain(
   if (found !== undefined) return command({ type: 'drain-node', nowMs, request, node: found.node, isDrained });
   if (!isSettled) return { type: 'later' };
   const message = noSuchNode(name, roster);
-  // No job has the empty name, so the refusal is never stale.
+  // `apply` checks that the named job is unchanged. No job has the empty name, so this refusal always passes.
   return command({ type: 'refuse', nowMs, request, name: '', uid: null, message });
 }
 

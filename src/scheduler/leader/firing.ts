@@ -1,6 +1,6 @@
 /**
- * Fires due jobs: takes them from the due index, plans their next links, chooses targets and packs the links into
- * commands. A job has at most one fire in flight, and is rescheduled by its `due-moved` event.
+ * Fires due jobs: decides the outcome of their due scheduled times, chooses nodes, and packs the decisions ("links",
+ * see `FireItem`) into commands. A job is in at most one unapplied command; its `due-moved` event reschedules it.
  */
 import type { Random } from '../../base/random.ts';
 import { forbidsOverlap } from '../../jobs/job.ts';
@@ -36,7 +36,7 @@ export interface Fired {
 
 /** A paused job's first skip is recorded immediately, and further skips at this interval. */
 const PAUSED_EVERY_MS = 60_000;
-/** Recheck delay for a job that is due by its row but not by this server's schedule rules. */
+/** Recheck delay for a job whose stored next time has come, but is not due by this server's time zone data. */
 const NOTHING_DUE_MS = 1_000;
 
 interface FirePass {
@@ -55,7 +55,6 @@ export class Firing {
     this.#options = options;
   }
 
-  /** Resets on a leadership change. */
   restart(): void {
     this.#backlog.clear();
   }
@@ -118,7 +117,7 @@ export class Firing {
       this.#backlog.remove(uid);
       return [];
     }
-    // A backlogged job is decided now, because only the backlog knows how long it has waited.
+    // Do not postpone a job from the backlog: it would lose the record of how long it has waited.
     const decidedMs = sinceMs === null ? this.#decidedMs(row, nowMs) : nowMs;
     if (decidedMs > nowMs) {
       this.#backlog.remove(uid);
@@ -199,7 +198,7 @@ export class Firing {
       if (placed !== null) next = null;
       // The first run may wait for a slot; the others become due again after this command is applied.
       if (placed?.type === 'no-slot' && !forbidsOverlap(job) && links.some(({ plan }) => plan === 'run')) break;
-      // The run waits if older runs are waiting for the same units.
+      // The run waits if older runs are waiting for the same shared limit.
       const mayStart =
         placed?.type === 'placed' &&
         !isBlackout &&

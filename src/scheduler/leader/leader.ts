@@ -1,4 +1,4 @@
-/** Interfaces between the scheduler actor and its components. */
+/** Interfaces between the scheduler actor, which runs on the leader, and the components that it hosts. */
 
 import type { AskOutcome } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -34,30 +34,29 @@ export interface Leader {
   /** `settled` receives Raft's response, unless leadership changes first. */
   propose(command: Command, settled?: (outcome: AskOutcome<RaftAnswer>) => void): void;
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void;
-  /** Like every callback here, `run` executes in the actor's turn and is dropped if leadership has changed. */
+  /** `run` executes inside the actor, and is dropped if leadership has changed. It may be up to `looseMs` late. */
   after(delayMs: number, run: () => void, looseMs?: number): void;
   /** Wraps `run` so that it can be called from outside the actor. */
   bindToActor(run: () => void): () => void;
   /** Gives freed slots to waiting runs first, then to due jobs. */
   fillSlots(): void;
-  /** Whether the job is in a blackout, when no run of any cause may start. */
+  /** Whether the job is in a blackout period, during which none of its runs may start. */
   isBlackout(uid: string): boolean;
   /** Schedules a scheduling pass. Calls are coalesced, since a pass may have to examine every node. */
   pollSoon(): void;
 }
 
-/** The dispatcher, which sends orders to nodes and collects results. It is implemented in a higher layer. */
+/** The dispatcher, which sends assigned work to nodes and collects results. It is implemented in a higher layer. */
 export interface Dispatching<NodeMessage> {
   /** Called before each message is handled. */
   awake(): void;
-  /** Resets on a leadership change. */
   restart(isLeading: boolean): void;
   /** Called after the leader's cache has been updated with the event. */
   onEvent(event: StateEvent): void;
   take(nodeMessage: NodeMessage): void;
-  /** Called after each sweep. `isFirst`: the cache has just been loaded. */
+  /** Called after each periodic scan of the state. `isFirst`: the leader's cache has just been loaded. */
   review(isFirst: boolean): void;
-  /** This server is stopping and no node takes work or can lead, so due jobs are left to the next leader. */
+  /** True if this server is stopping and no node takes work, so due jobs are left to the next leader. */
   readonly isLeftToNext: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The notification dispatcher: hands due notifications to this server's messenger and proposes the results. A new
- * leader finds unsettled notifications in the rows.
+ * The notification dispatcher: hands due notifications to this server's messenger (the actor that delivers them) and
+ * proposes the delivery results. It finds them through events and periodic scans ("sweeps") of the stored rows.
  *
  *   message/… ──event, sweep──► messenger ──► settle-messages ──► row is removed or rescheduled
  */
@@ -40,7 +40,7 @@ const SUBSCRIPTIONS_TIMEOUT_MS = 5_000;
 const SETTLE_MS = 20;
 const REFUSED_MS = 1_000;
 const SUBSCRIPTIONS_MAX = 100;
-/** A new leader first collects the results of runs that ended without a leader; they may have met deadlines. */
+/** A new leader delays deadline checks this long: runs that ended during the failover may have met them. */
 const RESULTS_GRACE_MS = 10_000;
 
 export class NotificationDispatcher {
@@ -50,7 +50,7 @@ export class NotificationDispatcher {
   readonly #results = new Map<string, readonly Undelivered[] | null>();
   /** Keys with a proposed result. Their rows remain until it is applied. */
   readonly #settled = new Set<string>();
-  /** Runs whose `started` notification is in flight, with the keys held back so that no end overtakes it. */
+  /** By run: the notifications held back while its `started` notification is in flight, so that none overtakes it. */
   readonly #starting = new Map<string, Set<string>>();
   #isReading = false;
   #isSettling = false;
@@ -67,7 +67,6 @@ export class NotificationDispatcher {
     this.#options = options;
   }
 
-  /** Resets on a leadership change. */
   restart(): void {
     this.#inFlight.clear();
     this.#results.clear();
@@ -88,11 +87,10 @@ export class NotificationDispatcher {
   onEvent(event: StateEvent): void {
     if (event.type === 'restore-complete') this.#isSuspended = true;
     else if (event.type === 'message-due' && !this.#isSuspended) this.#send(event.key);
-    // A new cluster reaches the level that supports subscriptions as soon as its servers have sessions.
+    // The new feature level may support subscriptions. A new cluster reaches it just after its servers connect.
     else if (event.type === 'level-raised') this.#syncSubscriptions();
   }
 
-  /** Called after each sweep. */
   poll(): void {
     const { state, leader } = this.#options;
     this.#syncSubscriptions();

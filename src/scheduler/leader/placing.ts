@@ -1,7 +1,7 @@
 /**
- * Assigns waiting runs and targets to free slots, taking turns by priority (`wait-queue.ts`). If a job finds no slot, its
- * other waits are skipped. A pass that ends early resumes behind the waits that it examined, so every wait is reached
- * however long the queue is.
+ * Placement: assigns waiting work to free slots on nodes, taking turns by priority (`wait-queue.ts`). A "wait" is a
+ * queue entry for a whole run, or for one target (one node's share of a run) that must be tried again. If a job finds
+ * no slot, its other waits are skipped. After a pass that ends early the next one continues, so every wait is reached.
  */
 import type { Random } from '../../base/random.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
@@ -53,13 +53,9 @@ export interface PlacementResult {
   readonly leftForDue: number;
 }
 
-/**
- * A set of waits that can all be placed or all not: they share a placement key or a run, and are whole runs, targets
- * pinned to one node, a single target, or unpinned targets.
- */
+/** Identifies waits that need the same nodes. Once one of them cannot be placed, the pass skips the others. */
 type Group = string;
 
-/** State shared by the queues during one pass. */
 interface PlacementPass {
   readonly nowMs: number;
   readonly queues: number;
@@ -88,7 +84,7 @@ const NEXT_WAITS_MS = 250;
 /** After this many unplaceable waits in a row, the scan continues only occasionally, not for every freed slot. */
 const FAILED_STREAK_MAX = 50;
 const WAITS_PAUSE_MS = 50;
-/** Limits fruitless scanning of a long queue to a few percent of the thread. */
+/** Limits the time spent on waits that cannot be placed to a few percent of the thread. */
 const FRUITLESS_WAITS_PER_MS = 100;
 /** A node silent for this long has lost its session. If it still has one and takes no work, it is draining. */
 const SILENT_MS = 10_000;
@@ -99,7 +95,7 @@ export class Placing {
   readonly #turns = new PriorityTurns();
   /** Cached placement keys: a long queue is scanned often, and its runs do not change while they wait. */
   readonly #placementKeys = new WeakMap<WaitRow, string>();
-  /** No fruitless scan continues before this time. */
+  /** Before this time, a pass stops after `FAILED_STREAK_MAX` consecutive waits that cannot be placed. */
   #fromMs = 0;
 
   constructor(options: PlacingOptions) {
@@ -155,7 +151,7 @@ export class Placing {
       items.push(found);
     }
     const isShort = search.fruitless > 0 && nowMs < this.#fromMs;
-    // Keep the units reserved for waits that this pass did not reach.
+    // Keep the shared-limit units that were reserved for waits that this pass did not reach.
     if (isShort) roster.keptUnits = keptUnits;
     const againMs = Math.min(
       search.rateMs,
@@ -206,7 +202,7 @@ export class Placing {
       if (isWhole && job !== undefined && this.#lacksParents(run, job)) continue;
       const units = job?.limits ?? null;
       if (!(isWhole ? hasUnits : ratesAllow)(search.limits, units, nowMs)) {
-        // The job lookup costs as much as a placement.
+        // Count this as a placement, because the job lookup costs as much.
         tried += 1;
         unplaceable.add(group);
         if (isWhole) this.#reserveUnits(wait, units, search);
@@ -259,7 +255,7 @@ export class Placing {
     return deferringPause(state, run, known) !== null;
   }
 
-  /** Reserves units for a run that lacks nothing else, so that later runs needing fewer cannot starve it. */
+  /** Reserves shared-limit units for a run that lacks nothing else, so that runs needing fewer cannot starve it. */
   #reserveUnits(wait: WaitRow, units: Units | null, search: PlacementPass): void {
     const { roster } = this.#options.cache;
     if (units === null || limitTooSmall(search.limits, units) !== undefined) return;

@@ -41,7 +41,6 @@ export class Proposals {
     this.#propose(command, { class: 'internal', isQuiet: QUIET.has(command.type) }, settled);
   }
 
-  /** `rollBack` runs if raft does not append the command. */
   proposeOr(command: Command, rollBack: () => void): void {
     this.propose(command, (outcome) => {
       if (!isAppended(outcome)) rollBack();

@@ -66,12 +66,10 @@ export class Replanner {
     this.#options = options;
   }
 
-  /** Resets on a leadership change. */
   restart(): void {
     this.#isScanning = false;
   }
 
-  /** Called after each sweep. */
   poll(): void {
     const { state, schedules, log } = this.#options;
     const { version } = schedules.zones;
@@ -106,7 +104,7 @@ export class Replanner {
       const hasOldCalendar = isOutdated(state, row.exceptions);
       if (!hasOldCalendar && !this.#hasNewZones) return [];
       const source = undecided(schedules, row, status);
-      // The last time has already run but lies in the future by the new data, so a new generation would run it again.
+      // By the new data, the time that ran last is still in the future. Replanning now would run it again.
       if (source.cursorMs > leader.nowMs) {
         if (hasOldCalendar) this.#calendars = undefined;
         return [];

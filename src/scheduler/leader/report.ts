@@ -88,13 +88,13 @@ export class Report {
   #logEnd({ run, job, state, reason }: Extract<StateEvent, { type: 'run-ended' }>): void {
     if (state === 'succeeded') return this.#options.log.debug('run succeeded', { job, run });
     if (state !== 'missed') return this.#options.log.info(`run ${state}`, { job, run });
-    // Missed scheduled and child runs are logged through their fires.
+    // Missed scheduled runs and child runs are logged by `#logFire` instead.
     const cause = causeOfRun(run);
     if (isRequestedCause(cause)) this.#noisy.warn(`missed: ${reason}`, { job, run });
   }
 }
 
-/** Longer than replication takes, and shorter than an alert's window. */
+/** An entry older than this counts as replayed. Longer than replication takes, and shorter than an alert's window. */
 const OLD_MS = 60_000;
 const REASONS = { ran: [''], skipped: SKIP_REASONS, missed: MISS_REASONS } as const;
 const RUN_OUTCOMES = ['succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'] satisfies RunState[];

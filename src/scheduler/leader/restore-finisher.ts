@@ -1,6 +1,6 @@
 /**
- * Finishes a restore by ending the backup's active runs, whose real outcome is unknown. Attempts are lost and waits are
- * missed, both with the reason `restored`, and none is retried. Then the cluster resumes.
+ * Finishes a restore by ending the backup's active runs, whose real outcome is unknown. Running attempts become lost
+ * and waiting runs missed, both with the reason `restored`, and none is retried. Then the cluster resumes.
  */
 
 import type { AskOutcome } from '../../actors/actor.ts';
@@ -17,7 +17,7 @@ import { scanAll } from './cache/leader-cache.ts';
 import { isAppended } from './client-requests.ts';
 import type { Leader } from './leader.ts';
 
-/** The last proposals are usually applied by then; ending something twice is harmless. */
+/** Delay before the next scan. The last proposals are usually applied by then; ending a run twice is harmless. */
 const RETRY_MS = 50;
 /** Time for nodes to deliver results. A recovered server may hold some that it could not commit without a quorum. */
 const RESULTS_GRACE_MS = 2_000;
@@ -33,7 +33,6 @@ export class RestoreFinisher {
     this.#leader = leader;
   }
 
-  /** Resets on a leadership change. */
   restart(): void {
     this.#isBusy = false;
     this.#hasWaited = false;
@@ -60,7 +59,7 @@ export class RestoreFinisher {
       ],
       ({ key, row }) => {
         if (row.type === 'open') open.push(key.slice('open/'.length));
-        // A deleted job's waits are removed by its purge.
+        // A deleted job's waiting runs are removed together with its other rows.
         else if (row.type === 'wait' && jobRow(this.#state, partsOfRun(row.run)[0]) !== undefined)
           waits.push({ run: row.run, ordinal: row.ordinal });
       },

@@ -1,6 +1,7 @@
 /**
- * The scheduler actor, active only on the leader. It owns the cache and its sweep, and makes all proposals: it fires
- * due jobs, assigns and expires waits, builds client commands, and hosts the dispatcher. It only proposes; `apply`
+ * The scheduler actor, active only on the leader. It fires due jobs, assigns or expires runs that wait for a slot
+ * ("waits"), builds the commands for client requests, and hosts the dispatcher. It works from a cache that events and a
+ * periodic scan of the state (the "sweep") keep current. It only proposes commands; the state machine's `apply`
  * decides.
  *
  *   due index ──poll──► fire ─────┐
@@ -44,7 +45,7 @@ export interface SchedulerOptions<NodeMessage> {
   readonly schedules: Schedules;
   readonly raft: ActorRef<RaftRequest, RaftAnswer>;
   readonly time: ClusterTime;
-  /** This server's messenger. */
+  /** The actor that delivers this server's notifications. */
   readonly messenger: NotifierRef;
   readonly dispatcher: (
     leader: Leader,
@@ -52,7 +53,7 @@ export interface SchedulerOptions<NodeMessage> {
   ) => Dispatching<NodeMessage>;
   /** How long a live node may be silent. A new leader expires no wait before this time has passed. */
   readonly downMs: number;
-  /** Written at genesis. */
+  /** The cluster id and initial settings, which a new cluster's first command stores. */
   readonly genesis: { readonly cluster: string; readonly settings: ClusterSettings };
   readonly pace?: Pace;
 }

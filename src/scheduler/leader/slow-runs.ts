@@ -23,7 +23,7 @@ const USUAL_MS_MIN = 10 * MINUTE_MS;
 const USUAL_FACTOR = 3;
 const RUNS_MAX = 10;
 const RUNS_MIN = 3;
-/** Maximum runs examined, since failures lie between the successes. */
+/** Maximum runs examined to find `RUNS_MAX` successful ones. */
 const EXAMINED_MAX = 30;
 /** Maximum runs read per call, since reading blocks the thread. Later calls handle the rest. */
 const READ_MAX = 50;
@@ -39,7 +39,7 @@ interface Limit {
   readonly limitMs: number;
 }
 
-/** For runs without subscribers, or already reported. */
+/** The limit for a run that has no subscribers or was already reported. */
 const NEVER: Limit = { beganMs: 0, limitMs: Number.POSITIVE_INFINITY };
 
 export class SlowRuns {

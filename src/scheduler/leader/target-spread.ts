@@ -1,4 +1,4 @@
-/** Tracks which nodes already have a target of a run, so that retries never put two of its targets on one node. */
+/** A run has one target per node that it runs on. Tracks their nodes, so that a retry never puts two on one node. */
 import type { ExecutionState } from '../../jobs/execution.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import type { State } from '../state/core/state.ts';
@@ -25,7 +25,6 @@ export class TargetSpread {
     this.#reservations = reservations;
   }
 
-  /** Whether the run has several targets, which need distinct nodes. */
   hasSeveral(run: string): boolean {
     return this.#targets(run) > 1;
   }

@@ -1,6 +1,6 @@
 /**
- * Fires the timers in `later/…`. It holds one page of the on-disk index, plus timers added to that time window since.
- * Due runs are released in small batches, so that a burst fills neither the leader's memory nor the wait queue.
+ * Fires the timers (`later/…` rows) that end run delays and expire deduplication keys and batches. Only the next page
+ * of timers is held in memory. Due runs are released in small batches, so that a burst does not flood the leader.
  */
 
 import type { State } from '../state/core/state.ts';
@@ -21,7 +21,7 @@ const FIRST = 'later/';
 export class TimerPoller {
   readonly #state: State;
   readonly #leader: Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>;
-  /** The timers up to the horizon. */
+  /** The timers due up to `horizonMs`, the time up to which the rows have been read. */
   readonly #upcoming = new DeadlineQueue();
   #from = FIRST;
   #isReading = false;
@@ -35,7 +35,6 @@ export class TimerPoller {
     this.#upcoming.horizonMs = 0;
   }
 
-  /** Resets on a leadership change. */
   restart(): void {
     this.#upcoming.clear();
     this.#upcoming.horizonMs = 0;

@@ -1,7 +1,7 @@
 /**
- * Sessions: a node's membership as an executor. A session opens with the node's first hello after a boot, and closes
- * when the node leaves or times out. Long-absent agents are forgotten. Draining a node also applies to its future
- * sessions.
+ * Applies changes to node sessions. A session is the period in which a node can be given work: it opens with the node's
+ * hello, and closes when the node leaves or times out. `boot` is the node's incarnation number, which grows each time
+ * its process starts. Long-absent agents are forgotten. Draining a node also applies to its future sessions.
  */
 import { hasMachineStarted } from '../../jobs/machine-boot.ts';
 import { type Applied, type ApplyContext, refused } from './core/apply-context.ts';
@@ -71,7 +71,6 @@ export function updateExecutors(applying: ApplyContext, command: Extract<Command
   events.push({ type: 'node-changed', node });
 }
 
-/** Idempotent. */
 export function drainNode(applying: ApplyContext, command: Extract<Command, { type: 'drain-node' }>): Applied {
   const { state, events, signature } = applying;
   const known = state.get<NodeRow>(keys.node(command.node));

@@ -1,4 +1,4 @@
-/** Summarises what a flush writes, for clients that follow changes. */
+/** Summarises what a flush of the state to disk has changed, for clients that subscribe to changes. */
 import { uidFromKey } from '../../jobs/ids.ts';
 import type { State } from '../state/core/state.ts';
 import type { MetaRow } from '../state/model/rows.ts';
@@ -6,7 +6,6 @@ import type { MetaRow } from '../state/model/rows.ts';
 export type Changes = {
   /** Uids of the jobs with any changed row, including rows of their runs. Clients receive names instead. */
   readonly jobs: readonly string[] | 'all';
-  /** A node row changed. */
   readonly nodes: boolean;
   /** Limits, shared pauses, settings or other cluster-wide state changed. */
   readonly cluster: boolean;
@@ -15,7 +14,7 @@ export type Changes = {
 export const ALL_CHANGED: Changes = { jobs: 'all', nodes: true, cluster: true };
 export const NOTHING_CHANGED: Changes = { jobs: [], nodes: false, cluster: false };
 
-/** More changed jobs are reported as 'all'. That is rare, and makes job lists reload everything. */
+/** If more jobs changed, 'all' is reported. That is rare, and makes job lists reload everything. */
 export const CHANGED_JOBS_MAX = 20_000;
 
 const JOB_KEY = /^(?:job|status|run|execution|fire)\/([^/]+)/;

@@ -1,6 +1,6 @@
 /**
- * Detects state divergence: exchanges row hashes with the other servers, and exits the process if a majority disagrees
- * with this one (decision 0024). The next start rebuilds the state.
+ * Detects state divergence: exchanges hashes of the state ("notes") with the other servers, and exits the process if a
+ * majority disagrees with this server (decision 0024). The next start rebuilds the state.
  *
  *   state actor ──noted──► here ──state-notes──► the others' comparison actors
  *                            └── outvoted ──► the state is marked as distrusted ──► the process ends
@@ -20,7 +20,7 @@ export interface StateNotesFrame {
 }
 
 export type ComparisonMessage =
-  /** `storage` is the name of the storage that was hashed. */
+  /** This server's new hash (`noted`), a peer's hashes (`told`), or the result of `distrust` (`marked`). */
   | { readonly type: 'noted'; readonly note: StateHash; readonly storage: string }
   | { readonly type: 'told'; readonly from: string; readonly notes: readonly StateHash[] }
   | { readonly type: 'marked'; readonly storage: string; readonly why: string; readonly error: string | null };
@@ -29,7 +29,6 @@ export interface ComparisonOptions {
   readonly node: string;
   /** The current Raft configuration, or null if none is known yet. */
   readonly configuration: () => Configuration | null;
-  /** Returns the name of the storage in use. */
   readonly storageName: () => string;
   /** This process started with an empty state because the previous one was unusable. */
   readonly wasReset: boolean;

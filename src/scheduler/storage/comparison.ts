@@ -1,6 +1,6 @@
 /**
- * Compares row hashes between servers. All servers record their hash at the same entries and exchange them, so a server
- * with a corrupt or diverged state finds that it is in the minority.
+ * Compares the hash of all rows between servers. They all record it after the same log entries and exchange it, so a
+ * server with a corrupt or diverged state finds that it is in the minority.
  *
  * Only hashes at the same index are compared, so a lagging server is never suspected. Each message repeats the recent
  * hashes, which makes up for lost messages.

@@ -1,4 +1,4 @@
-/** Write-behind flushing: writes one synced batch at a time, and makes disk readers wait for their index. */
+/** Writes changed rows to disk in the background, one synced batch at a time. Readers wait for their log index. */
 import type { Reply } from '../../actors/actor.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { State } from '../state/core/state.ts';
@@ -46,7 +46,7 @@ export class Flusher {
   #isFlushing = false;
   #isFlushAsked = false;
   #isHurried = false;
-  /** Whether to summarise each flush's changes. */
+  /** Whether any client subscribes to changes, in which case each flush is summarised. */
   isFollowed = false;
   /** The meta row of the last or current flush. */
   #flushedMeta: MetaRow;
@@ -112,7 +112,6 @@ export class Flusher {
     this.encode();
   }
 
-  /** Continues encoding the current flush. */
   encode(): void {
     const { state, encodeNext } = this.#options;
     if (state.encode(ENCODED_PER_TURN)) encodeNext();

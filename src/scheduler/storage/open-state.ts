@@ -40,7 +40,7 @@ export async function openVerifiedState({ disk, log, findSource }: OpeningOption
   const names = await readStateNames(disk);
   const { storage, fault } = await openAndVerify(disk, names.name);
   if (fault === null) {
-    // The state was rebuilt from the log without a snapshot, so the old one can go.
+    // The state was rebuilt from the log without a snapshot, so the old one no longer needs to be kept.
     if (names.kept !== null && stateMeta(storage).index > 0) await pointToState(disk, names.name);
     return { ...names, storage, wasReset: false };
   }

@@ -37,7 +37,7 @@ export type StateMessage =
       readonly error: string | null;
       readonly changes: Changes | null;
     }
-  /** Turns the change summaries in the backend's progress messages on or off. The first marks all as changed. */
+  /** Turns change summaries in the API backend's progress messages on or off. The first reports everything changed. */
   | { readonly type: 'follow'; readonly isOn: boolean };
 
 /** `job` is the name of the job to read, or null to wait for the state to reach the disk. */
@@ -81,9 +81,11 @@ export interface StateOptions {
   readonly raft: () => ActorRef<RaftRequest, RaftAnswer>;
   /** The scheduler actor. It receives leadership changes, and all events while this server leads. */
   readonly leader: () => ActorRef<LeadingMessage | EventsMessage, unknown>;
-  /** Receives progress and job deletions only, since it may be on another thread. */
+  /**
+   * The API backend. It receives only progress, configurations and job deletions, since it may be on another thread.
+   */
   readonly backend: () => ActorRef<EventsMessage | Progress | ConfigurationMessage, unknown> | null;
-  /** Responds to this server's clients, and receives all events and progress. */
+  /** The actor that responds to this server's clients. It receives all events and progress. */
   readonly calls: () => ActorRef<EventsMessage | Progress, unknown>;
   readonly onConfiguration: (message: ConfigurationMessage) => void;
   /** Receives the row hash after certain entries, which are the same on all servers. */

@@ -48,7 +48,7 @@ export function pointToState(disk: Disk, name: string): Promise<void> {
 
 /** Replaces a closed state with an empty one. The old one is kept unless the log can rebuild it. */
 export async function replaceWithEmptyState(disk: Disk, old: StateNames, isInLog: boolean): Promise<OpenedStorage> {
-  // If a state is already kept, its successor was still waiting for a snapshot.
+  // If an old state is already kept, keep that one: its replacement never received a snapshot.
   const kept = isInLog ? null : (old.kept ?? old.name);
   let name = FIRST_NAME;
   for (let number = 0; name === old.name || name === kept; number += 1) name = `${FIRST_NAME}-${number}`;

@@ -23,7 +23,7 @@ export async function findCorruption(disk: Disk, name: string, storage: Storage)
     if (isClean) return null;
     const { type, appliedIndex } = readMeta(storage);
     const rowHash = readRowHash(storage);
-    // The hash does not cover the meta row. Without that row the state appears to be at entry 0.
+    // The hash does not cover the meta row, which holds the applied index. Without it the state seems to be at entry 0.
     if (type !== 'meta' || (appliedIndex === 0 && rowHash !== 0)) return 'its meta row is lost';
     return (await sumRows(storage)) === rowHash ? null : `its rows do not add up to the hash of entry ${appliedIndex}`;
   } catch (error) {

@@ -1,4 +1,4 @@
-/** A priority queue of keys by deadline, used for due jobs and for the start and end of waits. */
+/** A priority queue of keys by deadline, used for due jobs, timers and waiting runs. */
 import { Heap } from '../../../base/heap.ts';
 
 interface Deadline {
@@ -6,14 +6,14 @@ interface Deadline {
   readonly atMs: number;
 }
 
-/** Short waits leave stale heap entries. The heap is rebuilt once it exceeds twice the live keys plus this. */
+/** Changed and removed keys leave stale heap entries. The heap is rebuilt beyond twice the live keys plus this. */
 const STALE_MAX = 1_000;
 
 export class DeadlineQueue {
   #heap = soonestFirst();
   /** The current time of each key; heap entries that differ are stale. */
   readonly #times = new Map<string, number>();
-  /** Later times are not stored. */
+  /** Keys with a later time are not stored. */
   horizonMs = Number.POSITIVE_INFINITY;
 
   /** Sets a key's time; null removes the key. */

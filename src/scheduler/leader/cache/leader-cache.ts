@@ -1,5 +1,6 @@
 /**
- * The leader's cache of the rows that it acts on: due jobs, waits, nodes, open executions and in-flight proposals.
+ * The leader's cache of the rows that it acts on: due jobs, runs waiting for a slot ("waits"), nodes, unfinished
+ * executions and in-flight proposals. A "sweep" is a periodic scan of the stored rows.
  *
  *   first sweep ──► loads everything from the rows ──┐
  *   events ───────► each change, as it is applied ───┴─► cache
@@ -24,7 +25,7 @@ import { WaitQueue } from './wait-queue.ts';
 export class LeaderCache {
   /** Jobs by next scheduled time. Holds only the start of the due index, since there may be a million jobs. */
   readonly due = new DeadlineQueue();
-  /** Due jobs that are paused or in their jitter, by when to decide them. Batching makes skips cheaper than runs. */
+  /** Due jobs that are paused or delayed by jitter, by when to look at them again. Skips are recorded in batches. */
   readonly paused = new DeadlineQueue();
   readonly waiting = new WaitQueue();
   readonly roster = new Roster();
@@ -35,7 +36,6 @@ export class LeaderCache {
   readonly #aheadMs: number;
   /** Keys changed since the current sweep started; null between sweeps. */
   #touched: Set<string> | null = null;
-  /** Whether this leader's first sweep has finished. */
   #isLoaded = false;
 
   /** `aheadMs` is how much of the due index is held in memory: two sweep intervals. */
@@ -45,7 +45,6 @@ export class LeaderCache {
     this.due.horizonMs = 0;
   }
 
-  /** Clears the cache on a leadership change. */
   restart(): void {
     this.due.clear();
     this.due.horizonMs = 0;

@@ -1,4 +1,4 @@
-/** Slots reserved by in-flight proposals, by job uid, wait key or request scope. A key is not proposed twice. */
+/** Slots reserved by in-flight proposals, keyed by job, waiting run or request. A held key is not proposed again. */
 import type { Target } from '../../state/model/command.ts';
 import type { Roster } from './roster.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The leader's view of node capacity: registered nodes, their liveness and their free slots. A slot counts as taken
- * from the moment it is proposed, so two in-flight commands never use the same one.
+ * The roster is the leader's view of node capacity: registered nodes, their liveness and their free slots. A slot
+ * counts as taken from the moment its use is proposed, so two in-flight commands never use the same one.
  */
 
 import type { Random } from '../../../base/random.ts';
@@ -82,7 +82,7 @@ export type Placed =
   | { readonly type: 'placed'; readonly targets: readonly Target[] }
   | { readonly type: 'no-target' | 'no-slot' | 'too-many' };
 
-/** Nodes examined per turn: about 10 ms, during which Raft's ticks and heartbeats wait. */
+/** Nodes examined per event loop turn: about 10 ms, during which Raft's ticks and heartbeats wait. */
 const NODES_PER_TURN = 100_000;
 /** Minimum length of an id prefix; a shorter one may be ambiguous. */
 const ID_PREFIX_MIN = 8;
@@ -97,7 +97,6 @@ export class Roster {
   readonly #nodes = new Map<string, NodeSlots>();
   /** False until a new leader's first sweep has loaded the registry; nodes may be missing until then. */
   #isLoaded = true;
-  /** Shared-limit units reserved for runs that have waited for them. */
   keptUnits: readonly ReservedUnits[] = [];
 
   /** Adds or updates a node from its row, keeping its open executions and reservations. */
@@ -160,7 +159,7 @@ export class Roster {
     for (const entry of this.#nodes.values()) entry.orphans.delete(execution);
   }
 
-  /** Bounds the orphans by the node's reported execution count, since an order may never have arrived. */
+  /** Caps the orphans by the execution count that the node reports (`held`), since some may never have reached it. */
   boundOrphans(node: string, boot: number, held: number): void {
     const entry = this.#nodes.get(node);
     if (entry?.row.boot !== boot) return;
@@ -290,7 +289,7 @@ export class Roster {
     return free;
   }
 
-  /** No node takes work, and none is still awaited. */
+  /** No node takes work, and the leader is no longer waiting for any node's first heartbeat. */
   get hasNoLiveNode(): boolean {
     for (const entry of this.#nodes.values()) if (entry.isLive || entry.isAwaited) return false;
     return true;
@@ -325,7 +324,7 @@ function matchesPin(row: NodeRow, { node }: JobOfRun): boolean {
   return node === undefined || row.name === node || row.node === node;
 }
 
-/** Returns the `lack` field for a command; empty below feature level 4. */
+/** Returns a command's `lack` field, which explains why no node can take the job. Empty below feature level 4. */
 export function nodeShortageField(
   state: State,
   roster: Roster,
@@ -334,7 +333,7 @@ export function nodeShortageField(
   return job !== undefined && isAtLevel(state, 4) ? { lack: roster.lackFor(job, isAtLevel(state, 7)) } : {};
 }
 
-/** Batch form of `nodeShortageField`: counts once per node selector, and only for as many selectors as one turn allows. */
+/** Batch form of `nodeShortageField`: counts once per node selector, for as many selectors as one turn allows. */
 export function nodeShortageLookup(state: State, roster: Roster): (run: string) => { readonly lack?: NodeShortage } {
   const known = new Map<string, { readonly lack?: NodeShortage }>();
   return (run) => {

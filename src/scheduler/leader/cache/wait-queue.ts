@@ -1,6 +1,6 @@
 /**
- * The leader's queues of runs and targets waiting for a slot: one FIFO queue per priority, which retries join after
- * their backoff. Also tracks when waits expire.
+ * The leader's queues of "waits": runs, and retries of single targets, that are waiting for a slot. There is one FIFO
+ * queue per priority, which retries join after their backoff. Also tracks when waits expire.
  */
 
 import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
@@ -18,7 +18,7 @@ export class WaitQueue {
   /** By job and priority: the queued runs in arrival order, and in priority order if any has a run priority. */
   readonly #ofJobs = new Map<string, Set<string>>();
   readonly #orders = new Map<string, PriorityOrder>();
-  /** Queues that have been rotated. Runs must still keep their order within each job. */
+  /** Priorities whose queue `postpone` has rotated. Runs must still keep their order within each job. */
   readonly #rotated = new Set<number>();
   /** Waits that start after this time are not ready. */
   #nowMs = 0;
@@ -59,7 +59,7 @@ export class WaitQueue {
     return waiting.sort((left, right) => right - left);
   }
 
-  /** Yields waits oldest first. For a job with run priorities, its best-ranked run takes the turn of its oldest. */
+  /** Yields waits oldest first. If a job's runs have their own priorities, they fill the job's positions by rank. */
   *queued(priority: number): Iterable<WaitRow> {
     const hasOrders = this.#orders.size > 0 || this.#rotated.has(priority);
     const turns = new Map<string, Iterator<WaitRow>>();

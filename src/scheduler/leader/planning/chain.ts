@@ -1,4 +1,8 @@
-/** Plans the next links of a job's cursor chain on the leader. `apply` never evaluates schedules itself. */
+/**
+ * Plans outcomes for a job's scheduled times on the leader, since `apply` never evaluates schedules. The job's cursor
+ * is the last time that has an outcome. Each "link" (`FireItem`) continues from the cursor and advances it, so the
+ * links form a chain without gaps. A "generation" is the period between two edits of the job.
+ */
 
 import { dailyCronAt } from '../../../jobs/fields/run-fields.ts';
 import type { Job } from '../../../jobs/job.ts';
@@ -111,8 +115,8 @@ function planBacklogged(
 }
 
 /**
- * Returns the rest of the current generation up to now, or undefined if so much is due that it must fire first. A run
- * still in its jitter is delayed, or skipped if `isDisabling`.
+ * Returns the links that end the current generation now, or undefined if so many times are due that the job must fire
+ * first. A run whose jitter has not elapsed is delayed, or skipped if `isDisabling`.
  */
 export function closeChain(
   schedules: Schedules,
@@ -140,7 +144,7 @@ export function openChain(schedules: Schedules, job: Job, origin: Origin): Openi
   return { ...reading, nextMs: nextDue(schedules.sourceOf({ job, ...reading }, origin.nowMs)) };
 }
 
-/** Opens the next generation of a stored job, as `job`. */
+/** Opens the next generation of the stored job `row`, with the new definition `job`. */
 export function reopenChain(
   schedules: Schedules,
   state: State,
@@ -173,7 +177,6 @@ export function withRecentTime(
   return nextMs === null ? opening : { ...opening, fromMs, nextMs };
 }
 
-/** Turns planned fires into links, each with the previous cursor and the next scheduled time. */
 function link(row: JobRow, source: FireSource, cursorMs: number, planned: readonly PlannedFire[]): readonly FireItem[] {
   const { uid, generation, job } = row;
   return planned.map(({ firstMs, lastMs, count, plan, reason }, at) => ({
@@ -222,7 +225,7 @@ export function backfillPositionOf(
   if (fire === undefined || fire.outcome === 'open' || fire.lastMs < scheduledMs) return undefined;
   const { firstMs, lastMs, count } = fire;
   if (count === 1) return firstMs === scheduledMs ? { firstMs, count, before: null, after: null } : undefined;
-  // Triggers follow no schedule, so only a range's first and last times are known.
+  // Runs triggered by a parent follow no schedule, so only a range's first and last times are known.
   if (fire.isTrigger === true) {
     // Triggers of one millisecond cannot be split, because both parts would have the same key.
     if (firstMs === lastMs) return undefined;

@@ -25,11 +25,11 @@ const COMPILED_MAX = 50_000;
 /** The context in which a job is saved or previewed. */
 export interface Origin {
   readonly nowMs: number;
-  /** Fixed for the lifetime of a uid; null or undefined for a new job. */
+  /** The time from which `@every` counts. It never changes for a job; null or undefined for a new job. */
   readonly anchorMs: number | null | undefined;
   /** The cluster's default time zone. */
   readonly defaultZone: string;
-  /** The job that is replaced, if its moved times are to be kept (`pinned-days.ts`). */
+  /** The job being replaced, if the times that its calendars moved must be kept (`pinned-days.ts`). */
   readonly before?: Pick<ScheduleSettings, 'exceptions'> | undefined;
 }
 
@@ -54,7 +54,6 @@ export class Schedules {
     });
   }
 
-  /** Returns the schedule settings to store with a job being saved. */
   readingOf(job: Job, { nowMs, anchorMs, defaultZone, before }: Origin): ScheduleSettings {
     const names = calendarsOf(job);
     const own: ScheduleExceptions = {
@@ -140,7 +139,7 @@ export class Schedules {
   ): readonly Pin[] {
     const schedule = this.of(job);
     if (schedule.type !== 'cron') return [];
-    // The pins stay as they are, so that a repeated put finds the job unchanged.
+    // Keep the existing pinned days, so that saving the same job again finds it unchanged.
     if (
       before.movesTo === after.movesTo &&
       (after.movesTo === undefined || isSameJson(before.calendars, after.calendars))
