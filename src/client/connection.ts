@@ -7,6 +7,7 @@ import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
 import {
   type Client,
+  type ClientReply,
   parseItems,
   pollUntilFinished,
   RUN_TIMEOUT,
@@ -147,7 +148,7 @@ export class Connection {
       const warning = warningOf(reply);
       // A `put` response carries its warnings in the body. Warn of unknown fields anyway, since a dropped field may
       // matter.
-      const shouldWarn = asked.operation !== 'put' || reply.header('Carillon-Unknown-Fields') !== undefined;
+      const shouldWarn = asked.operation !== 'put' || hasUnknownFields(reply);
       if (warning !== undefined && shouldWarn) this.#warn(`${asked.operation}: ${warning}`);
       return reply;
     };
@@ -175,4 +176,9 @@ export type EndedRun = Required<Omit<StartedRun, 'begins_at'>>;
 
 function hasEnded(run: StartedRun): run is EndedRun {
   return run.executions !== undefined;
+}
+
+/** Servers before 0.10.0 do not send the header, only the warning. */
+function hasUnknownFields(reply: ClientReply): boolean {
+  return reply.header('Carillon-Unknown-Fields') !== undefined || warningOf(reply)?.includes('unknown fields') === true;
 }

@@ -105,7 +105,10 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
     try {
       return await ask();
     } catch (error) {
-      const isForming = error instanceof CodedError && error.reason === 'upgrade-pending';
+      // Servers before 0.10.0 send only the sentence.
+      const isForming =
+        error instanceof CodedError &&
+        (error.reason === 'upgrade-pending' || error.message.includes('not every server knows'));
       if (!isForming || performance.now() > untilMs) throw error;
       await new Promise((resolve) => setTimeout(resolve, 500));
     }

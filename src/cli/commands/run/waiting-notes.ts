@@ -16,7 +16,8 @@ export function waitText(
 ): string {
   // Older servers send only the reason code.
   const words = typeof why === 'string' ? why : `waits ${describeWait(String(reason), UNKNOWN)}`;
-  const command = COMMANDS[(blocker as Blocker | undefined) ?? blockerOf(String(reason), UNKNOWN)];
+  const cause = typeof why === 'string' ? (blocker as Blocker | undefined) : blockerOf(String(reason), UNKNOWN);
+  const command = cause && COMMANDS[cause];
   return command === undefined ? words : `${words}; see: ${command}${where}`;
 }
 
