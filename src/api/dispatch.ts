@@ -3,7 +3,7 @@
  * write the response.
  *
  *   HTTP ─┐
- *         ├─► ApiRequest ─► perform ─► authorize ─► handler ─► Backend
+ *         ├─► ApiRequest ─► dispatchRequest ─► authorize ─► handler ─► Backend
  *   NATS ─┘                    └─ turns errors into problem responses and records metrics
  */
 import { CodedError } from '../base/errors.ts';
@@ -136,7 +136,7 @@ async function attempt(
   }
 }
 
-/** Marks the response of a server that has no leader or lags. Errors are marked too: "not found" may be out of date as well. */
+/** Runs a read, and flags the response (even "not found") as stale if this server has no leader or lags behind. */
 async function read(context: ApiContext, { name, run }: Operation, request: ApiRequest): Promise<ApiResponse> {
   const { backend, log } = context;
   if (isConsistent(request.query)) {

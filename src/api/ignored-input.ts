@@ -16,9 +16,7 @@ import type { ApiRequest, ApiTransport } from './request.ts';
 
 const SHOWN_MAX = 10;
 
-/**
- * Other queues' names for run fields. Applications may send them with their own meaning, so they only cause a warning.
- */
+/** Maps other job queues' field names to ours, for the "did you mean" hint. They are not accepted as aliases. */
 const FIELD_SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['startafter', 'delay'],
   ['runat', 'at'],

@@ -57,15 +57,15 @@ export const READ_ONLY_FIELDS: readonly string[] = [
 const FIELDS = Object.entries(JOB_FIELDS) as [keyof typeof JOB_FIELDS, Field<unknown>][];
 
 /**
- * Fields up to this feature level are always included. Newer fields are omitted at their default, so that older clients
- * can put back what they get.
+ * Fields that existed at this cluster feature level are always included. Newer fields are omitted while they have their
+ * default value, so that an older client can save a job that it has read.
  */
 const ALWAYS_SHOWN_LEVEL = 6;
 const isAlwaysShown = ({ level = 1 }: Field<unknown>): boolean => level <= ALWAYS_SHOWN_LEVEL;
 
 /**
- * `BLANK` has all keys in order and is copied for each job. Adding this many keys one by one would put the object into
- * dictionary mode, which is many times slower to build and serialise.
+ * `BLANK` (below) has all keys in order and is copied for each job. Adding this many keys one by one would put the
+ * object into V8's dictionary mode, which is many times slower to build and serialise.
  */
 const SHOWN = FIELDS.flatMap(([, field]) => (isAlwaysShown(field) ? [field.json] : []));
 const NAMES = new Set(['id', ...SHOWN, ...READ_ONLY_FIELDS]);
@@ -131,9 +131,7 @@ const NEWER_FIELD_DEFAULTS: ReadonlyMap<string, JsonOut> = new Map([
   ['waiting_since', null] as const,
 ]);
 
-/**
- * Omits newer fields at their default: the first release's CLI prints what it gets, but refuses to put unknown fields.
- */
+/** Omits newer fields that have their default, since the first release's CLI refuses to save unknown fields. */
 export function writeBriefJob(view: JobView, nowMs: number): JobJson {
   const { by: _by, ...known } = view;
   const fields = Object.entries(writeJob(known, nowMs));

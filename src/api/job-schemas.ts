@@ -109,7 +109,7 @@ const FIRE_FIELDS = {
 export const FIRE = object(FIRE_FIELDS, 'Fire');
 export type Fire = ValueOf<typeof FIRE>;
 
-/** A fire with its run's state, while the run is retained. */
+/** The outcome of a past scheduled time (a "fire"), with the state of its run if that is still retained. */
 export const PAST_FIRE = object(
   {
     ...FIRE_FIELDS,
@@ -257,7 +257,7 @@ export const JOB_WITH_RUN = extend(JOB, {
   run: STARTED_RUN,
 });
 
-/** The job, if one job was paused; otherwise the active shared pauses. */
+/** The paused job or, for a pause by label or of all jobs, the list of such pauses that are in effect. */
 export const PAUSE_RESULT = oneOf(JOB, PAUSES);
 /** One timeline for a named job; otherwise a list. */
 export const JOB_TIMELINES = oneOf(TIMELINE_ROW, listOf(TIMELINE_ROW));

@@ -8,9 +8,9 @@ export const BODY_BYTES_MAX = 1024 * 1024;
 /** A job must fit in one Raft log entry, so "body too large" errors mention this lower limit too. */
 export const JOB_LIMIT_HINT = '(a job is limited to 524288 bytes)';
 export const LIST_JOBS_MAX = 500;
-/** Maximum jobs per log entry; applying an entry blocks every server. */
+/** Maximum jobs per Raft log entry. Every server does nothing else while it applies an entry. */
 export const JOBS_PER_ENTRY_MAX = 50;
-/** Bounds later processing. Far more than any job needs. */
+/** Maximum number of values in a body, which bounds the cost of processing it. No job needs nearly this many. */
 const VALUES_MAX = 100_000;
 
 /** JSON text that is emitted verbatim, such as numbers that JavaScript would round. */
@@ -119,7 +119,7 @@ export function shortenValue(value: unknown): JsonOut {
   return shorten(JSON.stringify(value) ?? typeof value, 100);
 }
 
-/** Client or function code that copies keys one by one would overwrite a prototype with this key. */
+/** This key is rejected, because code that copies keys one by one would overwrite an object's prototype. */
 const UNSAFE_KEY = '__proto__';
 
 /** Caches `"key":` for the few keys that responses use. Client-supplied keys are cached while there is room. */

@@ -103,7 +103,7 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
       : fields !== undefined
         ? { content: { 'application/json': { schema: fieldsSchema(fields) } } }
         : undefined;
-  // A run that is still active is returned with the same fields, as far as they are known.
+  // The 202 response for a run that is still active has the same schema as the response for a finished run.
   const accepted =
     'wait' in query && changes === 'runs' ? { '202': { description: 'the run is still active', content } } : {};
   const problem = { 'application/problem+json': { schema: reference(PROBLEM.schema, components) } };

@@ -57,7 +57,7 @@ export interface OperationDefinition {
   readonly file?: 'application/gzip';
   /** What the operation modifies, if anything. */
   readonly changes?: 'jobs' | 'runs' | 'nodes' | 'limits' | 'cluster';
-  /** The required feature level. Default: 1. */
+  /** The cluster feature level that the operation needs. The level rises once all servers are upgraded. Default: 1. */
   readonly level?: number;
   /** Needs no token; the handler authenticates the caller itself. */
   readonly isOpen?: true;

@@ -8,7 +8,7 @@ export const PROBLEM_TYPE = 'application/problem+json; charset=utf-8';
 interface ProblemDefinition {
   readonly status: number;
   readonly title: string;
-  /** Reference text for clients. Absent for errors that occur only at node start-up. */
+  /** The description in the API reference. Absent for errors that occur only at node start-up. */
   readonly meaning?: string;
   /** Set only where a retry can help. */
   readonly retryAfterSeconds?: number;
@@ -134,7 +134,7 @@ export function problemOf(error: unknown, log: Log, what: string, fields: LogFie
   return problem('internal', "internal error: see the node's log for details");
 }
 
-/** A refusal by the scheduler. Its message is written for the caller, even for an internal error, which the scheduler has logged. */
+/** The scheduler refused the request. The caller sees the message even for `internal`, which is already logged. */
 export class RefusalError extends CodedError {}
 
 export function problem(
@@ -163,7 +163,6 @@ export function problem(
       ...(options.reason === undefined ? {} : { reason: options.reason }),
       detail: shorten(detail, 1_000),
       ...(errors.length === 0 ? {} : { errors }),
-      // The currently stored job.
       ...(options.job === undefined ? {} : { job: options.job }),
     },
   };

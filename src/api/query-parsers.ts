@@ -75,7 +75,6 @@ export function oneOf<Word extends string>(...words: readonly Word[]): QueryPars
   return { allowed: words.join(', '), read: (text) => wordIn(words, text), schema: { type: 'string', enum: words } };
 }
 
-/** Case-insensitive. */
 function wordIn<Word extends string>(words: readonly Word[], text: string): Word | undefined {
   return words.find((word) => word === text.trim().toLowerCase());
 }
@@ -92,7 +91,7 @@ export function readWait(text: string, maxMs: number): number | undefined {
   return ms !== undefined && ms > 0 && ms <= maxMs ? ms : undefined;
 }
 
-/** Many proxies time out after a minute of silence. */
+/** The longest wait for a long poll. Many proxies time out after a minute of silence. */
 const LONG_POLL_MAX_MS = 50_000;
 
 export const shortWait: QueryParser<number> = {
@@ -135,7 +134,7 @@ export const runCursor: QueryParser<RunCursor> = {
     const [list, at = '', run = '', ...others] = text.split('.');
     const known = RUN_LISTS.find((name) => name === list);
     if (known === undefined || !/^[0-9]{15}$/.test(at) || others.length > 0) return undefined;
-    // Key and batch rows are stored among delayed runs, and a page can end on one.
+    // The index of delayed runs also holds deduplication keys and batches, so the cursor may not be a run ID.
     const isValid = known === 'delayed' ? /^[0-9a-z-]{2,80}$/.test(run) : parseRunId(run) !== undefined;
     return isValid ? { list: known, at, run } : undefined;
   },
@@ -158,7 +157,7 @@ export function writeAuditCursor({ change, run, refusal }: AuditCursor): string 
 export const LOGS_END = 'end';
 export type LogOffsets = ReadonlyMap<string, number | 'end'>;
 
-/** Offsets already read, by target and attempt: `0-1:512,1-1:end`. */
+/** Parses how far the client has read each attempt's output, as `target-attempt:offset`: `0-1:512,1-1:end`. */
 export const logOffsets: QueryParser<LogOffsets | typeof LOGS_END> = {
   allowed: 'the id of an event, such as 0-1:512',
   read(text) {

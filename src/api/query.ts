@@ -20,7 +20,7 @@ const HOUR_MS = 3_600_000;
 const WAIT_DEFAULT_MS = HOUR_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-/** Any other status is not an error: as in Dkron, it yields an empty list. */
+/** The known job statuses. As in Dkron, filtering by any other status is not an error but matches no job. */
 const STATUSES = ['success', 'failed', 'partially_failed', 'untriggered', 'missed'];
 
 /** Also returns warnings for filters that cannot match any job. */
@@ -128,7 +128,6 @@ export function readLogsQuery(query: Query): LogsQuery {
   return { isFollowing: follow === 'true', from: isOver ? NO_OFFSETS : from, isOver, node };
 }
 
-/** `job` is null for all jobs. */
 export function readEventsQuery(query: Query): { readonly job: string | null } {
   const { job = null } = readFields(OPERATIONS.events.query, query);
   return { job };

@@ -5,7 +5,7 @@ import { isJsonMap, type Json, type JsonMap } from '../jobs/values/field-types.t
 import { inputText, WRITTEN_INPUT, withInput } from '../jobs/values/raw-input.ts';
 import { type JsonOut, RawJson } from './json.ts';
 
-/** `text` returns the document's source, and is called only when needed. */
+/** Restores the original spelling of `executor_config` values. `text` lazily returns the document's JSON source. */
 export function withRawOptions(document: Json, text: () => string): Json {
   if (!isJsonMap(document)) return document;
   const fields = Object.entries(document).map(([name, value]) => {
@@ -24,7 +24,7 @@ export function writeOptions(config: JsonMap): Readonly<Record<string, JsonOut>>
   return { ...options, input: new RawJson(inputText(input, written)) };
 }
 
-/** Takes a result of `parseJsonTexts`: one document or a list. */
+/** Applies `withRawOptions` to a parsed document, or to each document of a parsed list. */
 export function withRawTexts({ value, text }: ParsedText): unknown {
   if (!Array.isArray(value)) return withRawOptions(value as Json, () => text);
   let items: readonly string[] | undefined;
@@ -46,7 +46,7 @@ function withTexts(config: JsonMap, texts: ReadonlyMap<string, string>): JsonMap
   return read;
 }
 
-/** Other options become strings, where 1.10 differs from 1.1. Integers are normalised: `expectCode` 200.0 is 200. */
+/** Keeps a number's spelling (1.10, not 1.1), since options become strings. An integer such as 200.0 becomes 200. */
 function asWritten(value: Json, text: string): Json {
   if (typeof value === 'number') return Number.isSafeInteger(value) ? value : compactJson(text);
   if (!isJsonMap(value) || !Object.values(value).some((own) => typeof own === 'number')) return value;

@@ -1,6 +1,4 @@
-/**
- * The transport-independent types of the API: the context that handlers use, requests, responses and streamed events.
- */
+/** The transport-independent types of the API: the handlers' context, requests, responses and streamed events. */
 
 import type { Clock } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
@@ -49,11 +47,9 @@ export interface ApiContext {
   readonly access: Access;
   /** Called whenever a request with a known token is denied. */
   readonly refused: (refusal: Denial) => void;
-  /** Throws `forbidden` if the job to be saved is outside the token's scope. Absent for unscoped tokens. */
+  /** Throws `forbidden` if the caller's token may not save this job. Absent unless the token is restricted. */
   readonly mayPut?: (wanted: DesiredJob) => Promise<unknown>;
-  /**
-   * Aborts a wait with `unauthorized` when the caller's token is revoked or expires. Absent if it cannot be revoked.
-   */
+  /** Rejects with `unauthorized` if the caller's token is revoked or expires first. Absent if it cannot be revoked. */
   readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
   /** Absent if this server has no encryption key. */
   readonly secrets?: SecretKey;
@@ -85,7 +81,7 @@ export interface SecretKey {
   readonly warnings: readonly string[];
 }
 
-/** `call` rejects only if there are too many workers. */
+/** Passes a worker's poll to the worker registry. `call` rejects only if there are too many workers. */
 export interface WorkerPort {
   readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
 }
@@ -121,7 +117,7 @@ export interface ApiRequest {
   readonly id: string;
   readonly requestId?: string | undefined;
   readonly by?: Caller;
-  /** If absent, `perform` authenticates the request from `authorization`. */
+  /** The caller's permissions. If absent, `authorizeRequest` derives them from `authorization`. */
   readonly rights?: CallerPermissions;
   readonly authorization?: string | undefined;
   /** The raw `If-Match` and `If-None-Match` headers, on either transport. */
@@ -131,8 +127,8 @@ export interface ApiRequest {
   /** The raw `Carillon-Until` header. */
   readonly until?: string | undefined;
   /**
-   * The caller looks like the CLI of build a339be8 or b34cc85, which refuses to put a job with unknown fields. It is
-   * detected heuristically: over HTTP it sends Node's default headers, and over NATS its reads carry a request ID.
+   * The caller looks like an early release of our CLI, which refuses to save a job with unknown fields. It is detected
+   * heuristically: over HTTP it sends Node's default headers, and over NATS its reads carry a request ID.
    */
   readonly isCommandLine?: boolean;
 }
@@ -148,7 +144,7 @@ export async function jobWallClock(context: ApiContext, job: unknown): Promise<W
   return wallClockIn(context, found?.job.zone);
 }
 
-/** Throws `conflict` unless the cluster has reached the feature level. */
+/** Throws `conflict` unless the cluster has reached the feature level, meaning that all servers support it. */
 export async function requireFeatureLevel({ backend }: ApiContext, what: string, level: number): Promise<void> {
   // The level never decreases, so the cached value is safe.
   if (backend.facts().level >= level) return;
@@ -242,7 +238,7 @@ export async function whileWaiting<Value>(context: ApiContext, wait: () => Promi
     throw new CodedError('overloaded', `${waiting.countMax} requests are already waiting for runs: ${advice}`);
   }
   waiting.count += 1;
-  // A wait abandoned by a token revocation still counts until it ends.
+  // If the token is revoked, the request returns early, but it counts towards the limit until `wait` settles.
   const waited = wait().finally(() => {
     waiting.count -= 1;
   });

@@ -14,7 +14,7 @@ interface SubmitOptions {
   /** Request data beyond the operation and job. It is hashed, and a retry with the same request ID must match. */
   readonly body?: Uint8Array | string;
   readonly waitMs?: number | undefined;
-  /** See `Submission`. */
+  /** The ID of a run that this request ID started earlier. If that run did not succeed, the job runs again. */
   readonly again?: string | undefined;
 }
 
@@ -52,7 +52,7 @@ export function requestIdOf(context: ApiContext, request: ApiRequest): string {
   throw new CodedError('invalid', `the request id has ${sizeBytes} bytes: 1 to ${REQUEST_ID_BYTES_MAX} are allowed`);
 }
 
-/** Writes an audit entry for an operation that changes no state. Returns the failure, if any. */
+/** Audits an operation that changes no state, and returns any failure. The audit log needs feature level 8. */
 export async function writeAuditNote(
   { backend, makeRequestId }: Pick<ApiContext, 'backend' | 'makeRequestId'>,
   { by }: Pick<ApiRequest, 'by'>,

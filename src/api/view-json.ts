@@ -1,4 +1,4 @@
-/** Serialises runs, executions, fires and nodes for clients: Dkron's fields, with Go's zero values, plus our own. */
+/** Serialises runs, executions, schedule outcomes and nodes as Dkron does (with Go's zero values), plus our fields. */
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/decode.ts';
 import type { OutputHolder } from '../executors/executor.ts';
 import { formatCaller } from '../jobs/caller.ts';
@@ -14,11 +14,11 @@ import { type JsonOut, RawJson } from './json.ts';
 import { writeOptions } from './raw-options.ts';
 import { lastLine } from './runs/output-text.ts';
 
-/** Output for a response, either complete or its tail. */
+/** An execution's output for a response: all of it, or only its last bytes if `isTruncated`. */
 export interface OutputText {
   readonly text: string;
   readonly isTruncated: boolean;
-  /** The process that keeps the output open, and so the execution running. */
+  /** A leftover process that holds the output pipe open, which keeps the execution from finishing. */
   readonly waitsFor?: OutputHolder | undefined;
   readonly progress?: WorkProgress | undefined;
 }
@@ -78,7 +78,7 @@ export function writeRun(view: RunView) {
   } satisfies JsonOut;
 }
 
-/** The completion of a parent job. */
+/** Serialises a finished run of a parent job. */
 export function writeArrival({ job, run, state, atMs }: ParentRunEnd) {
   return { job, run, state, at: writeInstant(atMs) } satisfies JsonOut;
 }
@@ -188,7 +188,7 @@ export function writeLeader(view: NodeView): Readonly<Record<string, JsonOut>> {
   };
 }
 
-/** Serf's member status codes. */
+/** The member status codes of Serf, the membership library whose format Dkron's API exposes. */
 function statusOf({ isAlive, hasLeft }: NodeView): keyof typeof STATUS_TEXTS {
   if (isAlive) return 1;
   return hasLeft ? 3 : 4;

@@ -4,8 +4,8 @@ export interface Timer {
 }
 
 /**
- * The clock port. Production uses `system-clock.ts`; tests and the simulator use `virtual-clock.ts`. Pure rules take
- * times as numbers instead of a `Clock`.
+ * The source of time and timers. Production uses `system-clock.ts`; tests and the simulator use `virtual-clock.ts`.
+ * Pure functions take times as numbers instead of a `Clock`.
  */
 export interface Clock {
   /** Wall time in ms since the Unix epoch. It may jump, so use it only for scheduled times and display. */
@@ -13,8 +13,8 @@ export interface Clock {
   /** Monotonic time in ms, with fractions. For durations, leases and deadlines. */
   monotonic(): number;
   /**
-   * Calls `run` once, asynchronously, after `delayMs` (0 or more). With `looseMs`, it may run that much earlier or
-   * later to share a wake-up with other work, which saves CPU on an idle node.
+   * Calls `run` once, asynchronously, after `delayMs` (0 or more). `looseMs` is a tolerance: the timer may fire that
+   * much earlier or later, to share a wake-up with other work. This saves CPU on an idle node.
    */
   after(delayMs: number, run: () => void, looseMs?: number): Timer;
 }

@@ -92,7 +92,7 @@ export function messageOf(error: unknown): string {
   return describe(error, CAUSES_MAX);
 }
 
-/** Guards against cyclic causes. */
+/** The maximum depth to which causes are followed, since they can form a cycle. */
 const CAUSES_MAX = 4;
 
 function describe(error: unknown, causesMax: number): string {

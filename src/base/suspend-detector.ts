@@ -1,4 +1,4 @@
-/** Larger than any routine clock correction. */
+/** A smaller jump of the wall clock is treated as a routine clock correction, not as a suspend. */
 const SUSPEND_MS_MIN = 1_000;
 
 /**

@@ -6,7 +6,7 @@ import type { Metrics } from './telemetry.ts';
 /** The longest delay that `setTimeout` supports. A longer one would fire immediately. */
 const CHUNK_MS_MAX = 2 ** 31 - 1;
 
-/** This thread's loose timers, across all clocks. They may fire early, to share a wake-up. */
+/** This thread's loose timers: those with a tolerance (`looseMs`), which may fire early to share a wake-up. */
 const loose = new Set<SystemTimer>();
 /** The earliest time (monotonic) at which any loose timer may fire. */
 let earliestMs = Number.POSITIVE_INFINITY;
@@ -53,7 +53,7 @@ export class SystemClock implements Clock {
 }
 
 class SystemTimer implements Timer {
-  /** Earlier than the due time for a loose timer. */
+  /** The earliest time at which the timer may fire. For a loose timer, this is before its due time. */
   earliestMs: number;
   readonly #dueMs: number;
   readonly #isUnref: boolean;
@@ -111,7 +111,7 @@ export function pauseFor(milliseconds: number): Promise<void> {
   return sleep(milliseconds);
 }
 
-/** How long a delay stays visible, so that several readers (Prometheus and StatsD) all see it. */
+/** How long an event loop delay stays in the metric, so that both Prometheus and StatsD see it. */
 const DELAY_WINDOW_MS = 30_000;
 let longestMs = 0;
 /** The longest delay in the previous window. */

@@ -1,4 +1,4 @@
-/** The log and metrics ports. The fields `job`, `run`, `execution`, `node` and `term` are named alike everywhere. */
+/** Interfaces for logging and metrics. Log lines share the field names `job`, `run`, `execution`, `node`, `term`. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 /** In production, `pino-log.ts` implements this with JSON lines on stderr. */

@@ -1,7 +1,7 @@
 import type { Timer } from './clock.ts';
 import { Heap } from './heap.ts';
 
-/** Cancelled timers stay in the heap until they exceed both this number and the live timers. Then it is compacted. */
+/** The heap is compacted once its cancelled timers outnumber both this limit and the pending timers. */
 const CANCELLED_MAX = 1024;
 
 export interface TimerOwner {

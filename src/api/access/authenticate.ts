@@ -13,9 +13,9 @@ export interface CallerPermissions {
 }
 
 export interface AuthPolicy {
-  /** Returns the current token, which can be rotated. Null if there is no token file. */
+  /** Returns the token in `--api-token-file`, which may be rotated at any time. Null if there is no such file. */
   readonly apiToken: (() => string) | null;
-  /** Null if the node has no replicated state. */
+  /** Looks up client tokens. Null on a node without replicated state, such as an agent. */
   readonly tokens: Pick<TokenCache, 'find'> | null;
   /** The role of requests without a token; null denies them. */
   readonly openTo: Role | null;
@@ -28,7 +28,7 @@ export interface AuthFailure {
   readonly advice: string;
 }
 
-/** Throws if the token is unknown here and no leader can confirm that. */
+/** Throws if this server does not know the token and cannot check with a leader whether it was just created. */
 export async function authenticateCaller(
   { apiToken, tokens, openTo }: AuthPolicy,
   authorization: string | undefined,
@@ -42,7 +42,7 @@ export async function authenticateCaller(
     if (token === undefined) return UNKNOWN;
     return hasExpired(token, nowMs) ? expired(token) : { role: token.value.role, hasToken: true, token };
   }
-  // A transport that requires no token ignores a foreign one.
+  // If no token is required, a bearer token that is not in our format is ignored.
   if (openTo !== null) return { role: openTo };
   return given === undefined ? NONE : OTHER;
 }
@@ -76,7 +76,7 @@ const UNKNOWN: AuthFailure = {
   advice: `this cluster does not know the token, which may have been revoked: ${ANOTHER}`,
 };
 
-/** For a request whose token was valid when it arrived. */
+/** The error for a token that expired or was revoked while its request was in progress. */
 export function invalidatedTokenError(token: Token, nowMs: number): CodedError {
   return unauthorizedError(hasExpired(token, nowMs) ? expired(token) : UNKNOWN);
 }

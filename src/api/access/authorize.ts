@@ -1,5 +1,6 @@
 /**
- * Authorization for both transports, checked before the handler runs.
+ * Authorizes requests on both transports before the handler runs. A token has a role and, optionally, a scope: the
+ * jobs, nodes and secrets to which it is restricted.
  *
  *   token ─► operation's role ─► roles of its fields ─► context restricted to the token's scope ─► handler
  */
@@ -148,7 +149,7 @@ export function whileValid(context: ApiContext, { rights }: ApiRequest, answer: 
 
 type Checking = Pick<ApiContext, 'access' | 'clock'>;
 
-/** No request waits longer, so a later expiry needs no timer. */
+/** No request waits longer than this, so a token that expires later needs no timer. */
 const WAIT_MS_MAX = 86_400_000;
 
 /** Returns the result of `waiting`, or throws `unauthorized` as soon as the token is revoked or expires. */

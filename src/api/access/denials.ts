@@ -42,7 +42,7 @@ export class DenialAuditor {
     if (backend.facts().level < LEVEL) return;
     const nowMs = clock.monotonic();
     if (nowMs >= this.#untilMs) [this.#untilMs, this.#windowCount] = [nowMs + MINUTE_MS, 0];
-    // Without a leader, denials accumulate here, and they must fit in one log entry.
+    // Record the denial individually only within the limit. Without a leader they pile up, and must fit in one entry.
     const isOne = this.#windowCount < REFUSALS_PER_MINUTE && this.#notes.length < REFUSALS_PER_MINUTE;
     this.#windowCount += 1;
     if (isOne) this.#notes.push({ operation, about: about.slice(0, ABOUT_MAX), by, isRefused: true });

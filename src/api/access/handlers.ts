@@ -183,7 +183,7 @@ function readPairs(field: string, given: Json, fail: Fail): Readonly<Record<stri
   return {};
 }
 
-/** Tag counts are rejected: they say how many nodes, not which. */
+/** Rejects a node count in a tag, and negated or alternative values: a token's tags must match exactly. */
 function readNodes(given: Json, fail: Fail): Readonly<Record<string, string>> {
   const tags = readPairs('nodes', given, fail);
   const parsed = parseTags(tags);

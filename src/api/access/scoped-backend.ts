@@ -1,6 +1,6 @@
 /**
- * Wraps the backend for a scoped token: lists contain only its jobs, and reads and writes of other jobs are denied.
- * Handlers use it like the full backend, so none can forget a check, and every new backend method must be handled here.
+ * Wraps the backend for a token that is restricted to some jobs (its scope). Lists contain only those jobs, and access
+ * to other jobs is denied. Handlers use the wrapper like the full backend, so no handler can forget a check.
  */
 import type { CodedError } from '../../base/errors.ts';
 import { jobsOfWorker, selectableExecutors, workerExecutorName } from '../../jobs/placement/node-executors.ts';
@@ -245,8 +245,8 @@ interface DependentsFilter {
 const CHILD = /(?<=is the parent of )'([^']*)'/;
 
 /**
- * Hides out-of-scope dependent jobs from a scoped token: another team's job can depend on one of its jobs. `ownNames`
- * returns those of the names that belong to the token's jobs.
+ * Hides out-of-scope dependent jobs, since another team's job can depend on one of the token's jobs. `ownNames` filters
+ * a list of job names down to those in scope.
  */
 function scopeDependents(ownNames: (names: readonly string[]) => Promise<ReadonlySet<string>>): DependentsFilter {
   const view: DependentsFilter['view'] = async (job) => {

@@ -1,4 +1,7 @@
-/** Authorizes scoped writes. A job must be in scope before and after a change, so it cannot move between teams. */
+/**
+ * Authorizes writes by a token that is restricted to some jobs (its scope). A job must be in scope both before and
+ * after a change, so that it cannot be moved between teams.
+ */
 import { type CodedError, unreachable } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
@@ -39,7 +42,8 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       if (stored === undefined) return intent;
       authorizeRun(check, stored.job, change);
       if (change === undefined || !changesCode(stored.job, change)) return intent;
-      // A later update by key must not hand this command the secrets or nodes of another caller.
+      // Tag the command with a hash of the token's allowed secrets and nodes. If another caller later updates the run
+      // through its deduplication key, this command must not gain that caller's secrets or nodes.
       const scope = sha256Hex(JSON.stringify([limits.secrets, limits.nodes])).slice(0, SCOPE_LENGTH);
       return { ...intent, change: { ...change, supplied: { scope } } };
     }
@@ -115,7 +119,7 @@ export async function authorizeJobList(check: ScopeCheck, jobs: readonly Desired
   for (const [index, one] of jobs.entries()) {
     try {
       const own = await authorizePut(check, one, wanted);
-      // A later put of the same name must not expect the version that the earlier one replaces.
+      // If a name occurs twice, do not pin the version for the second put: the first put replaces that version.
       left.push(names.has(one.job.name) ? one : own);
       names.add(one.job.name);
     } catch (error) {

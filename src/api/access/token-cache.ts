@@ -1,4 +1,4 @@
-/** Caches tokens by hash to spare requests a disk read. Loaded on first use, and again after any record changes. */
+/** Caches tokens by hash to avoid a disk read per request. Reloads when a record (token, secret, calendar) changes. */
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import type { Backend } from '../backend/backend.ts';
 
@@ -8,14 +8,14 @@ type Source = Pick<Backend, 'tokens' | 'recordsIndex' | 'listen' | 'catchUp'>;
 export class TokenCache {
   readonly #backend: Source;
   #byHash: ReadonlyMap<string, Token> = new Map();
-  /** A lower bound on the record index that the cache reflects. */
+  /** The cache reflects all record changes at least up to this Raft log index. */
   #index = 0;
   #isListening = false;
   #isStale = true;
   #reading: Promise<void> | null = null;
   #catchingUp: Promise<void> = Promise.resolve();
   #next: Promise<void> | null = null;
-  /** One for each waiting request, with the hash of its token. */
+  /** Maps the revocation callback of each waiting request to the hash of its token. */
   readonly #watchers = new Map<() => void, string>();
 
   constructor(backend: Source) {
@@ -56,7 +56,9 @@ export class TokenCache {
     return () => void this.#watchers.delete(onRevoked);
   }
 
-  /** After a failed read the tokens stay stale, and the check at the end of each wait reads them again. */
+  /**
+   * Ignores a failed read: the cache stays stale, and each waiting request checks its token again before it returns.
+   */
   #readForWatchers(): void {
     if (this.#watchers.size > 0) this.#read().catch(() => {});
   }

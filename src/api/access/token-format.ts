@@ -13,7 +13,6 @@ export function hashOfToken(text: string | undefined): string | null {
   return text !== undefined && FORM.test(text) ? sha256Hex(text) : null;
 }
 
-/** Extracts the bearer token from an `Authorization` header. */
 export function bearerToken(authorization: string | undefined): string | undefined {
   return /^Bearer +(\S+) *$/i.exec(authorization ?? '')?.[1];
 }

@@ -37,8 +37,8 @@ export async function readJob(
 }
 
 /**
- * After a snapshot replaces the state, the reader briefly still shows the old state, which may be empty. Also waits on
- * a server that has no state yet, rather than report that nothing exists.
+ * Waits until the reader shows `index`. After a snapshot is installed, it briefly still shows the old state, which may
+ * be empty. A server that has no state yet waits too, rather than report that nothing exists.
  */
 async function awaitReplaced(reader: DiskReader, clock: Clock, index: number): Promise<number> {
   const least = Math.max(1, index);

@@ -39,7 +39,7 @@ export type Failed = {
 
 /** The result of a submission, with the finished run if the caller waited for it. */
 export type Submitted = Result & {
-  /** Null if the run's job was deleted. Absent if the wait timed out or there was none. */
+  /** Null if the run's job was deleted. Absent if the caller did not wait for the run, or the wait timed out. */
   readonly finished?: FinishedRun | null;
 };
 
@@ -63,7 +63,7 @@ export interface KnownServer {
   readonly node: string;
   /** '' if unknown. */
   readonly name: string;
-  /** For a waiting server, the highest feature level that its build supports. Defaults to 1. */
+  /** For a server waiting to be added: the highest feature level that its build supports. Defaults to 1. */
   readonly knownLevel?: number;
 }
 
@@ -92,7 +92,7 @@ export interface Backend {
    * fails with `no-leader`. With `waitMs`, also waits for the started run to finish.
    */
   submit(submission: Submission, waitMs?: number): Promise<Submitted | Failed>;
-  // Reads first wait until everything applied before they arrived is on disk.
+  // Each read first waits until every log entry applied before its arrival has been written to disk.
   job(name: string): Promise<{ readonly job: JobView; readonly index: number } | undefined>;
   /** Fast path for starting runs, which waits for no flush. `isNewest` makes the read linearizable. */
   jobToRun(name: string, isNewest: boolean): Promise<Pick<JobView, 'job' | 'zone'> | undefined>;
@@ -108,7 +108,7 @@ export interface Backend {
   output(execution: string, bytesMax: number, search: OutputSearch): Promise<Uint8Array | undefined>;
   /** Reads live output from a node. Null if the execution is not there or the node does not respond. */
   outputPart(node: string, wanted: OutputRange): Promise<OutputPart | null>;
-  /** With `isMerging`, `unplanned` lists the unscheduled runs in the same range. */
+  /** Lists schedule outcomes. With `range.isFolding`, `unplanned` also lists the unscheduled runs in the range. */
   fires(
     job: string,
     range: FireRange,
@@ -132,7 +132,7 @@ export interface Backend {
   settings(): Promise<ClusterSettings>;
   /** The log index of the last record change (token, secret, calendar) on disk. */
   recordsIndex(): number;
-  /** Advances when a put or delete of a job with `nats_subjects` reaches the disk; 0 if there never was one. */
+  /** Increases once a change to a job with `nats_subjects` is on disk. 0 if there has never been such a job. */
   subjectsIndex(): number;
   /** Maps each NATS subject to the jobs that it triggers. */
   subjects(): Promise<ReadonlyMap<string, readonly string[]>>;

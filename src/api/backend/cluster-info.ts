@@ -23,7 +23,7 @@ export class ClusterInfoCache {
     this.#info = { cluster, defaultZone, defaultTargets, nodes: null, executors: [], level: 1 };
   }
 
-  /** The feature level decides what a request may store, so it is re-read until it reaches this build's maximum. */
+  /** The cached information. Its feature level limits what may be stored, so it is re-read until it is the maximum. */
   get newest(): ClusterInfo {
     if (this.#info.level < KNOWN_LEVEL) {
       const { featureLevel: level } = this.#reader.get<MetaRow>(keys.meta) ?? EMPTY_META;

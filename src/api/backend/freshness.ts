@@ -1,7 +1,7 @@
 /**
- * Tracks whether this server's state is up to date. Neither the role nor the age of the log can tell: an isolated leader still
- * believes that it leads, and an idle cluster logs nothing. So the server asks a quorum how far the log is committed (Raft's
- * ReadIndex) and waits until it has applied that much. One confirmation serves all reads of the next two seconds.
+ * Tracks whether this server's state is up to date. Neither its Raft role nor the age of its log shows that: an
+ * isolated leader still believes that it leads, and an idle cluster logs nothing. So the server gets the commit index
+ * confirmed by a quorum (Raft's ReadIndex) and waits until it has applied it. A confirmation is valid for two seconds.
  */
 import { type Clock, pauseOn, type Timer } from '../../base/clock.ts';
 import type { Staleness } from '../../jobs/staleness.ts';
@@ -11,15 +11,13 @@ export interface FreshnessOptions {
   /** Resolves to true once this server has applied every write that was acknowledged before the call. Never rejects. */
   readonly confirm: () => Promise<boolean>;
   readonly hasLeader: () => boolean;
-  /** The time of the newest entry on disk; 0 if there is none. */
+  /** The leader's timestamp on the newest log entry that is applied on disk; 0 if there is none. */
   readonly loggedMs: () => number;
 }
 
 const FRESH_MS = 2_000;
 const RETRY_MS = 100;
-/**
- * Reads wait this many `RETRY_MS` steps for a confirmation. Counting steps keeps a process stall from looking like lag.
- */
+/** Reads wait this many `RETRY_MS` steps for a confirmation. Counting steps keeps a stall from looking like lag. */
 const WAIT_STEPS = 20;
 const IDLE_CHECK_MS = 5_000;
 
@@ -29,7 +27,7 @@ export class Freshness {
   #freshUntilMs = Number.NEGATIVE_INFINITY;
   /** Wall clock time at which the last successful confirmation began. */
   #confirmedMs = 0;
-  /** Set while a check is running. It settles when the check ends or the wait is over, so a lagging server delays reads only once. */
+  /** Shared by all reads during a check. Resolves at its end or after `WAIT_STEPS`, so lag delays reads only once. */
   #wait: Promise<void> | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -48,7 +46,7 @@ export class Freshness {
     return { reason: hasLeader() ? 'lagging' : 'no-leader', asOfMs: asOfMs === 0 ? null : asOfMs };
   }
 
-  /** Keeps the as-of time recent while the cluster is idle. Otherwise it would be that of the last read or log entry. */
+  /** Checks periodically while the cluster is idle, so that the "as of" time in a stale response is recent. */
   watch(): void {
     const { clock, loggedMs } = this.#options;
     const checkIfIdle = (): void => {

@@ -1,6 +1,6 @@
 /**
- * Decides when the state on disk may be read. After a restart it lacks the log entries not yet known to be committed,
- * so jobs would appear lost until a leader confirms them.
+ * Decides when the state on disk may be read. After a restart, the state lacks the log entries that are not yet known
+ * to be committed, so recently saved jobs would appear lost until a leader confirms those entries.
  */
 import type { ActorRef } from '../../actors/actor.ts';
 import { type Clock, pauseOn } from '../../base/clock.ts';

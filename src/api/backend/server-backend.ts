@@ -70,9 +70,9 @@ interface ServerBackendOptions extends ReadableStateOptions {
   readonly servers: () => readonly string[];
   /** Discovered servers that belong to no cluster. */
   readonly waitingServers: () => readonly KnownServer[];
-  /** The name of a server that has no row yet, as in a newly formed cluster. */
+  /** Returns the name that a server has announced. Used until its node record is stored, as in a new cluster. */
   readonly heardName: (node: string) => string | undefined;
-  /** The latest progress report, available synchronously. */
+  /** Returns the state actor's latest report of Raft status: role, leader, term and log indexes. */
   readonly progressNow: () => Progress;
   readonly readOutput: (execution: string) => Uint8Array | undefined;
   /** The output actor, which fetches output from other nodes. Null if there are none. */
@@ -108,7 +108,7 @@ export class ServerBackend implements Backend {
     const { reader, changes, progressNow, cluster, clock, state } = options;
     this.#freshness = new Freshness({
       clock,
-      // Any name will do: unlike other reads, a job read does not wait for a flush.
+      // Only the linearizable read matters, not the job. A job read is used because it does not wait for a flush.
       confirm: () =>
         readJob(state, '', true).then(
           () => true,

@@ -13,11 +13,11 @@ import { formatFreeSpace, type Shortage } from '../../store/disk-space.ts';
 import type { Check } from '../health-checks.ts';
 import type { DiskReader } from '../reads/disk-reader.ts';
 
-/** IDs of the voters and of the reachable nodes, including this one. If NATS is down, `heard` is its address. */
+/** Node IDs of the voters, and of the reachable nodes (`heard`). If NATS is down, `heard` is the NATS address. */
 export interface Reachability {
   readonly voters: readonly string[];
   readonly heard: ReadonlySet<string> | string;
-  /** This server's Raft status; null until Raft has reported it. */
+  /** Whether this server lost log entries (`isWounded`), and which voters did not answer. Null until Raft reports. */
   readonly standing: Pick<RoleStatus, 'isWounded' | 'silentVoters'> | null;
 }
 
@@ -27,7 +27,7 @@ export function leaderCheck(reader: DiskReader, leader: string | null, reachabil
   return { name: 'leader', isOk: true, detail: nameOf(reader, leader) };
 }
 
-/** Warns about unreachable servers, which a cluster with a leader would otherwise mask. */
+/** Warns about unreachable servers, which would otherwise go unnoticed as long as there is a leader. */
 export function serversCheck(reader: DiskReader, { voters, heard }: Reachability): Check {
   // If NATS is down, another check reports it.
   const unreachable = typeof heard === 'string' ? [] : voters.filter((voter) => !heard.has(voter));
@@ -94,7 +94,7 @@ export function stateCheck(reader: DiskReader, nowMs: number): Check {
 
 const APPLY_FAILURE_SHOWN_MS = 3_600_000;
 
-/** Until this boot's session is open, a requested run may find no node. */
+/** Fails until the leader has opened a session for this start of the node (`boot`); it gets no runs before that. */
 export function sessionCheck(
   reader: DiskReader,
   { node, boot }: { readonly node: string; readonly boot: number },
@@ -119,7 +119,7 @@ export function diskSpaceCheck(reader: DiskReader | null, own: Shortage | null):
   return { name: 'disk', isOk, detail: [...here, ...there].join('; ') };
 }
 
-/** A UID contains the log index that created it, which distinguishes a deleted job from one not yet stored. */
+/** Whether a job was deleted, not merely absent because this server lags. A UID contains its creation log index. */
 export function isJobGone(reader: DiskReader, uid: string): boolean {
   const newest = idIndex(reader.get<MetaRow>(keys.meta) ?? { appliedIndex: 0 });
   const index = parseUid(uid)?.index ?? Number.POSITIVE_INFINITY;

@@ -66,7 +66,7 @@ function readStep(value: Json): RestoreStep {
 
 const NAME_MAX = 128;
 
-/** An unknown row would halt every server, so it must never reach the Raft log. */
+/** A row of an unknown kind would halt every server when applied, so it must never reach the Raft log. */
 function readRows(rows: Json | undefined): readonly RestoredRow[] {
   const allowed = 'backup rows, in key order';
   if (!Array.isArray(rows)) throw invalidField('rows', rows, allowed, 'is not a list');

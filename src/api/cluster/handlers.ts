@@ -42,7 +42,6 @@ async function getSettings(context: ApiContext, _request: ApiRequest): Promise<A
   return settingsResponse(context, await context.backend.settings());
 }
 
-/** Omitted settings are left unchanged. */
 async function setSettings(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const given = readFields(FIELDS, request.query);
   const {
@@ -149,7 +148,7 @@ async function setLimit(
   const { units, rate } = change;
   if (rate !== undefined || units === undefined) await requireFeatureLevel(context, "'rate'", 9);
   const intent = { type: 'set-limit', name: request.name, ...change } as const;
-  // Without a rate, the hash input stays as in older builds.
+  // This text is hashed to recognise retries. Without a rate, it must stay the same as in older builds.
   const body = JSON.stringify(rate === undefined ? units : [units, rate]);
   const { limits } = expectResult(await submit(context, request, intent, { body }), 'limits');
   return limitsResponse(limits);

@@ -88,7 +88,7 @@ async function change(
   return sendMembershipRequest(context, { type: 'configure', change: wanted, ...whose });
 }
 
-/** Writes the audit entry first, since a server that removes itself could not do so afterwards. Both need a leader. */
+/** Writes the audit entry before the change, since a server that removes itself could not write it afterwards. */
 async function auditFirst(context: ApiContext, call: ApiRequest, about: AuditNote): Promise<ApiResponse | undefined> {
   const failed = await writeAuditNote(context, call, about);
   return failed && failure(context.backend, failed);
@@ -131,9 +131,7 @@ function pickWaiting({ waiting, level }: KnownServers, name: string): KnownServe
   return found;
 }
 
-/**
- * Adding a server under a lost server's name would raise the quorum size while the lost one still counts as a voter.
- */
+/** Rejects adding a name twice: if the old server is lost, it still counts as a voter, so the quorum would grow. */
 function nameTakenError({ waiting }: KnownServers, { name, node }: KnownServer): CodedError {
   const isLost = waiting.some((server) => server.name === name);
   const remedy = isLost
@@ -177,7 +175,6 @@ function writeCluster(status: RaftStatus, leader: string | null, { known, waitin
     last_index: lastIndex,
     first_index: firstIndex,
     feature_level: level.featureLevel,
-    // No membership change is in progress.
     settled: isConfigurationCommitted && [...members.values()].every((role) => role === 'voter' || role === 'learner'),
     servers: [...members]
       .map(([node, role]) => {

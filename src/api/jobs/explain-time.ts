@@ -185,7 +185,7 @@ function wasCreatedTooLate({ job, createdMs }: JobView): boolean {
   return parsed.type === 'schedule' && parsed.schedule.type === 'at' && parsed.schedule.atMs <= createdMs;
 }
 
-/** A time that a calendar has moved no longer counts as a scheduled time. */
+/** Mentions that the job's calendars move times off closed days, which may be why the job was not due. */
 function movedText({ calendars, onClosed }: Job): string {
   if (!calendars || onClosed === 'skip') return '';
   return `; times on days excluded by ${calendars.join(', ')} move to the ${onClosed} business day`;

@@ -88,7 +88,7 @@ async function reasonOf({ backend }: ApiContext, words: RunExplainer, item: JobF
     if (run === null) return 'an attempt failed, and its run is no longer kept';
     return words.why({ run: runView(run), telling: execution ?? undefined });
   }
-  // The run of a missed time records which nodes were available.
+  // A time that was missed for lack of a node still has a run, which records the nodes that were available.
   const missed = run ?? (missReason === 'no-target' ? (await backend.nominalTime(name, lastMs))?.run?.run : undefined);
   return describeMiss(missReason, await words.lacking({ ...missed, job: name, state: 'missed', reason: missReason }));
 }

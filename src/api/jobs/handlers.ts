@@ -57,7 +57,7 @@ function toggleJob(context: ApiContext, request: ApiRequest, disabled?: boolean)
   });
 }
 
-/** The input of the body hash. Without an expected version it stays empty, as in older builds. */
+/** The text that is hashed to recognise retries. Without an expected version it is empty, as in older builds. */
 function bodyOf({ expectedIndex }: VersionCondition): string {
   return expectedIndex === undefined ? '' : `of ${expectedIndex}`;
 }
@@ -65,7 +65,7 @@ function bodyOf({ expectedIndex }: VersionCondition): string {
 /** Idempotent: a job already in the requested state is left unchanged. */
 async function setDisabled(context: ApiContext, request: ApiRequest, disabled: boolean): Promise<ApiResponse> {
   const { backend } = context;
-  // An older leader would toggle the job regardless of its state.
+  // Check the job's state here, because a leader with an older build would toggle it regardless.
   await backend.catchUp();
   const found = await backend.job(request.name);
   const isUnchanged = found?.job.job.disabled === disabled && request.ifMatch === undefined;

@@ -40,9 +40,7 @@ export function withoutSecret({ field, before, after }: ChangeJson): ChangeJson 
   return isSecret ? { field, before: null, after: null, secret: true } : { field, before, after };
 }
 
-/**
- * Takes stored field names, such as `executorConfig.input`. The input's original JSON text is reported as the input.
- */
+/** Maps stored field names to those shown: the internal copy of the input's JSON text is reported as `input`. */
 export function shownFields(fields: readonly string[]): readonly string[] {
   return [...new Set(fields.map((field) => (field === `${OPTIONS}${WRITTEN_INPUT}` ? `${OPTIONS}input` : field)))];
 }

@@ -17,7 +17,6 @@ import { misspeltFields, unknownFieldWarnings, withFieldNames } from './unknown-
 
 interface ReadJob {
   readonly job: Job;
-  /** For `Carillon-Warning`. */
   readonly warnings: readonly string[];
 }
 

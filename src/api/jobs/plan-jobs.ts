@@ -21,7 +21,7 @@ import { unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
 export async function planJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   const documents = readList(request);
-  // Do not show a change that the caller has just made through another server.
+  // Catch up first, so that a change just made through another server is not reported as still to be made.
   await backend.catchUp();
   const { limits } = await backend.limits();
   const answers: JsonOut[] = [];
@@ -55,7 +55,7 @@ async function planJob(context: ApiContext, request: ApiRequest, { document, lim
   if (calendar) throw jobError(prepared, { code: 'invalid', message: calendar, field: 'calendars' });
 
   const before = stored && fullJob(stored.job);
-  // Otherwise a viewer could confirm a guessed password by seeing no change.
+  // Hide secret changes below the operator role, or a viewer could confirm a guessed password by seeing no change.
   const seesAll = before === undefined || isAtLeast(request.rights?.role ?? 'admin', 'operator');
   const changes = plannedChanges(before, job).filter(({ secret }) => seesAll || secret !== true);
   const version = { name: job.name, modified_index: stored?.modifiedIndex ?? null };
@@ -86,8 +86,8 @@ async function planJob(context: ApiContext, request: ApiRequest, { document, lim
 }
 
 /**
- * An operator may have disabled the job since its file was written. `disabled: false` is intentional in a handwritten
- * file, but not in one with a `modified_index`: `get` and `list` emit it for every job.
+ * Whether the document sets `disabled` on purpose; if not, a job that an operator disabled stays disabled. `disabled:
+ * false` does not count in an exported document (one with a `modified_index`), since exports contain it for every job.
  */
 function setsDisabled({ disabled = null, modified_index: version = null }: Readonly<Record<string, Json>>) {
   return disabled !== null && (disabled !== false || version === null);

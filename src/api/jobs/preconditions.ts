@@ -9,7 +9,7 @@ const LEVEL = 7;
 /** Compressing proxies mark the ETag as weak or append the encoding. */
 const TAG = /^(?:W\/)?"?([0-9]{1,15})(?:-[a-z]+)?"?$/;
 
-/** Returns the expected version to put in the intent. `mayBeNew` means that the request creates a missing job. */
+/** Returns the job version that the write must match. `mayBeNew` is set if the request creates a missing job. */
 export async function readExpected(
   context: ApiContext,
   request: ApiRequest,
@@ -18,12 +18,12 @@ export async function readExpected(
 ): Promise<VersionCondition> {
   const expected = readHeaders(request);
   if (expected === undefined) return {};
-  // The state machine rejects a missing job itself, and can still answer a retry, such as that of a delete.
+  // Leave the existence check to the state machine, which can still answer a retried delete after the job is gone.
   if (expected === 'any' && !mayBeNew) return {};
   const { backend } = context;
   const isSupported = (await backend.servers()).level.featureLevel >= LEVEL;
   if (isSupported && expected !== 'any') return { expectedIndex: expected };
-  // During a rolling upgrade, compare the version here. Only a concurrent change can be missed.
+  // Check here for `If-Match: *`, or if older servers cannot compare versions. A concurrent change can be missed.
   await backend.catchUp();
   const index = (await backend.job(name))?.job.modifiedIndex ?? null;
   if (expected === 'any' ? index !== null : index === expected) return {};

@@ -82,13 +82,13 @@ async function storedTimes(
   return view === undefined ? {} : { stored: { ...view.job, zone: view.zone } };
 }
 
-/** An older leader would assign the runs to nodes without the executor. */
+/** Below feature level 7, the leader may assign runs to nodes that lack the job's executor. */
 function earlyWarnings(job: Job, level: number): readonly string[] {
   if (level >= 7 || hasExecutor({}, job)) return [];
   return [`not every server knows the executor ${job.executor} yet: its runs may fail until all are upgraded`];
 }
 
-/** Below level 9 an `@at` time within the last minute does not run. Older times always get a warning from the job check. */
+/** Below feature level 9, an `@at` time in the last minute does not run. `checkJob` warns about older times. */
 function recentTimeWarnings(job: Job, level: number, nowMs: number): readonly string[] {
   const parsed = level < 9 && triggersOf(job).isScheduled ? parseSchedule(job.schedule) : undefined;
   if (parsed?.type !== 'schedule' || parsed.schedule.type !== 'at') return [];
@@ -96,7 +96,7 @@ function recentTimeWarnings(job: Job, level: number, nowMs: number): readonly st
   return ageMs >= 0 && ageMs < CATCH_UP_WINDOW_MS ? [pastTimeWarning(job.schedule)] : [];
 }
 
-/** Adds warnings for fields that the stored job lacks. */
+/** Adds a warning for each submitted field that was not stored because an older server does not know it. */
 export function warningsOf({ full, warnings }: PreparedJob, { job }: JobView): readonly string[] {
   const stored = fullJob(job);
   const notKept = LATER_FIELDS.filter(([key]) => JSON.stringify(full[key]) !== JSON.stringify(stored[key])).map(

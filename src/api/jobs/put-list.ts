@@ -104,7 +104,7 @@ async function putBatch(
   const jobs = [...preparedJobs.values()].map(wantedOf);
   let results: readonly JobResult[];
   try {
-    // Hash the parsed jobs, since a retry gets its results in their order.
+    // Hash the parsed jobs rather than the body, since a retry gets the remembered results in the order of these jobs.
     const body = JSON.stringify(jobs);
     results = expectResult(await submit(context, request, { type: 'put-jobs', jobs }, { body }), 'jobs').jobs;
   } catch (error) {
@@ -164,7 +164,7 @@ async function putEach(
   await Promise.all(Array.from({ length: CONCURRENCY }, lane));
 }
 
-/** The input of the body hash. Without an expected version it must stay as older builds computed it. */
+/** The text that is hashed to recognise retries. Without an expected version, it must match older builds. */
 function bodyOf({ job, runOnCreate, expectedIndex }: PreparedJob): string {
   return JSON.stringify(expectedIndex === undefined ? [job, runOnCreate] : [job, runOnCreate, expectedIndex]);
 }

@@ -108,7 +108,6 @@ function nextTimes(context: ApiContext, view: JobView, range: Range, nowMs: numb
 
 const HOUR_MS = 3_600_000;
 
-/** Defaults to 30 minutes before and after now. */
 function readTimelineQuery(query: Query, clock: WallClock) {
   const { from, to, ...rest } = readFields(OPERATIONS.score.query, query);
   const fromMs = from?.(clock) ?? clock.nowMs - HOUR_MS / 2;
@@ -119,7 +118,6 @@ function readTimelineQuery(query: Query, clock: WallClock) {
   return { fromMs, toMs, limit, stepMs, names };
 }
 
-/** Defaults to one hour before and after now, in one-minute steps. */
 function readStartsQuery(query: Query, clock: WallClock): StartsRange {
   const { from, to, step: stepMs = 60_000 } = readFields(OPERATIONS.starts.query, query);
   const fromMs = from?.(clock) ?? clock.nowMs - HOUR_MS;

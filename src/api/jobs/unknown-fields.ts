@@ -29,9 +29,7 @@ const ALIASES = new Map(
   }),
 );
 
-/**
- * Normalises the case of field names, since Dkron accepts `Name` or `Executor_Config`. An exact match takes precedence.
- */
+/** Normalises the case of field names, since Dkron accepts `Name` for `name`. An exact match takes precedence. */
 export function withFieldNames<Value>(document: Readonly<Record<string, Value>>): Readonly<Record<string, Value>> {
   const nameOf = (key: string): string => {
     const name = key.toLowerCase();

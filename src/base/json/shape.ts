@@ -25,7 +25,6 @@ declare const VALUE: unique symbol;
 export interface Shape<Value = unknown> {
   readonly schema: Schema;
   readonly isOptional?: true;
-  /** A phantom property that only carries the type. */
   readonly [VALUE]?: Value;
 }
 

@@ -17,7 +17,7 @@ interface Window {
   omitted: number;
 }
 
-/** Child logs share the window, or each set of fields would have its own budget. */
+/** Child logs share their parent's window; otherwise each child would get its own budget of lines. */
 function limit(log: Log, window: Window): Log {
   return {
     debug: (message, fields) => log.debug(message, fields),

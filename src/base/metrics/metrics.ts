@@ -8,7 +8,7 @@ export interface MetricDefinition {
   readonly labels: readonly string[];
   /** Upper bounds of a histogram's buckets. */
   readonly buckets?: readonly number[];
-  /** A counter kept in the state, which does not restart at 0 with the process. */
+  /** The counter is stored in the replicated state, so it does not restart at 0 with the process. */
   readonly isStored?: true;
   /** A gauge that is 1 or absent. StatsD keeps the last value, so it is sent a 0 when the series disappears. */
   readonly endsAtZero?: true;

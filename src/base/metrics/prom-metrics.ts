@@ -64,7 +64,6 @@ export function mergePromTexts(texts: ReadonlyMap<string, string>): string {
 
 const NO_LABELS: Labels = {};
 
-/** Creates each metric on first use. */
 function memoize<Metric>(make: (name: string) => Metric): (name: string) => Metric {
   const known = new Map<string, Metric>();
   return (name) => {

@@ -21,7 +21,7 @@ export interface LineFormat {
 
 type Kind = 'c' | 'g' | 'ms';
 
-/** As in Dkron, these names contain no node. Its other metrics have no equivalent in Carillon. */
+/** Our metrics that are also sent under a Dkron name. As in Dkron, these names do not include the node. */
 const DKRON_NAMES: readonly { readonly metric: string; readonly labels: Labels; readonly name: string }[] = [
   { metric: 'carillon_executions_total', labels: {}, name: 'grpc.execution_done' },
   { metric: 'carillon_request_seconds', labels: { operation: 'put' }, name: 'grpc.set_job' },
@@ -31,7 +31,7 @@ const DKRON_NAMES: readonly { readonly metric: string; readonly labels: Labels; 
 
 export class PushLines {
   readonly #format: LineFormat;
-  /** Previous values. Missing series are kept, since a thread that was too busy to answer keeps counting. */
+  /** The last value of each series. A series that goes missing is kept: its thread may just have been too busy. */
   readonly #previous = new Map<string, number>();
   /** Lines that reset gauges of the previous reading to 0, sent if those gauges disappear. */
   #resets: ReadonlySet<string> = new Set();
@@ -130,7 +130,7 @@ function decimal(value: number): string {
   return Number.isInteger(value) ? value.toFixed(0) : value.toFixed(9).replace(/\.?0+$/, '');
 }
 
-/** Sanitises one segment of a name. A dot would start a new segment. */
+/** Replaces characters that are unsafe in one segment of a name, such as a dot, which would start a new segment. */
 function sanitizeSegment(text: string): string {
   return text.replace(/[^\p{L}\p{N}_-]/gu, '_');
 }

@@ -29,7 +29,7 @@ export type Resolve = (host: string, done: (error: Error | null, address: string
 
 /** Fits the Ethernet MTU, with room for IPv6 and tunnel headers. */
 export const PACKET_BYTES_MAX = 1_400;
-/** The limit per push. */
+/** Maximum packets per push and server. Further packets are dropped. */
 const PACKETS_MAX = 2_000;
 const PACKETS_PER_TURN = 50;
 const TURN_MS = 10;
@@ -62,7 +62,7 @@ export function pushMetrics(options: PushOptions): () => Promise<void> {
     clearInterval(timer);
     await pushing;
     await push();
-    // Reset the job status gauges. The next leader reports them, and nothing would clear a failure reported from here.
+    // Reset the job status gauges to 0. StatsD would otherwise keep this node's last values after it has stopped.
     for (const server of servers) await server.send('');
     for (const server of servers) server.close();
   };

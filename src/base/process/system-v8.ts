@@ -6,7 +6,7 @@ const BYTECODE_BUDGET = 15_000;
 /** The first major version of V8 that optimises early by default. */
 const EARLY_V8 = 12;
 
-/** Call before any code gets hot. On Node 20, this gives 50% more runs from the tenth second on. */
+/** Call this before any code gets hot. On Node 20, it raises run throughput by 50% after the first ten seconds. */
 export function compileEarly(): void {
   const [major] = process.versions.v8.split('.');
   if (Number(major) < EARLY_V8) setFlagsFromString(`--interrupt-budget=${BYTECODE_BUDGET}`);

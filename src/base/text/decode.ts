@@ -80,7 +80,7 @@ function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16
 }
 
 function describeInvalidByte(bytes: Uint8Array): string {
-  // Invalid bytes do not survive a round trip.
+  // Decode and re-encode: the first byte that differs is the invalid one.
   const again = Buffer.from(new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes));
   const index = bytes.findIndex((byte, place) => byte !== again[place]);
   const place = lineAndColumn(new TextDecoder().decode(bytes.subarray(0, index)));

@@ -1,6 +1,5 @@
 /** Recognises formats that users send by mistake instead of JSON, so that the error can say how to convert them. */
 
-/** Only the start of the text is examined. */
 const SAMPLE_CHARACTERS = 8_192;
 
 /**

@@ -11,7 +11,7 @@ export class Mask {
   readonly #needles: readonly Buffer[];
   /** The patterns, indexed by their first two bytes. */
   readonly #byStart = new Map<number, Buffer[]>();
-  /** A 64 KiB lookup table, left empty for the many runs without secrets. */
+  /** Marks the two-byte prefixes of the patterns. It takes 64 KiB, so it is left empty if there are no secrets. */
   readonly #isStart: Uint8Array;
   readonly #isFirst = new Uint8Array(256);
 
@@ -119,7 +119,6 @@ function startAt(bytes: Uint8Array, at: number): number {
   return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
 
-/** Returns the lines of a multi-line secret. */
 function linesOf(secret: string): readonly string[] {
   const lines = secret.split('\n').map((line) => line.trim());
   return lines.length === 1 ? [] : lines.filter(isLong);

@@ -23,16 +23,15 @@ export function withNearestName(name: string, known: readonly string[], alias = 
   return nearest === undefined ? name : `${name} (did you mean ${nearest}?)`;
 }
 
-/** No known name is longer, and the comparison is O(n·m). */
+/** Longer names get no suggestion: no known name is that long, and the comparison takes quadratic time. */
 const LENGTH_MAX = 40;
 
-/** A higher limit would suggest `command` for `comment`. */
+/** The largest edit distance that counts as a typo. A higher limit would suggest `command` for `comment`. */
 function editsMax(length: number): number {
   if (length < 3) return 0;
   return length < 8 ? 1 : 2;
 }
 
-/** Ignores case and separators. */
 export function normalizeName(name: string): string {
   return name.toLowerCase().replace(/[-_ ]/g, '');
 }

@@ -137,7 +137,6 @@ function render(parts: readonly Part[], values: Values, encode: Encode): string 
   return texts.join('');
 }
 
-/** `isEscaped` means that a function has already escaped the text. */
 function evaluate(words: readonly string[], values: Values): { readonly text: string; readonly isEscaped: boolean } {
   let result = { text: '', isEscaped: false };
   for (let from = 0; from < words.length; ) {
