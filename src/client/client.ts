@@ -62,7 +62,7 @@ export interface ClientReply {
   readonly text: string;
 }
 
-/** Sends a request and throws on an error response. `subject` is what any warnings refer to. */
+/** Sends a request and throws on an error response. `subject` names what warnings are about, such as a job. */
 export type SendRequest = (call: ClientCall, subject?: string) => Promise<ClientReply>;
 
 export interface ClientEvent {
@@ -135,7 +135,7 @@ export function reportStaleness({ onStale }: ClientOptions, header: ClientReply[
 
 /** Converts a problem response into an error that lists all its validation errors. */
 export function failureOf({ code = 'invalid', detail = '', errors = [], reason }: Problem, where: string): CodedError {
-  // `detail` already contains the first one.
+  // `detail` already contains the first validation error.
   const others = errors.slice(1).map((fault) => `  ${validationErrorText(fault)}`);
   return new CodedError(code, [withConnectionFlags(detail, where), ...others].join('\n'), { reason });
 }

@@ -1,3 +1,5 @@
+/** The `Connection` that `connect()` returns: the client library's methods, with retries over either transport. */
+
 import { randomUUID } from 'node:crypto';
 import type { Job } from '../api/job-schemas.ts';
 import type { OperationDefinition } from '../api/operation-definition.ts';
@@ -29,10 +31,10 @@ import {
 } from './typed-call.ts';
 import { type Work, Worker, type WorkOptions } from './worker.ts';
 
-/** Most runs finish within the first request. */
+/** How long the request that starts a run waits for it. Most runs finish in that time. */
 const FIRST_WAIT = '5s';
 const RUN_TIMEOUT_MS = 3_600_000;
-/** Extra time for the response to arrive. */
+/** Extra time beyond the run's timeout, for the response to arrive. */
 const GRACE_MS = 15_000;
 
 /** A cluster connection. Methods throw a `CodedError` on an error response, or if no server responds for 30 s. */
@@ -146,8 +148,7 @@ export class Connection {
       const isHealth = asked.operation === 'health' && reply.text.startsWith('{"status":');
       if (!isHealth) throwIfError(reply, this.#client);
       const warning = warningOf(reply);
-      // A `put` response carries its warnings in the body. Warn of unknown fields anyway, since a dropped field may
-      // matter.
+      // A `put` response has its warnings in the body, so repeat only those about unknown fields, which were dropped.
       const shouldWarn = asked.operation !== 'put' || hasUnknownFields(reply);
       if (warning !== undefined && shouldWarn) this.#warn(`${asked.operation}: ${warning}`);
       return reply;

@@ -1,3 +1,5 @@
+/** The client's NATS transport: sends each API request to `carillon.<cluster>.api.…` and discovers the cluster. */
+
 import { randomUUID } from 'node:crypto';
 import {
   AuthorizationError,
@@ -71,7 +73,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
   const ask: SendOnce = async (call, timeoutMs, requestId) => {
     const timeout = await wire.untilConnected(timeoutMs);
     const headers = authHeaders();
-    // Reads need no request id, but servers recognise the CLI by its presence.
+    // Reads need no request id, but the CLI (which has no `userAgent`) sends one: servers recognise it by that.
     if (options.userAgent === undefined || !isRead(call.operation)) headers.set('Nats-Msg-Id', requestId);
     headers.set(UNTIL_HEADER, String(Date.now() + timeout + CLOCK_SKEW_MS));
     if (call.ifMatch) headers.set('If-Match', call.ifMatch);

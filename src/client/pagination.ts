@@ -1,3 +1,5 @@
+/** Fetches paginated lists, by offset or by cursor, in pages that are small enough for NATS. */
+
 import { CodedError } from '../base/errors.ts';
 import { endsOfValues } from '../base/text/decode.ts';
 import { type ClientCall, type ClientReply, parseItems, parseReply, type SendRequest } from './client.ts';

@@ -11,7 +11,7 @@ export interface RetryPolicyOptions {
   readonly note?: ((text: string) => void) | undefined;
   /** Aborts all waits. */
   readonly signal: AbortSignal;
-  /** Whether a server has already responded at this address. */
+  /** True if a server has already responded at this address, so that even the first request is retried. */
   readonly isAnswered?: boolean;
 }
 

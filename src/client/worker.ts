@@ -1,7 +1,7 @@
 /**
- * The client side of the worker protocol. Each request lists all of the worker's attempts, and each response says which
- * to start or stop. Despite server or network failures, the worker starts each attempt at most once and resends its
- * result until the cluster acknowledges it.
+ * The client side of a worker, a program that polls the cluster for attempts and runs them. Each request lists all of
+ * its attempts, and each response says which to start or stop. Despite server or network failures, the worker starts
+ * each attempt at most once and resends its result until the cluster acknowledges it.
  *
  *   poll:    long-polls for work ──► start ──► the handler ──► output and result
  *   report:  one request at a time, so a result never overtakes its output ◄──┘
@@ -65,9 +65,9 @@ interface Run {
 const RETRY_MS = 500;
 const BATCH_MS = 500;
 const REQUEST_TIMEOUT_MS = 15_000;
-/** Shorter request timeout while a leased attempt is running, to leave time to try another server. */
+/** Shorter timeout while an attempt needs its lease renewed (`isAgain`), to leave time to try another server. */
 const LEASED_REQUEST_TIMEOUT_MS = 3_500;
-/** Started attempts to remember for deduplication. A response delayed by this many attempts has expired. */
+/** How many started attempts to remember, so that a late or duplicate response cannot start one twice. */
 const KNOWN_MAX = 10_000;
 /** JSON size limits per request, because servers reject bodies over 1 MiB. The rest is sent in later requests. */
 const OUTPUT_BYTES_MAX = 300_000;
@@ -82,7 +82,6 @@ export class Worker {
   readonly #work: Work;
   readonly #self: Pick<WrittenWorkerCall, 'worker' | 'jobs' | 'name' | 'slots' | 'tags'>;
   readonly #runs = new Map<string, Run>();
-  /** Attempts that this worker has started. */
   readonly #started = new Map<string, true>();
   #place: string | null = null;
   #isLeaving = false;

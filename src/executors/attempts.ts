@@ -1,13 +1,14 @@
 /**
- * Tracks the attempts assigned to this node, from `execute` until they finish.
+ * Tracks the attempts assigned to this node, from the leader's `execute` message until they finish. An execution is the
+ * ID of one attempt, and a boot is one lifetime of the node process.
  *
  *   execute ─► known? session? startBy? room? ─► waiting ─slot, lease─► running ─► ended
  *                 └ refused, lost                   └ refused, cancelled
  *
- * An execution starts at most once, even if messages are duplicated or reordered. Every execution received since this
- * boot is tracked here, is in the outbox, or has a tombstone. One assigned to a session of an earlier boot may already
- * have run, so it is reported as lost (docs/internals/decisions/0029). Session IDs are log indexes and only grow, so
- * the first session of this boot separates the two cases.
+ * An execution starts at most once, even if messages are duplicated or reordered: every one received in this boot is
+ * tracked here or by the outbox, which delivers results. One assigned to a session of an earlier boot may already have
+ * run, so it is reported as lost (docs/internals/decisions/0029). Session IDs only grow, so the first session of this
+ * boot separates the two cases.
  */
 import type { ActorContext } from '../actors/actor.ts';
 import { BLACKOUT, NODE_STOPPED, type RefusalReason } from '../jobs/execution.ts';
@@ -58,7 +59,6 @@ const NO_PART: OutputPart = { from: 0, bytes: new Uint8Array(0), writtenBytes: 0
 export class Attempts {
   readonly #options: AttemptsOptions;
   readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
-  /** In FIFO order. */
   readonly #waiting = new Map<string, Waiting>();
   readonly #running = new Map<string, Running>();
   /** Running attempts that are being terminated because their job is in a blackout. */
@@ -197,7 +197,7 @@ export class Attempts {
 
   /**
    * Detaches the attempts that can outlive the node and returns their number. They have not finished, so the node must
-   * not report itself idle. The next boot resumes them, or reports them lost based on their start records.
+   * not report itself idle. After the restart it resumes them, or reports them as lost.
    */
   leaveRunning(): number {
     const { executors } = this.#options;
@@ -232,7 +232,8 @@ export class Attempts {
     this.#running.delete(execution);
     const { item, startedAtMs, executor } = running;
     const ended = finishOfEnding(execution, ending, { startedAtMs, finishedAtMs: this.#context.clock.now() });
-    // The node itself cancelled the attempt. Leaders below feature level 9 record it as lost; others go by the reason.
+    // The node itself cancelled the attempt. It reports `lost`, which older leaders record; newer ones go by the
+    // reason.
     const isLost =
       ending.outcome === 'cancelled' && (this.#isShuttingDown || ending.reason === NODE_STALLED_STOP.reason);
     const reason = this.#isShuttingDown ? NODE_STOPPED : ending.reason;
@@ -269,7 +270,7 @@ export class Attempts {
       return true;
     }
     if (session >= this.#firstSession) return false;
-    // Until the worker's resumed runs are complete, stay silent: the leader will ask again.
+    // A worker may not have listed all its running attempts yet. Stay silent until it has: the leader asks again.
     if (isResumedWhole !== undefined) return !isResumedWhole();
     this.#context.log.info('execution lost: it may have run before this node was restarted', { execution });
     outbox.owe(lostFinish({ execution, startedAtMs: null }, 'node-restarted', this.#context.clock.now()));

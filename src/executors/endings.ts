@@ -1,3 +1,5 @@
+/** Builds an `Ending`, the record of how an attempt ended. A `Stop` is a reason to terminate an attempt early. */
+
 import { Mask } from '../base/text/mask.ts';
 import type { Ending } from './executor.ts';
 import { Tail } from './tail.ts';
@@ -24,7 +26,7 @@ export function blockedStop(stop: Stop, reason: string): Stop {
   return { ...stop, reason: `${stop.reason}: ${reason}` };
 }
 
-/** Builds the ending of an attempt from the output in `tail`. `mask` redacts secrets in the reason and the result. */
+/** Builds an ending from `tail`, the last bytes of the output. `mask` redacts secrets in the reason and result. */
 export function endingOf(
   tail: Tail,
   end: Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>,
@@ -37,7 +39,7 @@ export function endingOf(
 
 const NO_MASK = new Mask([]);
 
-/** The ending of an attempt that is misconfigured or whose run host failed. `text` becomes its output. */
+/** The ending of an attempt that is misconfigured or whose host process failed. `text` becomes its output. */
 export function failedEnding(reason: string, text = ''): Ending {
   const tail = new Tail(Number.POSITIVE_INFINITY);
   tail.write(Buffer.from(text, 'utf8'));

@@ -129,7 +129,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
     this.#answerDrain();
   }
 
-  /** The timer slack lets the tick share a wake-up with the leader's beacon. */
+  /** The last argument lets the timer fire a little late, so that it can share a wake-up with the leader's beacon. */
   #scheduleTick(): void {
     this.#context.after(HEARTBEAT_MS, { type: 'tick' }, HEARTBEAT_MS / 10);
   }
@@ -165,7 +165,6 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
     this.#drainReplies = [];
   }
 
-  /** True if there are no attempts and nothing is left to deliver. */
   get #isIdle(): boolean {
     return this.#attempts.size === 0 && !this.#attempts.hasLeftWork && this.#outbox.owed === 0;
   }

@@ -1,3 +1,5 @@
+/** Messages, replies and options of the executor actor, which runs the attempts that are assigned to a node. */
+
 import type { Shortage } from '../store/disk-space.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Ending, Executor, ResumedRun } from './executor.ts';
@@ -52,7 +54,7 @@ export type ExecutorReply =
       readonly waiting: number;
       readonly running: readonly string[];
       readonly outbox: number;
-      /** Outbox entries whose finish is uncommitted, or whose full tail no server has stored. */
+      /** The number of results that are not committed yet, or whose output no server has stored. */
       readonly owed: number;
     };
 
@@ -68,12 +70,9 @@ export interface ExecutorActorOptions
   readonly stored: NodeStoreState;
   /** Runs that survived the node's restart. Default: none. */
   readonly resumed?: readonly Resumed[];
-  /**
-   * For workers, which outlive their servers: whether `resumed` is now known to contain every attempt started in
-   * earlier sessions. If absent, any attempt of an earlier boot may have run.
-   */
+  /** For workers only: whether `resumed` is known to list every attempt that was started in earlier sessions. */
   readonly isResumedWhole?: () => boolean;
-  /** Fire and forget, like all messages between nodes. */
+  /** Delivery is not guaranteed, as with all messages between nodes. */
   readonly toLeader: (leader: string, message: FromNode) => void;
   readonly toServer: (server: string, message: OutputChunk | PartResponse) => void;
   /** IDs of the servers known to this node; never empty. */
@@ -82,11 +81,11 @@ export interface ExecutorActorOptions
   readonly toWorkers?: (message: Extract<ExecutorMessage, { readonly type: 'beacon' | 'for-worker' }>) => void;
   /** Checks free disk space and returns null if there is enough. Default: always enough. */
   readonly pollDiskSpace?: () => Shortage | null;
-  /** Default 5,000. */
+  /** How long after sending an answered heartbeat the node may start attempts. Default 5,000. */
   readonly leaseMs?: number;
   /** Maximum number of queued attempts. Default 10,000. */
   readonly queueMax?: number;
-  /** Outbox size at which new attempts are refused. Default 50,000. */
+  /** New attempts are refused while this many results await delivery. Default 50,000. */
   readonly outboxEntriesMax?: number;
 }
 

@@ -1,12 +1,10 @@
 /**
  * The executor interface. An executor starts an attempt and reports how it ended. The executor actor decides whether an
- * attempt may start (session, fence, slot, `startBy`), keeps results in the node's outbox, and reports them to the
- * leader.
+ * attempt may start on this node, and keeps each result in an outbox until the leader has it. A run host is a child
+ * process of the node in which attempts run. A boot is one lifetime of the node process.
  *
  *   execute ──► executor actor ──► executor (shell, http, function) ──► run host, own process
  *      finish ◄── outbox ◄──────── ended ◄────────────┘
- *
- * The dispatcher and the state machine decide where and when an attempt runs, and what follows it.
  */
 import type { ExecutionOutcome, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
@@ -39,7 +37,7 @@ export interface Task {
   readonly graceMs: number;
   /** The attempt is retried elsewhere if its node is lost. */
   readonly isTriedAgain?: true;
-  /** Size of the output tail that is sent to the servers. Default 256,000, as in Dkron. */
+  /** How many of the last output bytes (the tail) are sent to the servers. Default 256,000, as in Dkron. */
   readonly outputBytesMax: number;
   /** Total output to keep, if the job overrides the default. */
   readonly keepOutputBytes?: number;
@@ -55,7 +53,7 @@ export interface Task {
   readonly livesElsewhere?: true;
   /** Another attempt follows if the node stops now. Older builds omit this. */
   readonly isRetried?: true;
-  /** In the order in which they finished. */
+  /** The parent runs that triggered this run, in the order in which they finished. */
   readonly parents?: readonly ParentRun[];
   /** W3C Trace Context parent for the attempt's own spans. Absent if tracing is off. */
   readonly traceparent?: string;
@@ -71,7 +69,7 @@ export interface Ending {
   /** JSON text of at most 64 KiB; null if there is no result or the attempt failed. */
   readonly result: string | null;
   readonly retryInMs?: RetryHint;
-  /** The tail of stdout and stderr, interleaved. */
+  /** The last bytes of stdout and stderr, interleaved. */
   readonly output: Uint8Array;
   /** Total bytes written, including discarded ones. */
   readonly outputBytes: number;
@@ -88,7 +86,7 @@ export interface OutputRange {
 }
 
 export interface OutputPart {
-  /** Later than the requested offset if that part has been discarded. */
+  /** The offset of `bytes` in the whole output. It is later than requested if earlier output was discarded. */
   readonly from: number;
   readonly bytes: Uint8Array;
   /** Total bytes written so far. */

@@ -13,7 +13,7 @@ import type { NodeState, ToNode } from './protocol.ts';
 import { SessionLease } from './session-lease.ts';
 
 const LEAVE_RESEND_MS = 200;
-/** After this the process exits anyway, and the leader lets the session expire. */
+/** How long to wait for the leader to confirm `leave`. The process then exits anyway, and the session expires. */
 const LEAVE_TIMEOUT_MS = 1_500;
 
 export interface Load {
@@ -95,7 +95,6 @@ export class Membership {
     return status;
   }
 
-  /** Call periodically. */
   pollDiskSpace(): void {
     this.#shortage = this.#options.pollDiskSpace?.() ?? null;
   }
@@ -104,7 +103,8 @@ export class Membership {
     const { leader, session } = this.#lease;
     if (this.#hasLeft || leader === null || session === null) return;
     const { node, boot } = this.#options;
-    // Attempts that may be retried elsewhere need the freshest lease: it determines how long they can outlive the node.
+    // `isContent` tells the leader that it need not answer. It is never set while an attempt could be retried
+    // elsewhere, because each answer extends the time for which that attempt may outlive the node.
     const isContent = this.#lease.isFresh(this.#awakeMs()) && !isTriedAgain;
     const load = { session, held, outbox, ...(isContent ? { isContent } : this.#availableExecutors()) };
     this.#options.toLeader(leader, { type: 'heartbeat', node, boot, ...load, ...this.#state() });

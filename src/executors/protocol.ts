@@ -1,6 +1,7 @@
 /**
  * The protocol between the leader and a node. Any message may be lost, duplicated, delayed or reordered, so each side
- * resends until it gets a response, and every message is idempotent.
+ * resends until it gets a response, and every message is idempotent. A `boot` number identifies one lifetime of a node
+ * process. A finish is the report of how an attempt ended, and a tail is the last part of its output.
  */
 import { crc32Of } from '../base/hash.ts';
 import type { Finish } from '../jobs/execution.ts';
@@ -51,8 +52,7 @@ export type ToNode =
     }
   /**
    * Lists executions that the leader considers active on this node. The node sends `finish` for those that ended, never
-   * started or are lost. It omits running and waiting ones, and those it cannot judge yet because it has restarted and
-   * has no session.
+   * started or are lost. After a restart it does not answer until it has a session.
    */
   | {
       readonly type: 'reconcile';
@@ -63,7 +63,7 @@ export type ToNode =
   /** These finishes are committed, or their executions no longer exist. The node can discard them. */
   | { readonly type: 'acknowledge'; readonly executions: readonly string[] };
 
-/** Node attributes that are fixed for one boot. */
+/** Node attributes that are fixed until the node restarts. */
 export interface NodeFacts {
   readonly node: string;
   readonly boot: number;
@@ -72,12 +72,12 @@ export interface NodeFacts {
   readonly tags: Readonly<Record<string, string>>;
   readonly slots: number;
   readonly version: string;
-  /** The highest feature level that the build supports. Absent means 1. */
+  /** The highest feature level (version of the replicated state machine) that the build supports. Default 1. */
   readonly knownLevel?: number;
   readonly address: string;
   /** ID of the server that proxies this node's messages in both directions. Absent if it connects directly. */
   readonly via?: string;
-  /** Absent if unknown, and in older builds. */
+  /** Tells the leader whether the machine has rebooted. Absent if unknown, and in older builds. */
   readonly machine?: MachineStart;
   /** How long the node's shell jobs can outlive it. Absent if they die with it. */
   readonly outlivedMs?: number;
@@ -106,7 +106,7 @@ export type FromNode =
       /** Number of running and waiting executions. Older builds omit this. */
       readonly held?: number;
       readonly outbox: number;
-      /** The lease is fresh, so no welcome is needed. Older builds omit this, and older leaders always answer. */
+      /** The node's lease was renewed recently, so it needs no `welcome`. Older leaders send one anyway. */
       readonly isContent?: true;
     })
   /**
@@ -117,7 +117,7 @@ export type FromNode =
   /** Resent until acknowledged. */
   | { readonly type: 'finish'; readonly node: string; readonly boot: number; readonly finishes: readonly Finish[] };
 
-/** Node to servers, over `exec`: the full output tail, for the output store. It fits in one frame. */
+/** Sent by a node to the servers: an attempt's whole output tail for them to store. It fits in one message. */
 export interface OutputChunk {
   readonly type: 'output';
   readonly execution: string;
@@ -178,7 +178,7 @@ export interface PartResponse extends OutputPart {
   readonly isThere: boolean;
 }
 
-/** Between the output actors of two servers. */
+/** Messages with which one server fetches a stored output tail from another. */
 export type OutputPeerMessage =
   /** The receiver sends the tail, or `output-missing` if it has not received it within `waitMs`. */
   | { readonly type: 'output-wanted'; readonly execution: string; readonly waitMs: number }

@@ -1,3 +1,5 @@
+/** Checks a job's result against the limits on size and nesting, and omits a result that exceeds them. */
+
 /** Results are stored in the replicated state, so they must be small. */
 import { messageOf } from '../base/errors.ts';
 import { compactJson } from '../base/json/json-parts.ts';
@@ -7,7 +9,6 @@ const RESULT_BYTES_MAX = 64 * 1024;
 
 /** A result that cannot be kept is omitted and the run still succeeds, because a retry would repeat the work. */
 export interface KeptResult {
-  /** JSON text. */
   readonly result: string | null;
   /** Why the result was omitted; empty if it was kept. */
   readonly reason: string;

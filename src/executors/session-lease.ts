@@ -8,7 +8,7 @@
  */
 import type { ToNode } from './protocol.ts';
 
-/** Fraction of the lease during which it is fresh. With the default of 5 s, every other heartbeat is answered. */
+/** A lease is fresh, and needs no renewal, for this fraction of its duration. By default that is 1.5 s. */
 const FRESH_FRACTION = 0.3;
 
 export class SessionLease {
@@ -23,7 +23,7 @@ export class SessionLease {
   #keptUntilMs = Number.NEGATIVE_INFINITY;
   /** Cluster time minus local monotonic time; null until a leader has sent its time. */
   #clusterOffsetMs: number | null = null;
-  /** When the machine last woke from suspend. Earlier messages no longer count. */
+  /** When the machine last woke from suspend. Answers to messages sent before then do not renew the lease. */
   #awakeSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: { readonly boot: number; readonly leaseMs: number }) {
@@ -39,7 +39,7 @@ export class SessionLease {
     return this.#session;
   }
 
-  /** True if the leader does not know this boot yet or must confirm the session again. */
+  /** True if the node must send `hello`: the current leader has not answered it yet, or the lease has expired. */
   isHelloDue(nowMs: number): boolean {
     return this.#welcomedBy !== this.#leader || !this.mayStart(nowMs);
   }
@@ -64,11 +64,7 @@ export class SessionLease {
     return this.#keptUntilMs;
   }
 
-  /**
-   * Returns cluster time, independent of the local wall clock, or null if no leader has sent it. The leader read its
-   * clock after the node sent its request, so the estimate is never behind, and is ahead by at most the one-way
-   * latency.
-   */
+  /** Estimates the leader's clock; null if unknown. It is never behind, and at most the one-way latency ahead. */
   clusterMs(nowMs: number): number | null {
     return this.#clusterOffsetMs === null ? null : nowMs + this.#clusterOffsetMs;
   }
@@ -83,7 +79,7 @@ export class SessionLease {
     return isNew ? 'new-leader' : 'same-leader';
   }
 
-  /** Session IDs are log indexes, so a lower one indicates a stale message. */
+  /** Handles the leader's confirmation of a session. Session IDs only grow, so a lower one is stale. */
   welcome({
     leader,
     boot,

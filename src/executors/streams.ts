@@ -21,7 +21,7 @@ export class Streams {
 export function changesWithin(changes: readonly StreamChange[], from: number, to: number): readonly StreamChange[] {
   const first = Math.max(
     0,
-    // Most readers are near the end.
+    // Search from the end, where most readers are.
     changes.findLastIndex(([offset]) => offset <= from),
   );
   const found: StreamChange[] = [];

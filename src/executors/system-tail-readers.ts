@@ -3,7 +3,7 @@ import type { OutputPart, OutputRange } from './executor.ts';
 
 /** Output written within this interval is sent to a reader in one response. */
 const POLL_MS = 50;
-/** Further readers get an immediate response with whatever is available. */
+/** Limit on waiting readers. Any further ones get an immediate response with whatever is available. */
 const WAITING_MAX = 1_000;
 /** Minimum interval between responses that carry only progress. */
 const PROGRESS_MS = 1_000;
@@ -23,10 +23,7 @@ interface Waiting {
   readonly answer: (part: OutputPart) => void;
 }
 
-/**
- * Serves readers of live output by long polling. Readers pull, so a slow one blocks neither the run nor other readers.
- * Output that is not being read costs nothing here.
- */
+/** Serves the output of running attempts by long polling, so a slow reader blocks neither the run nor others. */
 export class TailReaders {
   readonly #outputOf: (execution: string) => LiveOutput | undefined;
   readonly #waiting = new Set<Waiting>();

@@ -5,7 +5,7 @@ import type { OutputPart } from './executor.ts';
 /** Chunks are merged beyond this count, so that many small writes do not cost one object each. */
 const CHUNKS_MAX = 256;
 
-/** Keeps the last `bytesMax` bytes and counts the total. Cheap at any rate: old data is dropped in whole chunks. */
+/** The tail of an output: keeps its last `bytesMax` bytes and counts the total. Old data is dropped in chunks. */
 export class Tail {
   readonly #bytesMax: number;
   #chunks: Uint8Array[] = [];

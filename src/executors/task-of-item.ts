@@ -1,3 +1,5 @@
+/** Turns an attempt that the leader has assigned (`ExecuteItem`) into a `Task`, decrypting its secrets. */
+
 import type { SecretBox } from '../cluster/secret-box.ts';
 import { traceparentOf } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
@@ -5,7 +7,7 @@ import { secretNames, withSecrets } from '../jobs/secrets/references.ts';
 import type { Task } from './executor.ts';
 import type { ExecuteItem } from './protocol.ts';
 
-/** The same limit as in Dkron. It fits in one frame. */
+/** How many of the last output bytes are sent to the servers. As in Dkron; it fits in one NATS message. */
 export const OUTPUT_BYTES_MAX = 256_000;
 
 export interface TaskOptions {

@@ -1,6 +1,6 @@
 /**
- * Limits concurrent deliveries per receiver. A stalled receiver delays only its own notifications and queues few of
- * them, so that other receivers are not starved. The leader retries the rest later.
+ * Limits concurrent deliveries with one queue (a lane) per receiver. A stalled receiver delays only its own
+ * notifications and queues few of them, so that other receivers are not starved. The leader retries the rest later.
  *
  *   run ─► waits up to 35 s for one of 4 slots ─► sends for up to 20 s ─► success or failure
  */

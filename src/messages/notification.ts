@@ -1,6 +1,6 @@
 /**
- * Notifications report job events to people and applications. Each is stored as a row from the log entry that caused it
- * until it is delivered or abandoned, so none is lost on failover.
+ * Notifications report job events to people and applications. Each stays in the replicated state until it is delivered
+ * or abandoned, so none is lost on failover. `happening` is the event type, such as `failed`.
  *
  *   a run ends ─► apply writes message/… ─► the leader dispatches ─► Notifier ─► email, webhook, Slack, NATS, ping
  *                 row is deleted or records the error ◄── settle-messages ◄──┘
@@ -31,7 +31,7 @@ export interface JobNotification {
     /** The job's `notify` field, if any. It applies in addition to the servers' rules. */
     readonly notify: Notify | null;
   };
-  /** The scheduled time that it concerns (the last, if several), or null. */
+  /** The scheduled time that the notification concerns (the last, if several), or null. */
   readonly nominalMs: number | null;
   readonly run: NotificationRun | null;
   /** Human-readable cause, such as `exit code 3`. */
@@ -55,12 +55,12 @@ export interface NotificationRun {
   readonly scheduledAtMs: number | null;
   readonly startedMs: number | null;
   readonly finishedMs: number | null;
-  /** The node of the deciding attempt, or else of the last one. */
+  /** The node of the attempt that decided the run's outcome, or else of the last attempt. */
   readonly node: string;
   readonly exitCode: number | null;
   /** The last 4 KiB of output, as stored in the state. */
   readonly output: string;
-  /** The attempts on the deciding target that may have started. */
+  /** The number of attempts that may have started, for the target node that decided the outcome. */
   readonly attempts: number;
   /** Every node that ran an attempt. */
   readonly nodes: readonly string[];
@@ -71,10 +71,7 @@ export function runDurationMs(run: Pick<NotificationRun, 'startedMs' | 'finished
   return run?.startedMs && run.finishedMs ? run.finishedMs - run.startedMs : null;
 }
 
-/**
- * A finished execution whose output is due for the job's processors. The state holds only the tail of the output;
- * `NotifierTools` fetches the rest.
- */
+/** A finished execution to pass to the job's output processors. `NotifierTools` fetches its full output. */
 export interface OutputDue {
   /** The execution ID, stable across retries. */
   readonly id: string;
@@ -99,7 +96,7 @@ export interface OutputDue {
 }
 
 export interface NotifierTools {
-  /** Fetches an execution's full stored output from any server. Returns undefined if only the tail exists. */
+  /** Fetches an execution's full stored output from any server. Returns undefined if none has it. */
   readonly outputOf: (execution: string) => Promise<Uint8Array | undefined>;
 }
 

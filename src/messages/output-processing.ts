@@ -31,7 +31,7 @@ export class OutputProcessing implements Pick<Notifier, 'process'> {
     const done = Object.entries(execution.processors).map(async ([name, given]): Promise<readonly Undelivered[]> => {
       const process = openProcessor(name, given);
       if (process === null || !(only?.includes(name) ?? true)) return [];
-      // Read the output inside the lane, so that few outputs are in memory at once.
+      // Read the output only once the delivery has a slot, so that few outputs are in memory at once.
       const failure = await this.#lanes.run(laneOf(name, given), async (signal) => {
         const result = await this.#readResult(execution);
         signal.throwIfAborted();
@@ -61,7 +61,7 @@ export class OutputProcessing implements Pick<Notifier, 'process'> {
   }
 }
 
-/** Jobs that send to the same host share a lane. */
+/** Returns the name of the delivery queue. Jobs that send to the same host share one. */
 function laneOf(name: string, { url = '' }: Readonly<Record<string, string>>): string {
   return name === 'http' ? `http ${/^[^/]*\/\/[^/?#]*/.exec(url.trim().toLowerCase())}` : name;
 }

@@ -1,3 +1,5 @@
+/** Strips control characters from job output and other text before it is shown in a notification. */
+
 /** ANSI escape sequences, such as colours. A newline or tab before a bracket does not start one. */
 const ANSI_ESCAPE = /(?![\n\r\t])\p{Cc}\[[0-9;?]*[ -/]*[@-~]/gu;
 const CONTROL = /(?![\n\t])\p{Cc}/gu;

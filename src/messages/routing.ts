@@ -27,7 +27,6 @@ export interface ReceiverDefaults {
 
 export interface Rules {
   readonly rules: readonly Rule[];
-  /** By name. */
   readonly receivers: ReadonlyMap<string, ReceiverDefaults>;
   /** Event types emailed to a job's owner unless a rule or the job overrides them. Empty if email is disabled. */
   readonly ownersOn: readonly Happening[];

@@ -53,7 +53,7 @@ export interface DeliveryResult {
   readonly error: string | null;
 }
 
-/** All emails share a lane, since they go through one SMTP server. */
+/** All emails share one delivery queue (lane), since they go through one SMTP server. */
 const MAIL_LANE = '@';
 
 export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'send'> {
@@ -148,7 +148,7 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
 
 /** Each email uses its own connection, and many servers limit connections per client. */
 const IN_FLIGHT_MAX = 20;
-/** Bounded, because after a change of leader no retry will claim the entries. */
+/** Limit on remembered accepted emails. After a change of leader, no retry would ever remove them. */
 const ACCEPTED_MAX = 1_000;
 /** Ten minutes for the message data and five for the commands before it. */
 const MAIL_MS = 15 * 60_000;

@@ -1,6 +1,6 @@
 /**
- * Decides who subscribes to a notification. The state writes rows only for notifications with a subscriber, so unused
- * notifications cost nothing. `apply` calls this code, so its results may change only with a feature level.
+ * Decides who subscribes to a notification. Only notifications with a subscriber are stored. The replicated state
+ * machine calls this code, so all servers must get the same results: any change needs a new feature level.
  */
 
 import { findEmailAddresses, type Notify } from '../jobs/fields/notify.ts';
@@ -14,10 +14,7 @@ export interface NotificationSubscription {
   readonly labels: Readonly<Record<string, string>>;
   /** `people` get a limited number per hour, then a summary. `programs`, such as heartbeat monitors, get every one. */
   readonly readers: Audience;
-  /**
-   * A receiver name, an email address, or `owner`. The state stores only `owner`, which does not match jobs without an
-   * owner address.
-   */
+  /** A receiver name, an email address, or `owner`. The replicated state keeps this field only if it is `owner`. */
   readonly to?: string;
   /** Applies only to jobs without a `notify` field. */
   readonly isDefault?: true;
@@ -49,7 +46,7 @@ interface NotifiedJob {
   readonly notify: Notify | null;
 }
 
-/** A summary goes to subscribers of the summarised type (`summed`), a recovery only to those who also get `endOf`. */
+/** A notification's event type, plus the type that a summary covers (`summed`) or that a recovery ends (`endOf`). */
 export interface Subject {
   readonly happening: Happening;
   readonly summed?: Happening | undefined;

@@ -1,3 +1,5 @@
+/** Sends the HTTP requests of notifications and output processors, keeping secret URL paths out of errors. */
+
 import type { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { isIP } from 'node:net';

@@ -1,4 +1,4 @@
-/** Runs the consensus side on the node's own thread. `consensus-thread.ts` runs it on a worker thread instead. */
+/** Runs Raft, the state machine and the scheduler on the main thread. Compare `consensus-thread.ts`. */
 
 import { type ConsensusOptions, startConsensus } from './consensus.ts';
 import { type ConsensusHandle, type Platform, transferLeadership } from './platform.ts';

@@ -1,4 +1,4 @@
-/** Starts the consensus thread early, so that it loads its modules while the main thread is still loading its own. */
+/** Starts the thread for Raft and the scheduler early, so that it loads its modules in parallel with the main one. */
 import { startThreadWorker, type ThreadWorker } from '../actors/worker-thread.ts';
 
 /** The name by which main-thread actors address this thread. */

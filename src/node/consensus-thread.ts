@@ -28,10 +28,7 @@ export interface ConsensusThreadConfig {
 
 const METRICS_MS = 1_000;
 
-/**
- * Effectively unlimited. After a crash, startup verifies every row of the state, which takes about 15 s per million
- * runs and longer on a slow disk. A thread that fails reports that itself.
- */
+/** Effectively unlimited: after a crash, startup verifies the whole state, at 15 s or more per million runs. */
 const START_DEADLINE_MS = 7 * 24 * 3_600_000;
 
 /** Requests the thread's metrics in the Prometheus text format. */
@@ -122,7 +119,7 @@ async function openReader({
   const opened = await openCurrentState(disk);
   let name = opened.name;
   let storage = opened.storage;
-  /** Serializes the switches. */
+  /** Chains the reopenings, so that only one runs at a time. */
   let switching = Promise.resolve();
   return {
     storage: () => storage,

@@ -1,6 +1,6 @@
 /**
- * Assembles the consensus side of a server: the Raft log, the state, and the Raft, scheduler and dispatcher actors. It
- * can run on any thread. Production and the simulator differ only in the options they pass.
+ * Assembles the consensus side of a server: the Raft log, the replicated state, and the actors for Raft, scheduling and
+ * client writes (`calls`). It can run on any thread. Production and the simulator differ only in their options.
  */
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
@@ -198,7 +198,8 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
           toNode: (node, message, onUnheard) => {
             const route = addressed(node, state.get<NodeRow>(keys.node(node))?.via, message);
             if (route.to === self.node) return executor.send(route.message);
-            // The node may have restarted under another leader and never have contacted this server.
+            // Tell the transport the node's restart count: after a restart, the node may never have contacted this
+            // server.
             const boot = state.get<NodeRow>(keys.node(route.to))?.boot;
             if (boot !== undefined) transport?.recordBoot(route.to, boot);
             transport?.send(route.to, 'exec', encodeFrame(route.message), onUnheard);
@@ -246,9 +247,9 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     state,
     async stop() {
       snapshotPort.close();
-      // The state may contain a partly applied entry.
+      // After a fatal error the state may contain a partly applied entry, so it must not be flushed.
       if (system.isHalted) return;
-      // The other servers kept committing while this one was shutting down.
+      // Flush once more, because the other servers kept committing entries while this one was shutting down.
       const error = await new Promise<Error | null>((resolve) => state.flushLast(resolve));
       // Without this marker, the next start verifies every row.
       if (error === null) await recordCleanStop(disk, storageName, state.storage);

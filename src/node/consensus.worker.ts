@@ -1,4 +1,4 @@
-/** Entry point of the consensus thread; see `consensus-thread.ts`. */
+/** Entry point of the thread that runs Raft, the state machine and the scheduler; see `consensus-thread.ts`. */
 import { serveThread } from '../actors/thread-entry.ts';
 import type { BackendMessage } from '../api/reads/change-feed.ts';
 import { createPinoLog, type LogLevel, setLogLevel } from '../base/log/pino-log.ts';

@@ -32,7 +32,7 @@ export interface DrainOptions {
   readonly onEnding: (graceMs: number) => void;
 }
 
-/** See `RunningNode.drain`. */
+/** Returns true if all attempts have ended or were detached, and all results were delivered. */
 export async function drain(options: DrainOptions): Promise<boolean> {
   const { executor, stateActor, clock, timeoutMs, isRestart, onEnding } = options;
   const untilMs = clock.monotonic() + timeoutMs;

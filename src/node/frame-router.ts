@@ -1,6 +1,6 @@
 /**
- * Routes incoming frames from other nodes to the actor that handles them. Every message type needs an entry here, or
- * this file does not compile. Types known only to newer builds are dropped and logged.
+ * Routes each frame (an encoded message from another node) to the actor that handles it. Every message type needs an
+ * entry here, or this file does not compile. Types known only to newer builds are dropped and logged.
  */
 import type { ActorSystem } from '../actors/system.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
@@ -22,7 +22,7 @@ import type { StateNotesFrame } from '../scheduler/storage/comparison-actor.ts';
 import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
 
-/** The two sides of a node. A side is null if the node lacks it or if it receives its frames on another thread. */
+/** `consensus` schedules jobs and `work` runs them. A side is null if the node lacks it or it is on another thread. */
 export interface NodeSides {
   readonly consensus: Pick<Consensus, 'raft' | 'scheduler' | 'forwards' | 'comparison'> | null;
   readonly work: Pick<Work, 'executor' | 'output' | 'workers'> | null;

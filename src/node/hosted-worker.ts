@@ -1,15 +1,15 @@
 /**
- * Represents one worker program in the cluster. To the leader, a worker is an agent whose attempts run remotely. This
- * server runs that agent's executor actor (session, lease and outbox) and relays attempts through the worker's
+ * Represents one worker (an external program that polls for work) in the cluster. The leader sees the worker as an
+ * agent node. This server hosts it: it runs that agent's executor actor, and relays attempts through the worker's
  * long-polling requests.
  *
  *   leader ──► executor actor ──► remote runs ──► responses to the worker
  *          ◄── outbox ◄────────── results ◄────── requests from the worker
  *
- * After a takeover, the previous server may have handed out attempts that the worker has not reported yet. Once all of
- * that server's responses have expired, this server marks the `place` in its own responses as settled. A request that
- * carries a settled `place` lists every attempt that the worker has started, so the remaining attempts can be
- * reassigned.
+ * Each response carries a `place` token that identifies the hosting server, and the worker sends it back. After a
+ * takeover, the previous server may have handed out attempts that the worker has not reported yet. Once all of that
+ * server's responses have expired, this server marks its token as settled. A request with a settled token lists every
+ * attempt that the worker has started, so the remaining attempts can be reassigned.
  */
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import { ActorSystem, type Turns } from '../actors/system.ts';
@@ -39,7 +39,7 @@ export interface WorkerServices
   readonly downMs: number;
   /** This server's node id. */
   readonly server: string;
-  /** Returns the latest incarnation of an agent known to the cluster, if any. */
+  /** Returns a worker's hosting server (`via`) and incarnation number (`boot`) from the replicated state. */
   readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot'> | undefined;
 }
 
@@ -67,7 +67,7 @@ const LEASED_POLL_MS_MAX = 1_500;
 const CLOCK_DRIFT_FACTOR = 1.25;
 const SETTLED = '.settled';
 const CALLS_MAX = 20;
-/** Finished attempts to remember: a request in flight may still list them. */
+/** Finished attempts to remember per slot, because a request in flight may still list them. */
 const REMEMBERED_PER_SLOT = 4;
 const DRAIN_MS_MAX = 30 * 86_400_000;
 
@@ -182,7 +182,7 @@ export class HostedWorker {
       this.#runs.applyReport(run);
     }
     const place = encodeLocation(this.place);
-    // A request with a different `place` may predate the attempts.
+    // A request with a different `place` token may have been sent before the resumed attempts started.
     if (call.place === place || call.place === place + SETTLED) this.#runs.loseForgotten(call.runs);
     this.#isFullyResumed ||= call.place === place + SETTLED;
     if (call.isLeaving) this.#leave();
@@ -267,8 +267,7 @@ export class HostedWorker {
     const { clock, log, call } = this.#options;
     if (this.isReplaced) return this.drop();
     this.#checkTimer = this.#scheduleCheck();
-    // A server cut off from the leader may be cut off from the worker too, and must not declare attempts lost that
-    // continue elsewhere.
+    // A server cut off from the leader may be cut off from the worker too, so it must not time the worker out.
     if (this.#runs.keptUntilMs <= clock.monotonic()) this.#lastSeenMs = clock.monotonic();
     if (clock.monotonic() - this.#lastSeenMs <= WORKER_TIMEOUT_MS) return;
     if (!this.#isLeaving) log.warn('worker timed out', { worker: call.name, jobs: this.#jobs.join() });

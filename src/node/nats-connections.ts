@@ -1,9 +1,10 @@
 /**
  * A node's NATS connections, and the channels that each thread subscribes to. Separate connections prevent head-of-line
- * blocking: Raft frames have one to themselves, while snapshots and large lists share another.
+ * blocking: Raft messages have one to themselves, while snapshots and large lists share another.
  *
- *   consensus thread   raft │ bulk: snapshots, reports and forwarded requests in; orders and the beacon out
- *   main thread        exec: orders, the beacon and output in; reports and output out; discovery
+ *   consensus thread   raft: Raft messages
+ *                      bulk: snapshots, node reports and forwarded requests in; the leader's messages to nodes out
+ *   main thread        exec: the leader's messages and job output in; node reports and job output out; discovery
  *                      api:  clients, events (`nats-service.ts`)
  */
 
@@ -21,7 +22,7 @@ export interface NatsAccess {
   readonly door: NatsEndpoint;
   /** The cluster key. Empty if frames are not signed. */
   readonly key: Uint8Array;
-  /** See `Addressee`. */
+  /** A second key that is also accepted during key rotation; see `Addressee`. */
   readonly otherKey?: Uint8Array;
   readonly nodeName: string;
 }
@@ -66,7 +67,7 @@ export function openWorkConnection(access: NatsAccess, services: ConnectionServi
   return connectTo(access, 'exec', services);
 }
 
-/** Opens the main thread's transport. With `hearsAll` it also serves a consensus side on the same thread. */
+/** Opens the main thread's transport. With `hearsAll` it also subscribes to the consensus thread's channels. */
 export function openWorkTransport(
   access: NatsAccess,
   self: Self,

@@ -10,7 +10,7 @@ import type { Disk } from '../store/disk.ts';
 import type { NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';
 
-/** Also bootstraps the Raft log on a server's first start. */
+/** Returns the identity. On a server's first start, it also creates the Raft log. */
 export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Platform, 'disk' | 'mint'>): Promise<Self> {
   const { cluster, nodeName, formation } = config;
   let identity = config.identity ?? (await openIdentity(disk, { clusterName: cluster, nodeName, mint }));

@@ -45,7 +45,7 @@ export interface RunningNode {
   readonly configuration: () => ConfigurationMessage | null;
   /** The disk space shortage, or null if there is enough space. */
   readonly shortage: () => Shortage | null;
-  /** Transfers leadership to another server, if there is one, so that a shutdown causes no election. */
+  /** Transfers leadership, so that a shutdown causes no election. Returns the new leader, or null. */
   transfer(timeoutMs: number): Promise<string | null>;
   /**
    * Marks the node as not ready, starts nothing new, and waits up to `timeoutMs` for running attempts. Any that remain
@@ -99,7 +99,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     assignedAttempts: async (node, executions) => (await server?.assignedAttempts(node, executions)) ?? [],
     platform: { clock, random, turns, onStopProcess },
     scheduler: () => server?.consensus?.scheduler ?? null,
-    // A standalone node need not wait: no other node can retry its attempts.
+    // A standalone node need not wait for a leader before resuming attempts: no other node can retry them.
     leaderReachable: transport === null ? undefined : consensusStarting,
   });
   const work = await awaitWork(starting, consensusStarting);

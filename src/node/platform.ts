@@ -27,7 +27,7 @@ export interface NodeConfig {
   readonly slots: number;
   /** The machine's boot id, which changes on reboot. Omitted if unknown. */
   readonly machineBoot?: string;
-  /** See `NodeFacts`. */
+  /** How long the node's shell jobs can outlive it. Omitted if they die with it. */
   readonly outlivedMs?: number;
   /** Initial cluster settings, used only when the cluster is formed. */
   readonly settings?: Partial<ClusterSettings>;
@@ -81,12 +81,12 @@ export interface Platform {
   readonly heardNodes?: () => ReadonlySet<string> | string;
   /** Returns false only if the other servers are reachable and do not list this one as a member. Default: true. */
   readonly isMember?: () => boolean;
-  /** Opens the transport for this incarnation of the node; null on a standalone node. */
+  /** Opens the transport to the other nodes; null on a standalone node. */
   readonly connect: ((self: Self) => Transport) | null;
   readonly onStopProcess: (error: unknown, actor: string) => void;
   /** Simulator hooks, for a consensus side on this thread. */
   readonly probes?: ConsensusProbes;
-  /** Starts the consensus side on its own thread. Without it, the consensus side runs on this one. */
+  /** Starts Raft and the scheduler on their own thread. Without it, they run on this one. */
   readonly placeConsensus?: (place: {
     readonly self: Self;
     readonly timing: Timing;
@@ -94,9 +94,9 @@ export interface Platform {
   }) => Promise<ConsensusHandle>;
 }
 
-/** A handle on the consensus side, on whichever thread it runs. */
+/** A handle on the consensus side (Raft, the state machine and the scheduler), on whichever thread it runs. */
 export interface ConsensusHandle extends Pick<Consensus, 'calls' | 'scheduler' | 'stateActor'> {
-  /** Null if it runs on another thread, which receives its own frames. */
+  /** The consensus side itself, or null if it runs on another thread. */
   readonly here: Consensus | null;
   readonly state: State | null;
   /** Returns the durable state for reading. The storage changes when a snapshot is installed. */

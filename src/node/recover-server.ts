@@ -28,7 +28,7 @@ export interface Recovered {
   readonly jobs: number;
   /** Timestamp of the latest entry on this server. */
   readonly loggedMs: number;
-  /** Describes what this server's log had lost earlier, or null if nothing. */
+  /** Describes any data that this server's log had lost before the recovery, or null if it lost none. */
   readonly woundText: string | null;
 }
 
@@ -101,7 +101,7 @@ interface RecoveryMarker {
   readonly node: string;
 }
 
-/** The parent is the cluster that agents know: the predecessor, if an earlier recovery never elected a leader. */
+/** Picks the cluster UUID that agents know. If an earlier recovery never elected a leader, that is the one before. */
 function successorOf({ clusterUuid, formerUuids }: Identity, recovered: string | undefined, node: string) {
   const hadNoLeader = recovered === clusterUuid;
   return { parentUuid: (hadNoLeader ? formerUuids?.[0] : undefined) ?? clusterUuid ?? '', node };

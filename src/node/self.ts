@@ -1,7 +1,7 @@
 import type { MachineStart } from '../jobs/machine-boot.ts';
 import type { ClusterSettings } from '../scheduler/state/model/settings.ts';
 
-/** The identity of this incarnation of the node. */
+/** The identity of a running node. `boot` is a number that grows with each restart. */
 export interface Self {
   readonly node: string;
   readonly boot: number;
@@ -13,9 +13,9 @@ export interface Self {
   readonly settings: ClusterSettings;
   /** The highest feature level that the node supports. */
   readonly knownLevel: number;
-  /** Omitted if unknown. */
+  /** Whether the machine has rebooted since the node last ran. Omitted if unknown. */
   readonly machine?: MachineStart;
-  /** See `NodeFacts`. */
+  /** How long the node's shell jobs can outlive it. Omitted if they die with it. */
   readonly outlivedMs?: number;
 }
 

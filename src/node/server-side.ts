@@ -1,6 +1,6 @@
 /**
- * Connects a server's API backend to its consensus side, on whichever thread that runs. It tracks the updates that the
- * consensus side sends, and serves clients from the rows on disk.
+ * Connects a server's API backend to its consensus side (Raft, the state machine and the scheduler), on whichever
+ * thread that runs. It tracks the updates that side sends, and serves clients from the state on disk.
  *
  *   consensus ──► progress, membership, deleted jobs ──► `ServerSide` ──► `ServerBackend` ──► HTTP and NATS API
  */

@@ -1,6 +1,6 @@
 /**
- * Assembles the work side of a node: its local store and the executor actor, plus the output store and worker registry
- * on a server. Messages addressed to this node go straight to the actor; all others are sent as frames.
+ * Assembles the part of a node that runs jobs: its local store and the executor actor, plus the output store and worker
+ * registry on a server. Messages to this node go straight to the actor; all others go over the transport.
  */
 
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
@@ -61,8 +61,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
   const storage = await disk.openStorage('node', MEMORY_BYTES);
   const found = await openNodeStore(storage);
   const outputStorage = isServer ? await disk.openStorage('output', MEMORY_BYTES) : null;
-  // An attempt that outlived its node stops itself before it can be retried elsewhere, but only until it is resumed. So
-  // wait for contact.
+  // Wait for a leader: resuming a surviving attempt disarms the timer that stops it before a retry elsewhere.
   await options.leaderReachable;
   const { stored, resumed } = await resumeWork(found, options);
   const refs: { executor?: Work['executor'] } = {};
@@ -149,7 +148,7 @@ async function resumeWork(
   for (const executor of new Set(options.executors.values())) {
     for (const run of (await executor.resume?.()) ?? []) found.push({ ...run, executor });
   }
-  // A run host reports again the attempts that finished just before the node stopped.
+  // A process that outlived the node may report attempts whose results the node had already stored.
   const finished = new Set(stored.finishes.map(({ execution }) => execution));
   const resumed = found.filter(({ execution }) => !finished.has(execution));
   for (const { execution, executor } of found) if (finished.has(execution)) executor.stored?.([execution]);

@@ -1,6 +1,6 @@
 /**
- * The registry of workers hosted by this server. A worker's request may arrive at any server, which forwards it to the
- * hosting server. If that server is gone, the receiving one takes over the worker and its running attempts.
+ * The registry of the workers (external programs that poll for work) that this server hosts. Any server forwards a
+ * worker's request to the hosting server, or takes the worker over if that server is gone.
  */
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
@@ -39,7 +39,7 @@ export class WorkerRegistry {
   readonly #options: WorkerRegistryOptions;
   readonly #workers = new Map<string, HostedWorker>();
   readonly #takeovers = new Map<string, Promise<void>>();
-  /** The latest incarnation of each worker here, whose session may not be open yet. */
+  /** The latest `boot` number given to each worker here. Each takeover assigns a higher one. */
   readonly #boots = new Map<string, number>();
   readonly #forwarded = new Map<number, ForwardedRequest>();
   #lastRequestId = 0;
@@ -71,8 +71,7 @@ export class WorkerRegistry {
     const own = this.#workers.get(node);
     if (own === undefined) return undefined;
     const unknown = own.unknownAttempts(call);
-    // An active attempt from another server needs a new incarnation that resumes it; this one would tell the worker to
-    // stop it.
+    // If the worker has an active attempt that is unknown here, take it over again so that the attempt is resumed.
     const knowsAllAttempts = unknown.length === 0 || (await this.#options.begun(node, unknown)).length === 0;
     if (this.#workers.get(node) !== own) return this.#localWorker(node, call, boot);
     if (knowsAllAttempts && !own.isReplaced && own.place.boot >= boot) return own;
@@ -112,7 +111,7 @@ export class WorkerRegistry {
     void this.#handleForwarded(message);
   }
 
-  /** Handles a forwarded request. Null (not hosted here, or unconfirmed by a leader) makes the sender take over. */
+  /** Handles a forwarded request. Answers null if the worker is not hosted here, and the sender then takes over. */
   async #handleForwarded({
     server,
     question,
