@@ -1,4 +1,4 @@
-/** Runs on a thread of the client host. Loads the client that a job needs and calls it. */
+/** Loads and calls the client that a job needs, such as Kafka's. Runs on a thread in a child process of the node. */
 import { fileURLToPath } from 'node:url';
 import { kindOf } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';

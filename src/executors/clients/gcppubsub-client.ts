@@ -1,3 +1,5 @@
+/** The `gcppubsub` executor: publishes one message to a Google Cloud Pub/Sub topic. */
+
 import { type AuthClient, GoogleAuth, gaxios, JWT } from 'google-auth-library';
 import { messageOf } from '../../base/errors.ts';
 import type { GCPPUBSUB } from '../../jobs/executor-kinds/gcppubsub-kind.ts';

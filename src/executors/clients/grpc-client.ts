@@ -1,3 +1,5 @@
+/** The `grpc` executor: calls one method, using server reflection to convert between JSON and protobuf. */
+
 import { type DescMethod, type FileRegistry, fromBinary, fromJson, toBinary, toJson } from '@bufbuild/protobuf';
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { messageOf } from '../../base/errors.ts';

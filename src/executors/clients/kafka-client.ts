@@ -1,3 +1,5 @@
+/** The `kafka` executor: sends one message to a topic and waits until the brokers confirm it. */
+
 import { compatibilityPartitioner, type ProduceResult, Producer, stringSerializers } from '@platformatic/kafka';
 import { messageOf } from '../../base/errors.ts';
 import { trustedCas } from '../../base/net/system-outgoing.ts';

@@ -1,3 +1,5 @@
+/** The `nats` executor: publishes one message, sends it as a request, or stores it in a JetStream stream. */
+
 import {
   headers as createHeaders,
   type Msg,
@@ -47,7 +49,7 @@ type Send = (
   connection: NatsConnection,
   options: Options,
   context: ClientContext,
-  /** Resolves once the connection is closed. */
+  /** Resolves when the connection closes, with the first error that the server reported. */
   refusal: Promise<Error | undefined>,
 ) => Promise<void>;
 

@@ -1,3 +1,5 @@
+/** The `rabbitmq` executor: publishes one message and waits until the server confirms it. */
+
 import { type ChannelModel, type ConfirmChannel, connect, credentials } from 'amqplib';
 import { messageOf } from '../../base/errors.ts';
 import { percentDecoded } from '../../base/net/percent-decode.ts';

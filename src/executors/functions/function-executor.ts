@@ -1,3 +1,5 @@
+/** Runs `function` jobs on threads of the function host, a child process of the node. */
+
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { CONNECT_ATTEMPT_MS, trustedFile } from '../../base/net/system-outgoing.ts';
@@ -30,7 +32,7 @@ const THREADS_PER_CORE = 16;
 const THREAD_BYTES = 12 * 1024 * 1024;
 const CALL_BYTES_MAX = 256 * 1024 * 1024;
 const RESIDENT_BYTES_MAX = 768 * 1024 * 1024;
-/** The host enforces its own limit. The node kills it only at this multiple. */
+/** The host enforces its own memory limit. The node kills the host only at this multiple of the limit. */
 const REPLACE_FACTOR = 1.5;
 
 export class FunctionExecutor extends RunHost<FunctionCall> {
@@ -72,7 +74,6 @@ export function functionCallOf(task: Task): FunctionCall | string {
   return { ...callParts(task), ...read.options };
 }
 
-/** The task fields that every call includes. */
 export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions> {
   const { execution, run, job, attempt, fence, graceMs, outputBytesMax } = task;
   const { isTriedAgain, traceparent, masked, begunAtMs, livesElsewhere, parents } = task;

@@ -1,3 +1,5 @@
+/** Entry point of the function host, the child process that runs JavaScript functions for the node. */
+
 import { openHost } from '../hosts/system-host-channel.ts';
 import { raiseOomScore } from '../hosts/system-processes.ts';
 import { FunctionHost } from './piscina-host.ts';

@@ -1,5 +1,5 @@
 export interface MemorySuspect {
-  /** As last reported by its thread. */
+  /** The thread's memory usage, as it last reported it. */
   readonly memoryBytes: number;
   readonly silentMs: number;
 }
@@ -8,8 +8,8 @@ export interface MemorySuspect {
 const SILENT_MS = 300;
 
 /**
- * Chooses the thread to terminate: the largest if it accounts for the excess; otherwise the largest busy one, whose
- * current usage is unknown; otherwise the largest overall.
+ * Picks the thread to terminate when the process uses `excessBytes` too much memory: the largest if it accounts for the
+ * excess; otherwise the largest busy one, whose current usage is unknown; otherwise the largest overall.
  */
 export function findCulprit<Suspect extends MemorySuspect>(
   suspects: readonly Suspect[],

@@ -11,7 +11,7 @@ import { Tail } from '../tail.ts';
 /** Supports timeouts beyond the 24-day limit of Node's timers. */
 const CLOCK = new SystemClock();
 
-/** One call in the function host: its output, its limits, and the channel to its thread. */
+/** One function call on the piscina thread pool: its output, its limits, and the memory shared with its thread. */
 export class RunningCall {
   readonly call: FunctionCall;
   readonly moduleUrl: string;

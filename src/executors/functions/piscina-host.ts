@@ -42,7 +42,7 @@ export interface FunctionHostOptions {
 const WATCH_MS = 50;
 /** After this long, a running call no longer keeps others from starting on an idle thread. */
 const YOUNG_MS = 1;
-/** The same when a new thread is needed. Starting one costs this much CPU time, and the call often ends sooner. */
+/** Replaces `YOUNG_MS` if no thread is idle. Starting one takes this long, and a running call often ends sooner. */
 const YOUNG_MS_BEFORE_THREAD = 40;
 /** Pause after terminating a thread, so that its memory is released before the next is chosen. */
 const CULPRIT_PAUSE_MS = 400;
@@ -115,7 +115,7 @@ export class FunctionHost {
 
   stopAll(): void {
     for (const [execution, running] of [...this.#calls]) {
-      // The node resumes it after restarting.
+      // The work itself is remote, and the node resumes following it after a restart.
       if (running.call.livesElsewhere === true && running.startedAtMs !== null) running.drop();
       else this.#cancel(execution, ORPHAN_GRACE_MS);
     }

@@ -1,3 +1,5 @@
+/** Runs one function call at a time on a pool thread, and reports its output and memory usage on a heartbeat. */
+
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { format, inspect } from 'node:util';
@@ -144,7 +146,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
     if (typeof target !== 'function') {
       throw new Error(`function: module ${call.module} exports no function named ${call.exportName}`);
     }
-    // The abort event fires only once, so the function would never see it.
+    // Do not call a function that was already stopped: it would never see the abort event.
     if (abort.poll()) return { isSuccess: false, result: null, reason: 'stopped before it began' };
     const input: unknown = call.input === '' ? undefined : JSON.parse(call.input);
     const log = (...values: readonly unknown[]): void => callSink.write(`${format(...values)}\n`);

@@ -1,6 +1,6 @@
 /**
- * Messages between the node process and a run host. They travel over the IPC channel of `fork`, in one batch per event
- * loop turn. Both ends come from the same build, so the protocol is unversioned.
+ * Messages between a node and a run host, the child process in which it runs shell or function jobs. They travel over
+ * the IPC channel of `fork`. Both ends come from the same build, so the protocol is unversioned.
  */
 
 import type { Readable } from 'node:stream';
@@ -16,9 +16,9 @@ export interface ChildWork {
   /** The attempt is retried elsewhere if its node is lost. */
   readonly isTriedAgain: boolean;
   readonly endsBackground: boolean;
-  /** It continues after its first process has exited, until no process holds its output open. */
+  /** The attempt continues after its first process has exited, until no process holds its output open. */
   readonly waitsForOutput: boolean;
-  /** Null if only the output tail is kept. */
+  /** Where to store the output in files. Null if only its last bytes are kept, in memory. */
   readonly kept: KeptOutput | null;
   /** Stdout may contain structured messages (`program-messages.ts`). */
   readonly hasMessages?: true;

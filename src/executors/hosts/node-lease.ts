@@ -1,6 +1,6 @@
 /**
- * Decides when a run host must terminate attempts that are retried elsewhere if their node goes silent. Pure logic;
- * times come from the machine clock (`machineMs`), which node and host share.
+ * Decides when a run host (the child process that runs a node's jobs) must terminate attempts because the node has gone
+ * silent and they will be retried elsewhere. Pure logic; times come from a clock that node and host share.
  *
  * Each response from the leader states how long it will keep the node's session, and the node forwards that to the
  * host. Host and leader therefore count from the same event: the node's last answered message. The host steps in only
@@ -21,7 +21,7 @@ export class NodeLease {
   #untilMs = Number.POSITIVE_INFINITY;
   #heardMs = Number.NEGATIVE_INFINITY;
   #longestMs = 0;
-  /** Whether a leader has confirmed the current boot of the node. */
+  /** Whether a leader has confirmed the node's session since the node last started. */
   #isConfirmed = false;
 
   /** Records that the node is alive and that its session lasts at least until `untilMs`. */

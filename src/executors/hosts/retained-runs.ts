@@ -1,10 +1,10 @@
-/** The runs that a host retains in order to report them to its node after a restart. */
+/** The runs that a job-running child process remembers, so that it can report them after its node restarts. */
 import { NODE_STALLED_STOP } from '../endings.ts';
 import type { Ending } from '../executor.ts';
 
 export interface RetainedRun<Run> {
   readonly run: Run;
-  /** Null while running. Retained until a node has persisted it. */
+  /** How the run ended, or null while it is running. Retained until the node has persisted it. */
   readonly ending: Ending | null;
 }
 
@@ -32,7 +32,7 @@ export class RetainedRuns<Run extends { readonly execution: string }> {
   ended(execution: string, ending: Ending, hasNode: boolean): 'kept' | 'forgotten' | 'unknown' {
     const run = this.#kept.get(execution)?.run;
     if (run === undefined) return 'unknown';
-    // It is being retried elsewhere, and the restarted node will report it as lost.
+    // The attempt is being retried elsewhere, and the restarted node will report it as lost.
     if (!hasNode && ending.reason === NODE_STALLED_STOP.reason) {
       this.#forget(execution);
       return 'forgotten';

@@ -1,3 +1,5 @@
+/** Prepares what a job's process needs: its environment variables, the path of its program, and its user. */
+
 import { execFile } from 'node:child_process';
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';

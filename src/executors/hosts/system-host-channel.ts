@@ -1,3 +1,5 @@
+/** The child's side of a run host: a process that the node forks to run jobs, and controls over IPC. */
+
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import type { FromHost, ToDetachableHost, ToHost } from './host-protocol.ts';
@@ -19,10 +21,7 @@ export interface DetachHooks<Work> {
   end(): void;
 }
 
-/**
- * Turns this process into a run host, at the child's end of the IPC channel. Messages sent in one event loop turn are
- * batched. When the node disconnects or dies, the host stops its work and exits, unless `outlive` returned hooks.
- */
+/** Serves the node's messages. If the node disconnects, stops all work and exits, unless `outlive` gives hooks. */
 export function openHost<Work>(
   niceness: number,
   open: (send: (message: FromHost) => void) => Host<Work>,

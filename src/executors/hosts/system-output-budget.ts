@@ -12,7 +12,7 @@ export interface OutputBudgetOptions {
 const BYTES_MAX = 1_000_000_000;
 
 /**
- * The disk budget for the live output of all runs in one run host. The Raft log is on the same disk and a failed write
+ * The disk budget for the output files of all running shell jobs. The Raft log is on the same disk and a failed write
  * there stops the node, so output must stop before the disk is full.
  */
 export class OutputBudget {

@@ -77,7 +77,7 @@ function makePipes(): Pipe[] {
   return pipes;
 }
 
-/** Descriptors stay usable after the directory is removed, so a killed process leaves no files behind. */
+/** Calls `use` with a directory that is then removed; open descriptors stay usable. Returns null on any error. */
 function inTemporaryDirectory<Result>(use: (directory: string) => Result): Result | null {
   try {
     const directory = mkdtempSync(join(tmpdir(), PREFIX));

@@ -1,3 +1,5 @@
+/** Finds, measures and signals a run's processes through /proc. The "leader" is the run's first process. */
+
 import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isOutputPipe } from './system-pipes.ts';
@@ -67,10 +69,7 @@ export function executionOf(process: ProcessInfo, nodePid: string): string | und
 /** Cached because reading a file per process is slow, and many runs may query the same list. */
 const variablesOf = new WeakMap<ProcessInfo, ReadonlyMap<string, string>>();
 
-/**
- * Returns the total memory of the processes, counting shared pages once. That figure (PSS) is expensive, so it is read
- * only if the plain sum exceeds `enoughBytes`.
- */
+/** Returns the processes' total memory. Above `enoughBytes`, uses the costlier PSS, which splits shared pages. */
 export function memoryBytesOf(processes: readonly ProcessInfo[], enoughBytes: number): number {
   const sum = (bytesOf: (process: ProcessInfo) => number) => processes.reduce((total, one) => total + bytesOf(one), 0);
   const residentBytes = sum((one) => one.residentBytes);

@@ -91,7 +91,7 @@ export class RunHost<Work extends object> implements Executor {
     if (this.#isClosed) return this.#refuse(ended, 'run host closed');
     if (this.#running.size >= WAITING_MAX) return this.#refuse(ended, 'run host overloaded');
     this.#running.set(task.execution, ended);
-    // Send the lease ahead of the work, once per batch.
+    // Start each batch with the node's session deadline, so that the host has it before the work.
     if (this.#outgoing.length === 0 && this.#kept !== null) this.#send(this.#kept);
     this.#send({ type: 'work', work });
   }

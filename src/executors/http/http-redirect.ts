@@ -12,7 +12,7 @@ export type Next =
 /** Maximum requests per attempt, including the first. */
 export const HOPS_MAX = 10;
 
-/** `asks` is the number of requests made, including this one. `first` is the original URL. */
+/** Decides what follows a response. `hops` counts the requests made, including `hop`. `first` is the original URL. */
 export function nextHop(hop: Hop, first: URL, hops: number, status: number, location: string | undefined): Next {
   if (!REDIRECTS.has(status) || location === undefined || location === '') return { type: 'answer' };
   if (hops >= HOPS_MAX) return { type: 'fault', text: `stopped after ${HOPS_MAX} requests: too many redirects` };

@@ -1,3 +1,5 @@
+/** Reads an HTTP job's response body: decompresses it, and matches its start against `expectBody`. */
+
 import type { IncomingMessage } from 'node:http';
 import { type Context, createContext, Script } from 'node:vm';
 import { createBrotliDecompress, createGunzip, createInflate } from 'node:zlib';

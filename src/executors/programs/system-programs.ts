@@ -1,3 +1,5 @@
+/** Custom executors: external programs, each described by a JSON manifest in `--executors-dir`. */
+
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';

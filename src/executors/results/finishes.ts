@@ -1,3 +1,5 @@
+/** Builds a `Finish`, the report that tells the leader how an attempt ended. */
+
 import { isUtf8 } from 'node:buffer';
 import type { Log } from '../../base/telemetry.ts';
 import { continuationBytes } from '../../base/text/decode.ts';

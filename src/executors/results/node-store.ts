@@ -1,7 +1,7 @@
 /**
- * The node's local store, which survives a restart: a start record for each running attempt, unacknowledged finishes,
- * and full tails that the servers have not stored yet. Rows are written up to 100 ms late, or never if they are
- * obsolete by then.
+ * The node's local store, which survives a restart. It holds a start record for each running attempt, each finish
+ * (report of how an attempt ended) until the leader acknowledges it, and each tail (last part of an output) until the
+ * servers have it. Rows are written up to 100 ms late, or never if they are obsolete by then.
  *
  *  started/<execution>   { version, fence, startedAtMs, job, run, item? }   while the attempt runs
  *  outbox/<execution>    { version, finish }                                written as the start record is deleted
@@ -18,12 +18,12 @@ export interface StartRecord {
   readonly startedAtMs: number | null;
   readonly job: string;
   readonly run: string;
-  /** Set for remote work, so that the next boot can resume it. Its secrets are sealed. */
+  /** Set for remote work, so that the node can resume it after a restart. Its secrets are encrypted. */
   readonly item?: ExecuteItem;
 }
 
 export interface NodeStoreState {
-  /** Attempts without a result. Their processes are gone, so they are lost. */
+  /** The start records of attempts without a result. Unless they can be resumed, they are lost. */
   readonly marks: readonly StartRecord[];
   readonly finishes: readonly Finish[];
 }

@@ -1,6 +1,6 @@
 /**
- * Delivers results to the cluster. Each finish is resent until a committed entry acknowledges it, and each full output
- * until enough servers have stored it. A tombstone then remembers the execution for a while.
+ * Delivers results to the cluster. Each finish (report of how an attempt ended) is resent until a committed entry
+ * acknowledges it, and each output until enough servers have stored it. A tombstone then remembers the execution.
  *
  *   owe ─► outbox ─► finish, output ─► leader, servers ─► acknowledge, stored ─► tombstone
  *             └ row, unless it is acknowledged at once ─────────────────────────► deleted
@@ -21,16 +21,13 @@ import type { WriteBehind } from './write-behind.ts';
 export interface Tombstone {
   /** Why the execution must not start: it was cancelled before it arrived, or it has already finished. */
   readonly why: 'cancelled' | 'over';
-  /** Monotonic. */
+  /** Monotonic time at which the tombstone was created. */
   readonly sinceMs: number;
 }
 
 const TOMBSTONE_LIMITS = { keepMs: 600_000, countMax: 200_000 } as const;
 
-/**
- * Remembers executions for a while, so that a late or duplicate `execute` starts nothing. When full, it drops the older
- * half, whose messages are the least likely to still arrive.
- */
+/** Remembers executions so that a late or duplicate `execute` starts nothing. When full, drops the older half. */
 export class Tombstones {
   readonly #limits: { readonly keepMs: number; readonly countMax: number };
   /** Oldest first. */
@@ -51,7 +48,6 @@ export class Tombstones {
     this.#entries.set(execution, { why, sinceMs: nowMs });
   }
 
-  /** Call periodically. */
   expire(nowMs: number): void {
     this.#drop(({ sinceMs }) => nowMs - sinceMs > this.#limits.keepMs);
   }
@@ -75,7 +71,7 @@ const FINISH_BURST_MESSAGES = 5;
 const TAIL_BURST_BYTES = 4 * 1024 * 1024;
 /** Number of servers that must store a full output, if the cluster has that many. */
 const COPIES_WANTED = 2;
-/** Longer than a request and an acknowledgement that cross in flight can take. */
+/** A leader that still asks about a result this long after acknowledging it is assumed to have forgotten it. */
 const FORGOTTEN_MS = 10_000;
 const LINES_PER_MINUTE = 1;
 
@@ -123,7 +119,7 @@ export class Outbox {
     return this.#entries.size - this.#spare.size;
   }
 
-  /** Adopts the results of an earlier boot, and reports the attempts that it left running as lost. */
+  /** Adopts the results stored before the node restarted, and reports attempts that had no result as lost. */
   takeOver({ finishes, marks }: NodeStoreState): void {
     for (const finish of finishes) this.#add(finish);
     for (const record of marks) {

@@ -1,6 +1,6 @@
 /**
- * The output actor runs on every server. It stores the full output tails that nodes send and acknowledges them once
- * they are durable. For readers, it fetches tails from other servers and live output from nodes.
+ * The output actor runs on every server. It stores the tails (the last part of each attempt's output) that nodes send,
+ * and acknowledges them once they are durable. For readers, it fetches tails from servers and live output from nodes.
  *
  *   output ─► pending ─► one batch at a time ─durable─► output-stored to the node
  *                           └ over the job's budget: oldest are deleted ┘
@@ -74,7 +74,7 @@ const PENDING_BYTES_MAX = 64 * 1024 * 1024;
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 const TRIM_ROWS = 256;
 const SWEEP_MS = 60_000;
-/** Jobs per sweep. Each is looked up in the state, on the thread that serves clients. */
+/** Jobs per check for deleted jobs. Each is looked up in the state, on the thread that serves clients. */
 const SWEPT_JOBS = 200;
 
 interface Pending {
@@ -150,10 +150,7 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
     this.#pendingBytes += bytes.length;
   }
 
-  /**
-   * Cycles through the jobs a page at a time, looking for deleted ones. Tails are normally deleted with their job; this
-   * catches late arrivals and deletions that this server missed.
-   */
+  /** Checks the next page of jobs for deleted ones, whose output may have arrived late or missed the deletion. */
   #sweepLater(): void {
     const range = () => ({ from: this.#sweepFrom, to: endOfPrefix(JOB_PREFIX), limit: SWEPT_JOBS });
     this.#after(SWEEP_MS, () =>

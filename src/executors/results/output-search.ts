@@ -1,3 +1,5 @@
+/** Fetches an attempt's output for a reader: its stored tail (last part) from servers, or live output from its node. */
+
 import { unreachable } from '../../base/errors.ts';
 import type { OutputPart, OutputRange } from '../executor.ts';
 import { isIntact, type OutputPeerMessage, outputMessage, type PartRequest, type PartResponse } from '../protocol.ts';
@@ -13,7 +15,7 @@ export interface OutputSearchOptions {
 
 export interface OutputRequest {
   readonly execution: string;
-  /** How long to wait for the tail to arrive from its node. */
+  /** How long to wait for the tail to arrive from its node. `forMs` limits the wait for other servers. */
   readonly waitMs: number;
   readonly forMs: number;
 }

@@ -1,5 +1,5 @@
 /**
- * Stores full output tails on a server, outside the Raft log and the replicated state. Rows:
+ * Stores the tail (last part) of each attempt's output on a server, outside the replicated state. Rows:
  *
  *   meta/<execution>                        { version, uid, storedAtMs, totalBytes, crc, chunks: 1 }
  *   bytes/<execution>/000000                the tail

@@ -1,3 +1,5 @@
+/** Plans how a node copies each tail (the last part of an attempt's output) to the servers. */
+
 export interface TailDue {
   readonly execution: string;
   readonly servers: readonly string[];

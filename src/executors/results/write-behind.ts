@@ -2,7 +2,7 @@ import type { ActorContext } from '../../actors/actor.ts';
 import type { PutWrite, Storage, Write } from '../../store/storage.ts';
 import type { ExecutorMessage, ExecutorReply } from '../executor-message.ts';
 
-/** A write waits for one to two turns. */
+/** Interval of the write timer. A pending write is flushed on the second tick that it sees. */
 const TURN_MS = 50;
 
 /**

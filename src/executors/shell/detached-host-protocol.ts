@@ -1,6 +1,6 @@
 /**
- * The protocol between a restarted node and a run host left by its previous boot: one JSON message per line. The two
- * may come from different builds, so fields are only ever added and unknown types are ignored.
+ * The protocol between a restarted node and a run host (job-running child process) that survived the restart: one JSON
+ * message per line. The builds may differ, so fields are only ever added and unknown types are ignored.
  */
 import type { Ending, OutputPart, OutputRange, ResumedRun } from '../executor.ts';
 import type { KeptUntil, ToDetachableHost } from '../hosts/host-protocol.ts';

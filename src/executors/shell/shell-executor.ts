@@ -1,3 +1,5 @@
+/** Runs shell jobs and custom executors through the shell host, a child process that can outlive the node. */
+
 import { dirname, resolve } from 'node:path';
 import type { Log } from '../../base/telemetry.ts';
 import { KEEP_OUTPUT_MAX } from '../../jobs/fields/run-fields.ts';
@@ -24,7 +26,7 @@ export interface ShellExecutorOptions extends UserWorkOptions {
   readonly hostsFolder?: string;
   /** How long running jobs can outlive this node. Default 0. */
   readonly outlivedMs?: number;
-  /** Directory for output that exceeds the tail or has split streams. Default: none. */
+  /** Directory for output that is too long for memory or has split streams. Default: none. */
   readonly outputDirectory?: string;
   /** No output is written to that directory while less than this is free. Default 0. */
   readonly minFreeBytes?: number;
@@ -49,13 +51,13 @@ export class ShellExecutor extends RunHost<ChildWork> {
         options.launcher ?? 'starter',
         outlives ? hostsFolder : '',
         outlivedMs,
-        // The parent directory exists before any output is written.
+        // The host measures free space in the parent directory, which exists before any output is written.
         dirname(options.outputDirectory ?? ''),
         options.minFreeBytes ?? 0,
       ],
       execArgv: ['--max-old-space-size=96', '--max-semi-space-size=2'],
       environment,
-      // Output tails bound its memory, and it must not be replaced while it has children.
+      // The host keeps only bounded output in memory, and must not be killed while it has children.
       residentBytesMax: null,
       outlives,
       workOf: (task) => {

@@ -1,3 +1,5 @@
+/** Entry point of the shell host, the child process that starts and supervises shell jobs for the node. */
+
 import type { Launcher } from '../hosts/host-protocol.ts';
 import { NodeLease } from '../hosts/node-lease.ts';
 import { environmentForChildren } from '../hosts/system-environment.ts';

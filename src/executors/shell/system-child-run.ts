@@ -1,3 +1,5 @@
+/** Supervises one shell run. Here the "leader" is the run's first process, which leads its process group. */
+
 import type { Readable } from 'node:stream';
 import type { Timer } from '../../base/clock.ts';
 import { SystemClock } from '../../base/system-clock.ts';
@@ -32,7 +34,7 @@ export interface ChildRunOptions extends ChildWork {
 /** KILL is repeated to catch processes that forked during a scan. Any survivors are abandoned and reported. */
 const KILLS = 4;
 const KILL_AGAIN_MS = 500;
-/** How long a stop waits for the launcher to report the exit of a dead leader. After that, the whole run is terminated. */
+/** How long a stop waits for the launcher to report a dead leader's exit before it terminates the whole run. */
 const EXIT_REPORT_MS = 5_000;
 /** A run that uses this multiple of a limit is killed without a grace period. */
 const EXCESS = 2;
@@ -126,7 +128,7 @@ export class ChildRun implements LaunchListener {
   stop(stop: Stop, graceMs = this.#options.command.graceMs): void {
     if (this.#isOver) return;
     this.#graceMs = Math.min(this.#graceMs, graceMs);
-    // The launcher's reports lag behind the kernel, and a stop must not kill the services of a run that has already finished.
+    // Wait for the launcher's report: the run may have finished, and its background processes must then survive.
     if (this.#exit === null && !this.#isTerminating && !this.#processes.isLeaderRunning) {
       this.#deferredStop ??= stop;
       if (this.pid !== null) this.#exitTimer ??= setTimeout(() => this.#terminate(stop), EXIT_REPORT_MS);
@@ -281,7 +283,7 @@ export class ChildRun implements LaunchListener {
     else this.#end(this.#exit);
   }
 
-  /** After the leader's exit, ends the run unless output is expected. `isInHurry` awaits only pipeline readers. */
+  /** After the leader exits, ends the run unless output is expected. `isInHurry` waits only for readers like `tee`. */
   #settle(processes: readonly ProcessInfo[], isInHurry = false): void {
     const exit = this.#exit;
     if (this.#isOver || this.#isDraining || exit === null) return;

@@ -1,4 +1,4 @@
-/** The node's connection to a run host left by an earlier boot. The host's side is `system-host-detachment.ts`. */
+/** Reconnects a restarted node to the processes that kept its shell jobs running; see `system-host-detachment.ts`. */
 import type { Socket } from 'node:net';
 import { warnIfSlow } from '../../base/log/slow-start.ts';
 import { SystemClock } from '../../base/system-clock.ts';
@@ -37,7 +37,7 @@ export class DetachedHost {
   /** Resolves to false if the host does not list its runs. */
   readonly hasAnswered: Promise<boolean>;
   readonly #pendingReads = new Map<number, (part: OutputPart | null) => void>();
-  /** Starts from the clock so that late responses to earlier boots cannot match a new request ID. */
+  /** Starts from the clock, so that late responses to requests from before the restart match no new ID. */
   #lastReadId = Date.now();
   #runs: readonly ResumedRun[] = [];
   #isReleased = false;

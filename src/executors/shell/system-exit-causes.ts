@@ -1,4 +1,4 @@
-/** Explains what an exit status leaves open: an OOM kill, or why a command could not be started. */
+/** Explains what an exit status alone does not: an out-of-memory (OOM) kill, or why a command could not start. */
 import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Lets a shell host's children outlive their node. The host keeps running without a node, retains the endings, and
- * reports them when the restarted node connects to its socket. The node's side is `system-detached-host.ts`.
+ * Lets shell jobs outlive their node. The host (the process that supervises them) keeps running, remembers how they
+ * ended, and reports that when the restarted node connects. The node's side is `system-detached-host.ts`.
  *
  *  node ─IPC─► host ─► children        node dies or detaches        next node ─socket─► host ─► the same children
  */

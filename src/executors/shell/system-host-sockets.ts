@@ -1,4 +1,4 @@
-/** Unix sockets through which a restarted node finds its run hosts: one per host, in a folder of the data directory. */
+/** Unix sockets in the data directory, through which a restarted node finds the processes still running its jobs. */
 import { closeSync, constants, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
@@ -52,7 +52,7 @@ export function readMessages<Message extends FromDetachedHost | ToDetachedHost>(
     }
     for (const message of messages) onMessage(message);
   });
-  // `close` follows.
+  // Errors can be ignored, because a `close` event follows.
   socket.on('error', () => {});
 }
 

@@ -58,7 +58,7 @@ export class KeptOutputs {
     clearInterval(this.#timer);
   }
 
-  /** Adopts the files left by an earlier boot, except those of runs that are still writing. */
+  /** Adopts the files from before the node restarted, except those of runs that are still writing. */
   async takeOver(running: ReadonlySet<string>): Promise<void> {
     const found: [string, Kept][] = [];
     const left = await readdir(this.#directory).catch(() => []);

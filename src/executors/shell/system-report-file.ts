@@ -10,7 +10,7 @@ const BYTES_MAX = 1024 * 1024;
 const FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 const NOTHING: Report = {};
 
-/** A job's report file. The job creates it, so a job that reports nothing costs only an `lstat`. */
+/** The file in which a job reports its progress and result. The job creates it, so not reporting costs little. */
 export class ReportFile {
   readonly path = join(tmpdir(), `carillon-${randomUUID()}`);
   #stamp = '';

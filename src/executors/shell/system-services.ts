@@ -1,4 +1,4 @@
-/** A process that outlives its run is treated as a system service rather than as a job. */
+/** Handles services: processes that outlive their run, and so get the system's normal priority back. */
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';

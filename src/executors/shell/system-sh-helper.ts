@@ -1,3 +1,5 @@
+/** A helper is a long-lived `/bin/sh` that starts jobs' processes, which is cheaper than Node's `spawn`. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -26,10 +28,7 @@ interface Current {
   wasSignalled: boolean;
 }
 
-/**
- * A long-lived shell that starts children one at a time. EOF on its output pipe marks the end of a child's output, so
- * the helper is discarded if an escaped process keeps the pipe open.
- */
+/** Runs one child at a time. It is discarded if an escaped process keeps its output pipe from reaching EOF. */
 export class Helper {
   readonly #options: HelperOptions;
   readonly #process: ChildProcess;

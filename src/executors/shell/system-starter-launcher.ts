@@ -7,7 +7,7 @@ import { Starter } from './system-starter.ts';
 
 /** Built from `starter.c` for this platform, if a compiler is available. */
 const PROGRAM = fileURLToPath(new URL(`./starter-${process.platform}-${process.arch}`, import.meta.url));
-/** Must match `ORDER_BYTES_MAX` in `starter.c`. */
+/** Size limit of an order, the encoded command sent to the starter. Must match `ORDER_BYTES_MAX` in `starter.c`. */
 const ORDER_BYTES_MAX = 131_072;
 
 /**

@@ -1,3 +1,5 @@
+/** Drives the starter, a small C program that starts jobs' processes. An "order" is a request sent to it. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { Readable } from 'node:stream';
@@ -23,7 +25,7 @@ export interface StarterOptions {
 }
 
 interface SubmittedRun extends StarterRun {
-  /** The leader's PID, or 0 until it is known. */
+  /** The PID of the run's first process, or 0 until it is known. */
   pid: number;
   hasStarted: boolean;
   /** The raw status from `wait`. */

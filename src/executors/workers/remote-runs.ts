@@ -1,3 +1,5 @@
+/** The executor for one worker (an external program that polls for work): tracks attempts from its reports. */
+
 import type { Clock, Timer } from '../../base/clock.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
@@ -117,7 +119,7 @@ export class RemoteRuns implements Executor {
     this.#end(execution, { outcome: 'succeeded', ...kept });
   }
 
-  /** Ends resumed attempts that the worker no longer lists: another server confirmed them, but they hold slots here. */
+  /** Ends resumed attempts that the worker no longer lists. Another server took their results; this frees the slots. */
   loseForgotten(named: readonly WorkerRun[]): void {
     for (const [execution, { task }] of this.#runs) {
       if (task === null && !named.some((run) => run.execution === execution)) this.#end(execution, FORGOTTEN);

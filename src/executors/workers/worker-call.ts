@@ -13,7 +13,7 @@ export interface WorkerCall {
   readonly jobs: readonly string[];
   readonly slots: number;
   readonly tags: Readonly<Record<string, string>>;
-  /** Copied from the last response; null before the first. */
+  /** A token that identifies the worker's server, copied from the last response; null before the first. */
   readonly place: string | null;
   /** The worker's attempts, including finished ones that no response has confirmed yet. */
   readonly runs: readonly WorkerRun[];
@@ -85,7 +85,7 @@ export type WorkerRelayMessage =
       readonly type: 'worker-call';
       readonly server: string;
       readonly question: number;
-      /** The latest boot known to the requesting server. */
+      /** The worker's latest incarnation number known to the requesting server. It grows with each takeover. */
       readonly boot: number;
       readonly call: WorkerCall;
     }

@@ -1,3 +1,5 @@
+/** The built-in output processors, which send a finished execution's output to a log, file or service. */
+
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { isProcessor, PROCESSORS, type ProcessorName, readProcessor } from '../../jobs/options/processor-kinds.ts';
 import type { REQUEST_OPTIONS } from '../../jobs/options/templates.ts';

@@ -1,3 +1,5 @@
+/** The receiver types (notification channels) that the rules file can use. */
+
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
 import { text } from '../../jobs/options/option.ts';
 import { REQUEST_OPTIONS, urlTemplate } from '../../jobs/options/templates.ts';

@@ -27,10 +27,7 @@ export function isDoneWithin(ms: number, signal: AbortSignal, work: Promise<unkn
 
 const CLOSE_MS = 1_000;
 
-/**
- * Waits up to a second for a connection to close, or not at all after an abort. Otherwise a server that is slow to
- * close could turn a confirmed message into a timeout.
- */
+/** Waits up to a second for a connection to close, so that a slow close cannot time out a confirmed message. */
 export async function waitBrieflyForClose(signal: AbortSignal, closed: Promise<unknown>): Promise<void> {
   await isDoneWithin(CLOSE_MS, signal, closed);
 }

@@ -1,3 +1,5 @@
+/** What a client (the code that sends a job to a broker, container engine or Kubernetes) gets for one attempt. */
+
 import type { ExecutorConfig } from '../../../jobs/options/option-reader.ts';
 import type { Task } from '../../executor.ts';
 

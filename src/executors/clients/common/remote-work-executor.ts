@@ -1,3 +1,5 @@
+/** Runs containers and Kubernetes Jobs through a client thread, and removes them when their attempts end. */
+
 import { SystemClock } from '../../../base/system-clock.ts';
 import { endingOf, MEMORY_STOP } from '../../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, ResumedRun, Task } from '../../executor.ts';
@@ -7,7 +9,7 @@ export interface RemoteWorkOptions {
   /** Runs the client, on a thread that may end before the remote work does. */
   readonly clients: Executor;
   readonly remove: (task: Task) => Promise<void>;
-  /** Removes the remote resources left by earlier boots of this node. By default, later attempts do that. */
+  /** Removes the remote resources left from before this node restarted. By default, later attempts do that. */
   readonly removeOld?: () => Promise<void>;
   /** The work continues while the node is down and can be resumed. By default it ends with the node. */
   readonly livesElsewhere?: boolean;
@@ -74,7 +76,7 @@ export class RemoteWorkExecutor implements Executor {
     return [];
   }
 
-  /** Detaches the attempts that would not be retried, so that the node's next boot resumes them. */
+  /** Detaches the attempts that would not be retried, so that the node resumes them after its restart. */
   leave(): readonly string[] {
     if (!this.livesElsewhere) return [];
     this.#isLeaving = true;
@@ -100,7 +102,7 @@ export class RemoteWorkExecutor implements Executor {
   #call(task: Task, begunAtMs: number, follows: number): void {
     const { execution } = task;
     this.#options.clients.start(task, (ending) => {
-      // Detached: the node's next boot resumes it.
+      // The attempt was detached, and the node resumes it after its restart.
       if (!this.#running.has(execution)) return;
       if (this.livesElsewhere && !this.#isLeaving && follows > 0 && CLIENT_FAILURES.has(ending.reason))
         return this.#call({ begunAtMs, ...task }, begunAtMs, follows - 1);
@@ -119,7 +121,7 @@ export class RemoteWorkExecutor implements Executor {
     running?.ended(ending);
   }
 
-  /** Always resolves within `REMOVE_MS`. The next boot finds anything that could not be removed. */
+  /** Always resolves within `REMOVE_MS`. Anything that could not be removed is found after the next restart. */
   #remove(task: Task): Promise<void> {
     return new Promise((resolve) => {
       const timer = CLOCK.after(REMOVE_MS, resolve);

@@ -1,8 +1,10 @@
+/** Container labels that record which node, run and attempt own a container, so that leftovers can be removed. */
+
 import type { ClientContext } from '../common/client-context.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Environment variables that identify the node and its boot to the client host. */
+/** Environment variables that pass the node's identity and its current boot to the process that runs containers. */
 export const OWNER_VARIABLE = 'CARILLON_CONTAINER_OWNER';
 export const BOOT_VARIABLE = 'CARILLON_CONTAINER_LIFE';
 const NODE_LABEL = 'carillon.node';
@@ -14,7 +16,7 @@ export interface ContainerLabels {
   readonly ofTarget: Labels;
 }
 
-/** Clusters may share an engine and use the same run IDs. */
+/** Returns the cluster name, which is needed because clusters may share an engine and use the same run IDs. */
 export function clusterOf(environment: Readonly<Record<string, string | undefined>>): string {
   return environment[OWNER_VARIABLE]?.split('/')[0] ?? '';
 }

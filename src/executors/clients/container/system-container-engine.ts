@@ -232,7 +232,7 @@ export async function copyOutput(stream: AsyncIterable<Buffer>, write: (text: st
   for (const decoder of decoders.values()) write(decoder.end());
 }
 
-/** Returns the node's container cleanup functions. `environment` is the client host's environment. */
+/** Returns the node's container cleanup functions. `environment` is that of the process that runs containers. */
 export function containerRemoval(
   environment: Readonly<Record<string, string | undefined>>,
 ): Required<Pick<RemoteWorkOptions, 'remove' | 'removeOld'>> {

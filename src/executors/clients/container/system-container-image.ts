@@ -11,7 +11,7 @@ export interface ImageOptions {
   readonly auth_file: string;
 }
 
-/** Throws an `AttemptFailure` if the engine cannot pull the image. */
+/** Pulls the image as the `pull` option requires. Throws an `AttemptFailure` if the engine cannot pull it. */
 export async function ensureImage(
   engine: ContainerEngine,
   { image: given, pull, auth_file: file }: ImageOptions,
@@ -52,10 +52,7 @@ interface Login {
   readonly identitytoken?: string;
 }
 
-/**
- * Returns the `docker login` credentials for an image's registry, encoded for the engine, or undefined if there are
- * none. A file that the job specifies must exist.
- */
+/** Returns the encoded `docker login` credentials for an image's registry, if any. A given `file` must exist. */
 export function credentialsFor(
   image: string,
   file: string,

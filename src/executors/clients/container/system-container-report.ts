@@ -1,4 +1,4 @@
-/** Reads a container's report file. The engine serves files as tar archives, even after the container has exited. */
+/** Reads the file in which a container reports progress and results. The engine serves it as tar, even after exit. */
 
 import { posix } from 'node:path';
 import { readReport, reportedProgress } from '../../report-text.ts';
@@ -6,7 +6,7 @@ import type { ClientContext } from '../common/client-context.ts';
 import { type ContainerEngine, messageIn } from './system-container-engine.ts';
 
 const POLL_MS = 5_000;
-/** Inside the container. */
+/** The directory of the report file inside the container. */
 export const REPORT_DIRECTORY = '/tmp';
 const BLOCK_BYTES = 512;
 

@@ -1,4 +1,4 @@
-/** Builds the Kubernetes Job for an attempt, from the short form or from the user's manifest. */
+/** Builds the Kubernetes Job for an attempt, from options such as `image` or from the user's manifest. */
 import { sha256Hex } from '../../../base/hash.ts';
 import type { KUBERNETES } from '../../../jobs/executor-kinds/kubernetes-kind.ts';
 import type { OptionValues } from '../../../jobs/options/option.ts';
@@ -27,7 +27,7 @@ const CLUSTER = 'carillon.dev/cluster';
 const WORK = 'carillon.dev/work';
 
 export interface JobContext extends Pick<ClientContext, 'execution' | 'task'> {
-  /** Clusters may share a namespace and use the same run IDs. */
+  /** The Carillon cluster's name. Several clusters may share a namespace and use the same run IDs. */
   readonly cluster: string;
 }
 

@@ -1,3 +1,5 @@
+/** Copies a container's log to the run's output, resuming after a disconnect without repeating any text. */
+
 import { messageOf } from '../../../base/errors.ts';
 import { retryWhileUnavailable } from './system-kubernetes-api.ts';
 

@@ -107,7 +107,7 @@ function podFailure(pod: Pod): JobEnd | undefined {
 
 export interface Obstacle {
   readonly text: string;
-  /** Waiting will not fix it. */
+  /** True if waiting will not remove the obstacle, as with an invalid image name. */
   readonly isPermanent: boolean;
   /** The pod is scheduled but the work cannot start, which usually requires changing the job. */
   readonly isInPod: boolean;

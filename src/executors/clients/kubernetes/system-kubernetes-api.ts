@@ -40,7 +40,7 @@ export class ApiUnavailable extends AttemptFailure {
   }
 }
 
-/** Retries until `signal` aborts. `isPassing` decides whether a failure is transient. */
+/** Retries `ask` while the API server is unavailable, until `signal` aborts or `isTransient` returns false. */
 export async function retryWhileUnavailable<Answer>(
   signal: AbortSignal,
   ask: () => Promise<Answer>,

@@ -1,3 +1,5 @@
+/** Creates, finds and deletes the Kubernetes Jobs of an attempt and of the earlier attempts that it retries. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { AttemptFailure } from '../../attempt-failure.ts';
 import type { ClientContext } from '../common/client-context.ts';
@@ -30,7 +32,7 @@ export class AttemptJobs {
     this.#pods = `/api/v1/${space}/pods`;
   }
 
-  /** Returns the Job that an earlier boot created for this attempt. Throws an `AttemptFailure` if it is gone. */
+  /** Returns the Job created for this attempt before the node restarted. Throws an `AttemptFailure` if it is gone. */
   async begun(): Promise<string> {
     const found = await retryWhileUnavailable(this.#context.signal, () => this.#list<Job>(this.#jobs));
     const name = found.at(-1)?.metadata.name;
@@ -66,7 +68,6 @@ export class AttemptJobs {
     }
   }
 
-  /** Returns the Job's name. */
   async create(manifest: JobManifest): Promise<string> {
     const { signal } = this.#context;
     if (signal.aborted) throw new AttemptFailure('stopped');

@@ -1,3 +1,5 @@
+/** Reports why a Kubernetes Job is not starting (an obstacle), and fails the attempt if it never will. */
+
 import { AttemptFailure } from '../../attempt-failure.ts';
 import {
   formatReason,

@@ -1,3 +1,5 @@
+/** Tracks a set of Kubernetes objects by list and watch, and keeps the last known state of deleted ones. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import type { List, Named } from './kubernetes-status.ts';
 import { ApiRejection, ApiUnavailable, type KubernetesApi, retryWhileUnavailable } from './system-kubernetes-api.ts';
@@ -55,7 +57,7 @@ export class WatchedObjects<Item extends Named> {
     return [...this.#known.values()].map(({ item }) => item);
   }
 
-  /** False until the first list has arrived. */
+  /** True if no matching object exists any more. False until the first list has arrived. */
   get isGone(): boolean {
     return this.#isListed && [...this.#known.values()].every(({ isGone }) => isGone);
   }
