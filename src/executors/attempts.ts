@@ -64,7 +64,7 @@ export class Attempts {
   /** Running attempts that are being terminated because their job is in a blackout. */
   readonly #blackedOut = new Set<string>();
   readonly #unstored: UnstoredResults;
-  /** The first session of this boot; null until a leader has welcomed the node. */
+  /** The first session of this boot; null until a leader has confirmed one. */
   #firstSession: number | null = null;
   #deferred: (() => void)[] = [];
   /** True once the node is shutting down and has cancelled its running attempts. */
@@ -257,7 +257,7 @@ export class Attempts {
 
   /**
    * Returns true if the execution must not start because it has, or may have, started already. Reports its outcome to
-   * the leader if known; reports nothing while it is waiting, running or detached. Before the first welcome of this
+   * the leader if known; reports nothing while it is waiting, running or detached. Before the first session of this
    * boot, sessions of earlier boots cannot be recognised, so `again` is deferred until then. If too many calls are
    * deferred, the rest are dropped and the leader resends them.
    */

@@ -180,7 +180,7 @@ export class WorkerRegistry {
   #uniqueBoot(least: number): number {
     const servers = this.#options.servers().toSorted();
     const count = servers.length + 1;
-    // Remainder 0 is reserved for a server that does not know yet that it is a member.
+    // Each server uses its own remainder; 0 is for a server that does not know yet that it is a member.
     const remainder = servers.indexOf(this.#options.server) + 1;
     return least + ((remainder - (least % count) + count) % count);
   }

@@ -35,7 +35,7 @@ export function cancelledFinish(execution: string, nowMs: number): Finish {
   return { ...UNKNOWN_FINISH, execution, outcome: 'cancelled', finishedAtMs: nowMs };
 }
 
-/** The finish of an attempt that cannot run on this node. `text` becomes its output. */
+/** The finish of an attempt that cannot run on this node. `text` explains why and becomes its output. */
 export function unrunnableFinish(
   execution: string,
   { reason, text }: { readonly reason: string; readonly text: string },

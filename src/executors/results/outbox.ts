@@ -130,7 +130,7 @@ export class Outbox {
     }
   }
 
-  /** Queues a finish. It is sent with the others of this turn and kept until acknowledged. */
+  /** Queues a finish. It is sent in one batch with any others just queued, and kept until acknowledged. */
   owe(finish: Finish, output?: Uint8Array): void {
     const { writes } = this.#options;
     this.#add(finish);

@@ -54,7 +54,7 @@ export function putOutput(execution: string, bytes: Uint8Array, storedAtMs: numb
   ];
 }
 
-/** Prefix of a job's index rows, which sort by age. */
+/** Prefix of the rows that list a job's stored tails, oldest first. */
 export function orderPrefix(uid: string): string {
   return `order/${uid}/`;
 }
