@@ -1,3 +1,5 @@
+/** JSON schemas of the requests and responses of the job operations. */
+
 import {
   as,
   bool,

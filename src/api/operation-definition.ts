@@ -1,3 +1,5 @@
+/** The definition of one API operation (routes, role, parameters, response), and parameters that several share. */
+
 import type { Shape } from '../base/json/shape.ts';
 import type { Role } from '../jobs/role.ts';
 import { ON_SAME_KEY, PRIORITY_MAX } from '../jobs/runs/enqueue-options.ts';

@@ -1,3 +1,5 @@
+/** Error responses, called problems after RFC 9457 (Problem Details), and the HTTP status of each error code. */
+
 import { CodedError, type ErrorCode, type ErrorReason, type ValidationError } from '../base/errors.ts';
 import type { Log, LogFields } from '../base/telemetry.ts';
 import { type JsonOut, shorten, shortenValue } from './json.ts';

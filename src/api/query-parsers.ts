@@ -1,3 +1,5 @@
+/** Parsers for single query values. Each has an `allowed` text that describes valid values in error messages. */
+
 import type { Schema } from '../base/json/shape.ts';
 import { MISSED_KINDS, type MissedKind } from '../jobs/fire.ts';
 import { parseRunId } from '../jobs/ids.ts';

@@ -1,3 +1,5 @@
+/** Submits writes. An intent describes a change; the leader appends it to the Raft log and every server applies it. */
+
 import assert from 'node:assert/strict';
 
 import { CodedError } from '../base/errors.ts';

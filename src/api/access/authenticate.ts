@@ -1,3 +1,5 @@
+/** Determines a caller's role and token from the `Authorization` header. */
+
 import { CodedError, type ErrorReason } from '../../base/errors.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Role } from '../../jobs/role.ts';

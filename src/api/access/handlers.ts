@@ -1,3 +1,5 @@
+/** Handlers that create, list and revoke client tokens, and show the caller's identity. */
+
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';

@@ -1,3 +1,5 @@
+/** Tests against a token's scope (`TokenLimits`): the jobs, nodes, secrets and users to which it is restricted. */
+
 import type { Job } from '../../jobs/job.ts';
 import { parseTags, type Tags, tagsOfNode } from '../../jobs/placement/placement.ts';
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';

@@ -56,9 +56,7 @@ export class TokenCache {
     return () => void this.#watchers.delete(onRevoked);
   }
 
-  /**
-   * Ignores a failed read: the cache stays stale, and each waiting request checks its token again before it returns.
-   */
+  /** Ignores a failed read: the cache stays stale, and each waiting request checks its token again at the end. */
   #readForWatchers(): void {
     if (this.#watchers.size > 0) this.#read().catch(() => {});
   }

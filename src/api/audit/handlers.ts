@@ -1,3 +1,5 @@
+/** Handlers for the audit log, and for listing, comparing and restoring earlier versions of a job. */
+
 import { CodedError } from '../../base/errors.ts';
 import { type Attributed, formatCaller } from '../../jobs/caller.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';

@@ -1,3 +1,5 @@
+/** Queries to the state actor, which applies the Raft log, so that reads do not return outdated data. */
+
 import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
 import { type Clock, pauseOn } from '../../base/clock.ts';

@@ -1,3 +1,5 @@
+/** Handlers for nodes, the leader, health, shared limits and cluster settings. */
+
 import { CodedError } from '../../base/errors.ts';
 import type { LimitChange, SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { writeRate } from '../../jobs/placement/rate-limit.ts';

@@ -1,3 +1,5 @@
+/** Handlers that show and change the Raft membership. A waiting server is running but has not been added yet. */
+
 import { CodedError, type ErrorCode } from '../../base/errors.ts';
 import type { MembershipRequest } from '../../calls/membership-requests.ts';
 import type { Configuration, ConfigurationChange, PeerStatus, RaftStatus } from '../../raft/model/raft-protocol.ts';

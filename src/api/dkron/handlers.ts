@@ -1,3 +1,5 @@
+/** Handlers for compatibility with the Dkron scheduler: job import, history deletion, statistics and shutdown. */
+
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { sortParentsFirst } from '../../jobs/dependencies.ts';
 import type { Json } from '../../jobs/job.ts';

@@ -1,3 +1,5 @@
+/** Handlers that report recently failed jobs (`failures`) and scheduled times that did not run (`missed`). */
+
 import { pluralize } from '../../base/text/pluralize.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';

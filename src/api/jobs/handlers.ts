@@ -1,3 +1,5 @@
+/** Handlers that read, list, delete, enable, disable, pause, acknowledge and unquarantine jobs. */
+
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { hasPauseEnded, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';

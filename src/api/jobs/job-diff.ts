@@ -1,3 +1,5 @@
+/** Compares two versions of a job field by field, for the audit log and `plan`. Secret values are redacted. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
 import type { Field } from '../../jobs/fields/field.ts';

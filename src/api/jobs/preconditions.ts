@@ -1,3 +1,5 @@
+/** Optimistic concurrency for job writes: `If-Match` and `If-None-Match`. The ETag is the job's `modified_index`. */
+
 import { CodedError, noSuch } from '../../base/errors.ts';
 import type { VersionCondition } from '../../scheduler/state/model/intent.ts';
 import { writeJob } from '../job-json.ts';

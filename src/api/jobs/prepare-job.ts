@@ -1,3 +1,5 @@
+/** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
+
 import type { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import type { Field } from '../../jobs/fields/field.ts';

@@ -1,3 +1,5 @@
+/** Handlers that create or replace one job (`put`), or validate it without saving (`check`). */
+
 import { sha256Hex } from '../../base/hash.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { triggersOf } from '../../jobs/triggers.ts';

@@ -26,7 +26,6 @@ export class ChangeFeed {
     this.#follow = follow;
   }
 
-  /** Returns an unsubscribe function. */
   listen(listener: ChangeListener): () => void {
     // Wrap the listener, so that subscribing the same function twice creates two subscriptions.
     const own: ChangeListener = (changes, index) => listener(changes, index);

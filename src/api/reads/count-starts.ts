@@ -25,7 +25,7 @@ export interface StartsRange extends JobScope {
 
 const JOBS_PER_TURN = 5_000;
 const READS_PER_TURN = 100;
-/** Fire rows read per job. Older ones are skipped, which happens only if outcomes alternate very often. */
+/** Maximum outcome ranges ("fire rows") read per job. Only a job whose outcomes alternate very often has more. */
 const FIRES_MAX = 1_000;
 
 export async function countStarts(
@@ -70,7 +70,7 @@ class TimeRanges {
     this.#range = range;
   }
 
-  /** Adds the range (after, until]. */
+  /** Adds the range of times after `afterMs`, up to and including `untilMs`. */
   add(timing: ScheduledJob, afterMs: number, untilMs: number): void {
     const { fromMs, stepMs, steps } = this.#range;
     const [after, until] = [Math.max(afterMs, fromMs - 1), Math.min(untilMs, fromMs + steps * stepMs - 1)];
@@ -96,7 +96,7 @@ class TimeRanges {
   }
 }
 
-/** Returns false if the index entry is not enough and the fire rows must be read. */
+/** Adds a job's past starts from its in-memory entry. Returns false if its outcomes must be read from disk. */
 function addPast(ranges: TimeRanges, { newest, timing }: JobEntry, { fromMs }: StartsRange): boolean {
   if (newest === null || newest.lastMs < fromMs) return true;
   if (!newest.isCurrent || newest.firstMs > fromMs) return false;

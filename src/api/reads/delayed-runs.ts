@@ -1,3 +1,5 @@
+/** Lists delayed runs, soonest first, from the index by start time (`later/`) or from one job's own list. */
+
 import { hashKey, partsOfRun } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import type { RunKeyRow } from '../../scheduler/state/model/queue-rows.ts';
@@ -17,7 +19,7 @@ export interface FoundDelayed {
   readonly place: RunCursor;
   /** Non-matching rows skipped before this one. */
   readonly skipped?: number;
-  /** This row does not match either; it only provides the next page's cursor. */
+  /** This row does not match the filter. It is yielded only to provide the next page's cursor. */
   readonly isPassed?: true;
 }
 

@@ -35,7 +35,7 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
 interface NewestFire {
   readonly firstMs: number;
   readonly lastMs: number;
-  /** Whether runs started or still may. */
+  /** Whether runs started for these times, or may still start. */
   readonly hasRun: boolean;
   /** The range belongs to the job's current schedule. */
   readonly isCurrent: boolean;
@@ -83,7 +83,7 @@ export class JobEntries {
       nextMs: status.nextMs,
       status: status.status,
       paused: status.paused,
-      // An open fire has no outcome yet, so look at the ones before it.
+      // If the latest scheduled time is still `open` (it has no outcome yet), look at the earlier ones.
       isMissed:
         fire?.outcome === 'open'
           ? newestMiss(this.#reader, uid, fireHead) !== null
@@ -120,7 +120,7 @@ function timedIn({ job, ...row }: ScheduledJob): ScheduledJob {
   const schedule = triggersOf(job).isScheduled ? job.schedule : '@manually';
   const name = dependsOnName(schedule) ? job.name : '';
   const reading = scheduleSettingsOf(row);
-  // Only interval schedules use the anchor.
+  // Only interval schedules (`@every`) use the anchor, the time from which their intervals are counted.
   const anchorMs = /every/i.test(schedule) ? reading.anchorMs : 0;
   return { job: { name, schedule, disabled, startsAtMs, expiresAtMs }, ...reading, anchorMs };
 }

@@ -1,3 +1,5 @@
+/** Summarises one job's recent failed runs and missed scheduled times. */
+
 import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { historyOf } from '../../scheduler/state/model/reader.ts';
 import type { FireRow, RunRow } from '../../scheduler/state/model/rows.ts';
@@ -13,7 +15,7 @@ export interface JobFailureSummary {
   readonly failed: number;
   /** Scheduled times, manual runs and dependent runs that could not start. */
   readonly missed: number;
-  /** The job's last run failed or its last time was missed. Among overlapping runs, the last to start decides. */
+  /** The job is still failing: its last run (by start time) failed, its last time was missed, or it is quarantined. */
   readonly isLasting: boolean;
   /** When the latest failed run finished, or the latest missed time. */
   readonly lastMs: number;
@@ -29,17 +31,17 @@ export interface JobFailureSummary {
 
 /** Runs read per job; older ones are not counted. */
 const RUNS_MAX = 250;
-/** Fire rows read per job. A job with overlapping runs has two rows per run. */
+/** Maximum outcome ranges ("fire rows") read per job. A job with overlapping runs has two per run. */
 const FIRES_MAX = 5_000;
 
 interface Wanted {
   readonly sinceMs: number;
   readonly nowMs: number;
-  /** Null skips the runs, when none can have failed. */
+  /** The job's status row, or null to skip reading its runs because none can have failed. */
   readonly status: StatusRow | null;
 }
 
-/** `failures` is undefined if there were none. `looks` is the number of rows read. */
+/** Counts a job's failed runs and missed times since `sinceMs`. `failures` is undefined if there were none. */
 export async function summarizeFailures(
   reader: DiskReader,
   job: JobEntry,
@@ -56,7 +58,6 @@ export function isLasting(job: JobEntry): boolean {
   return isFailing(job) || job.quarantinedMs !== undefined;
 }
 
-/** A disabled job does not count as failing. */
 function isFailing({ disabled, status, isMissed }: JobEntry): boolean {
   return !disabled && (status === 'failed' || status === 'partially_failed' || isMissed);
 }

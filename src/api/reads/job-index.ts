@@ -18,7 +18,7 @@ import { JobEntries, type JobEntry } from './job-entry.ts';
 interface JobIndexOptions {
   readonly reader: DiskReader;
   readonly changes: ChangeFeed;
-  /** The log index up to which `changes` has reported. */
+  /** The Raft log index up to which the change feed has reported changes. */
   readonly notifiedIndex: () => number;
 }
 

@@ -1,3 +1,5 @@
+/** Iterates over the runs of one job on disk, yielding to the event loop during long scans. */
+
 import { pause } from '../../base/system-clock.ts';
 import { retainedRuns } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';

@@ -1,4 +1,4 @@
-/** Lists executions and the nodes that run them. Full views are built only for a page, not for all that is sorted. */
+/** Lists executions and nodes. Executions are sorted as small references; only the requested page is read in full. */
 
 import { pause } from '../../base/system-clock.ts';
 import { parseExecutionId, parseRunId } from '../../jobs/ids.ts';
@@ -23,7 +23,6 @@ interface ExecutionRef {
   readonly sortKey: number;
 }
 
-/** Rows read before yielding to the event loop. */
 const ROWS_PER_TURN = 200;
 
 /** `runs` are the job's runs, newest first. */

@@ -38,7 +38,7 @@ export interface FailuresPage {
 
 /** Jobs examined per response. */
 const JOBS_MAX = 2_000;
-/** Run and fire rows read per response. Infrequent jobs come first, so the limit drops frequent ones. */
+/** Maximum rows read per response. Infrequent jobs are read first, so the limit cuts off only frequent ones. */
 const ROWS_MAX = 40_000;
 /** Rows scanned in the index of finished runs. */
 const ENDED_MAX = 20_000;
@@ -97,7 +97,7 @@ export async function listFailures(
   return { items, isCut: found.length > limit || candidates.total > examined };
 }
 
-/** Uses only the index entry. Nothing was missed if the latest range ran and started before `sinceMs`. */
+/** A cheap pre-check. Nothing was missed if the job's latest range of times ran and began before `sinceMs`. */
 function mayHaveFailures(job: JobEntry, sinceMs: number): boolean {
   const { newest } = job;
   if (isLasting(job) || hasFailedRuns(job, sinceMs)) return true;
@@ -121,7 +121,7 @@ function byWeight(left: Weight, right: Weight): number {
   return left.job < right.job ? -1 : 1;
 }
 
-/** Finds jobs with a missed manual or dependent run, which has no fire row. */
+/** Finds jobs with a missed manual or dependent run. Such runs do not appear among the schedule outcomes. */
 async function missedUnplanned(reader: DiskReader, sinceMs: number): Promise<ReadonlySet<string>> {
   const jobs = new Set<string>();
   const asked = { after: null, sinceMs, untilMs: null, states: ['missed'] as const };

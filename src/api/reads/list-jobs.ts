@@ -20,7 +20,7 @@ export interface Order<Sort> {
 export type JobScopeFields = Pick<Job, 'name' | 'metadata' | 'tags'>;
 
 export interface JobScope {
-  /** Restricts results to the caller's scope. Absent for unscoped callers. */
+  /** Tests whether the caller's token may see a job. Absent if the token is not restricted to some jobs. */
   readonly fits?: ((job: JobScopeFields) => boolean) | undefined;
 }
 
@@ -216,7 +216,6 @@ interface Selection<Item> {
   readonly fits: (item: Item) => boolean;
   readonly compare: (left: Item, right: Item) => number;
   readonly start: number;
-  /** Exclusive, or null for all. */
   readonly end: number | null;
 }
 
@@ -252,7 +251,6 @@ export async function selectPage<Item>(
   return { items: best.slice(start), total };
 }
 
-/** Merges two sorted lists, keeping the first `most` items. */
 function merge<Item>(
   left: readonly Item[],
   right: readonly Item[],

@@ -1,3 +1,5 @@
+/** Lists undelivered notifications (stored as "messages"): those still being retried, or those given up on. */
+
 import type { Happening } from '../../jobs/happening.ts';
 import type { Undelivered } from '../../messages/notification.ts';
 import type { MessageRow } from '../../scheduler/state/model/notification-rows.ts';

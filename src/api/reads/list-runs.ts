@@ -54,7 +54,7 @@ interface Found {
   readonly state?: RunRow['state'];
   /** Non-matching runs skipped before this one. */
   readonly skipped?: number;
-  /** This row does not match either; it only provides a cursor. */
+  /** This row does not match the filter. It is yielded only to provide the next page's cursor. */
   readonly isPassed?: true;
 }
 
@@ -93,7 +93,7 @@ export async function listRuns(
   return { items, next: null, rows };
 }
 
-/** Selects the active and finished lists. Delayed runs are omitted by default, since there may be a million. */
+/** By default, list active and finished runs (one state stands for each), but not the many delayed runs. */
 const LISTED: readonly RunState[] = ['pending', 'succeeded'];
 
 function listOf(state: RunState): RunCursor['list'] {
@@ -120,7 +120,7 @@ function runsFrom(reader: DiskReader, wanted: Wanted): AsyncIterable<Found> {
   return uid === null ? endedRuns(reader, wanted) : endedRunsOf(reader, uid, wanted);
 }
 
-/** Ordered by when each started waiting or running. Their number is bounded by slots and `pending-runs`. */
+/** Yields active runs, most recently queued or assigned first. Slots and `pending-runs` bound their number. */
 async function* activeRuns(reader: DiskReader, uid: string | null, after: RunCursor | null): AsyncIterable<Found> {
   const since = new Map<string, number>();
   const note = (run: string, atMs: number) => since.set(run, Math.max(since.get(run) ?? 0, atMs));
@@ -131,7 +131,7 @@ async function* activeRuns(reader: DiskReader, uid: string | null, after: RunCur
     if (run !== undefined) note(run, assignedMs);
   });
   await reader.each<WaitRow>(`wait/${first}`, `wait/${last}`, ({ run, fromMs }) => note(run, fromMs));
-  // A run queued behind other runs of its job has neither an `open/` nor a `wait/` row.
+  // A run queued behind its job's other runs is in neither index (`open/`, `wait/`), but in the job's status row.
   let visited = 0;
   for (const own of new Set([...since.keys()].map((run) => partsOfRun(run)[0]))) {
     if (++visited % ROWS_PER_TURN === 0) await pause();
@@ -149,7 +149,7 @@ function isBefore(left: RunCursor, right: RunCursor): boolean {
   return left.at === right.at ? left.run > right.run : left.at > right.at;
 }
 
-/** These rows hold only the state, so the few distinct values are decoded once and cached. */
+/** Decodes a row of the finished-run index. It holds only a state, so the few distinct values are cached. */
 function endedState(value: Uint8Array): RunRow['state'] {
   const text = Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1');
   const state = endedStates.get(text) ?? decodeRow<EndedRow>(value).state;
@@ -160,7 +160,7 @@ function endedState(value: Uint8Array): RunRow['state'] {
 const endedStates = new Map<string, RunRow['state']>();
 const ENDED_TEXTS_MAX = 100;
 
-/** Also yields the last row of each scan even if it does not match, to provide a cursor. */
+/** Yields finished runs, newest first. The last row of each scan is yielded even if it does not match, as a cursor. */
 export async function* endedRuns(
   reader: DiskReader,
   { after, sinceMs, untilMs, states }: Omit<Wanted, 'list' | 'uid'>,
@@ -185,7 +185,7 @@ export async function* endedRuns(
   }
 }
 
-/** Here the cursor is a position in the job's own list. */
+/** Yields one job's finished runs. The cursor is a position in the job's own list rather than a time. */
 async function* endedRunsOf(
   reader: DiskReader,
   uid: string,

@@ -47,7 +47,7 @@ export interface MissedTimes {
   readonly times: readonly number[];
   /** Counts of the kinds that were not requested. */
   readonly others: Readonly<Record<MissedKind, number>>;
-  /** Parents in `after` without the required outcome since the start of the latest time's day. */
+  /** The job's parents (`after`) that have not finished as required since the day of the latest missed time began. */
   readonly lackingParents: readonly string[];
 }
 
@@ -99,7 +99,7 @@ export async function readMissed(
   };
 }
 
-/** Times without a schedule are ignored: their run started, or a parent triggered them. */
+/** Ignores periods without a schedule (`reading`): those are lost runs, or triggers by a parent job. */
 function lackingParents({ job }: JobRow, arrived: StatusRow['arrived'], stretches: readonly Found[]) {
   const newest = stretches.find(({ reading }) => reading !== null);
   if (!newest?.reading || job.after === null || !triggersOf(job).isScheduled) return [];
@@ -131,7 +131,7 @@ function within(period: Found, fromMs: number, toMs: number): readonly Found[] {
     : part(period, Math.max(fromMs, firstMs), Math.min(toMs, lastMs));
 }
 
-/** `leftOut` must be in ascending order. */
+/** Removes the times in `leftOut`, which must be in ascending order, by splitting the period around them. */
 function without(period: Found, leftOut: readonly number[]): readonly Found[] {
   const { firstMs, lastMs, reading } = period;
   if (reading === null) return leftOut.includes(lastMs) ? [] : [period];

@@ -1,4 +1,4 @@
-/** Lists a job's schedule outcomes. Ranges that ran are expanded into single times; others stay ranges. */
+/** Lists a job's schedule outcomes ("fires"), which are stored as ranges. Ranges that ran are listed time by time. */
 
 import { runIdOf } from '../../jobs/ids.ts';
 import { CAUSE, isFinished } from '../../jobs/run.ts';

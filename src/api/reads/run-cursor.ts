@@ -1,4 +1,4 @@
-/** The sections of the run list, in order: delayed (only on request), active, finished. */
+/** The sections of the run list, in order: delayed (only on request), active (`open`) and finished (`ended`). */
 export const RUN_LISTS = ['delayed', 'open', 'ended'] as const;
 
 export interface RunCursor {

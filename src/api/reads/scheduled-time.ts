@@ -64,7 +64,7 @@ export async function readScheduledTime(
 const SECOND_MS = 1_000;
 const NOT_DUE = { outcome: 'not-due', reason: '', run: null, previousMs: null } as const;
 
-/** The latest fire row that starts at or before `atMs`. */
+/** Returns the latest stored range of schedule outcomes that starts at or before `atMs`. */
 async function fireBefore(reader: DiskReader, uid: string, atMs: number): Promise<FireRow | undefined> {
   const to = keys.fire(uid, Math.min(atMs + 1, 999_999_999_999_999));
   const [found] = await reader.page(keys.fire(uid, 0), to, 1, true);

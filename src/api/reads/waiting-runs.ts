@@ -1,6 +1,4 @@
-/**
- * Computes how long runs have waited for a slot, a node or a shared limit. A retry waits from the end of its backoff.
- */
+/** Computes how long runs have waited for a slot, a node or a shared limit. A retry's backoff does not count. */
 import type { Clock } from '../../base/clock.ts';
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
@@ -12,8 +10,8 @@ import type { DiskReader } from './disk-reader.ts';
 import { nextTryMs } from './job-runs.ts';
 
 /**
- * One response may ask about many jobs, so the waits are cached per applied index. The cache also expires, because a
- * retry starts waiting without a log entry. With many waits, it is reused for longer regardless of changes.
+ * One response may cover many jobs, so the oldest waiting time of each job is cached until a log entry is applied. The
+ * cache also expires, since a backoff ends without a log entry. With many waiting runs, it lasts longer regardless.
  */
 const CACHE_MS = 1_000;
 const MANY_WAITS = 1_000;
@@ -48,7 +46,6 @@ export class WaitingRuns {
     return { ...view, waitingSinceMs: sinceMs && sinceMs <= this.#clock.now() ? sinceMs : null };
   }
 
-  /** Keyed by job UID. */
   #oldestByJob(): Promise<ReadonlyMap<string, number>> {
     const { waits = 0, appliedIndex: index = 0 } = this.#reader.get<MetaRow>(keys.meta) ?? {};
     if (waits === 0) return Promise.resolve(new Map());
@@ -77,7 +74,7 @@ export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<n
   return nowMs - oldestMs;
 }
 
-/** Keyed by job UID. Wait rows written below feature level 3 have no start time. */
+/** Maps job UIDs to when their oldest waiting run began to wait. Skips rows from early builds, which lack the time. */
 async function oldestWaits(reader: DiskReader, nowMs: number): Promise<ReadonlyMap<string, number>> {
   const oldest = new Map<string, number>();
   await reader.each<WaitRow>('wait/', 'wait0', ({ run, fromMs }) => {

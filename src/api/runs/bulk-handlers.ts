@@ -1,3 +1,5 @@
+/** Handlers that enqueue a batch of runs, report a batch's progress, and replay finished runs. */
+
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
@@ -36,7 +38,7 @@ import { forbidSecretReferences } from './start-handlers.ts';
 export const BULK_RUN_HANDLERS = { 'run-many': runMany, batch: getBatch, 'run-again': replayRuns };
 
 const RUNS_MAX = 10_000;
-/** Size of the runs in one log entry, with headroom. */
+/** Maximum size of a part: the runs of a request that go into one Raft log entry. It leaves some headroom. */
 const PART_BYTES_MAX = 300_000;
 /** Runs parsed before yielding to other requests. */
 const RUNS_PER_YIELD = 200;
@@ -46,7 +48,7 @@ type Run = ManyRuns['runs'][number];
 
 export interface Part {
   readonly runs: Run[];
-  /** Their indexes in the request. */
+  /** The position of each run in the request. */
   readonly places: number[];
   bytes: number;
 }

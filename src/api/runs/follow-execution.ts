@@ -21,7 +21,7 @@ export interface ExecutionEvent {
 interface FollowOptions {
   readonly from: number;
   readonly isFollowing: boolean;
-  /** After the execution ends, its node has more output than the servers, or can separate stdout from stderr. */
+  /** Keep reading from the node after the execution ends: it retains more output, or keeps stdout and stderr apart. */
   readonly isOnNode: boolean;
 }
 
@@ -77,7 +77,7 @@ export async function* followExecution(
   const { outputBytes, state: outcome, reason, exitCode, signal } = view;
   while (options.isOnNode && text.next < outputBytes) {
     const part = await fetchPart(view.node, 0);
-    // A server may have the part that the node lacks.
+    // If the node has discarded the next bytes, fall back to the servers, which may still have them.
     if (part === null || (part.from > text.next && part.from >= outputBytes - view.storedBytes)) break;
     yield* toEvents(part, part.from + part.bytes.length >= outputBytes);
   }
@@ -102,7 +102,7 @@ function splitByStream(from: number, bytes: Uint8Array, changes: NonNullable<Out
   });
 }
 
-/** Returns the retained tail of the output. */
+/** Returns the end of the output: from the output store or, failing that, the few KiB in the execution's row. */
 async function storedOutput({ backend }: ApiContext, view: ExecutionView): Promise<Uint8Array> {
   const tail = bytesOfTail(view);
   if (view.storedBytes === 0) return tail;

@@ -1,3 +1,5 @@
+/** The `logs` operation: merges the output of all executions of a run into one resumable event stream. */
+
 import type { Timer } from '../../base/clock.ts';
 import { CodedError, noSuch } from '../../base/errors.ts';
 import { parseExecutionId } from '../../jobs/ids.ts';

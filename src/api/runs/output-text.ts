@@ -1,3 +1,5 @@
+/** Turns the raw output of executions into text. `OutputText` decodes chunks without splitting a character. */
+
 import { stripVTControlCharacters } from 'node:util';
 import { continuationBytes, unfinishedBytes } from '../../base/text/decode.ts';
 import { readableText } from '../../base/text/readable-text.ts';
@@ -121,9 +123,7 @@ export function endingLine({ outcome, reason }: Ended): string {
   return outcome === 'failed' ? `${why}\n` : `${outcome}: ${why}\n`;
 }
 
-/**
- * The last non-empty line, without colour codes. For a redrawn line such as a progress bar, returns its final state.
- */
+/** Returns the last non-empty line without colour codes. A redrawn line (a progress bar) yields its final state. */
 export function lastLine(output: string): string {
   // Scan backwards: run lists call this for many outputs.
   for (let end = output.length; end > 0; ) {

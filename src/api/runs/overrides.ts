@@ -1,3 +1,5 @@
+/** Parses what a request sets for one run: overrides (command, payload, tags) and enqueue options (delay, key). */
+
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';
@@ -36,7 +38,7 @@ import { type ApiContext, type ApiRequest, requireFeatureLevel } from '../reques
 
 type RequestFields = Readonly<Record<string, Json>>;
 
-/** Dkron clients may send an arbitrary body with a run request. It is ignored. */
+/** Whether the body is not a JSON object. Dkron clients may send anything with a run request, so it is ignored. */
 export function hasForeignBody({ body }: Pick<ApiRequest, 'body'>): boolean {
   return body.byteLength > 0 && !isJsonObject(body);
 }
@@ -197,7 +199,7 @@ function readTags(tags: Json, fail: Fail, faults: ValidationError[]): Job['tags'
   return requested;
 }
 
-/** Returns the non-empty options unparsed, for the body hash: a time of day would resolve differently on a retry. */
+/** Returns the enqueue options unparsed. They are hashed to recognise retries, when `18:00` may parse differently. */
 export function rawEnqueueOptions(wanted: RequestFields): RequestFields {
   const isTerm = ([name, value]: readonly [string, Json]) =>
     Object.hasOwn(ENQUEUE_PARAMS, name) && value !== null && value !== '';

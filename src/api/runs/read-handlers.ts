@@ -1,3 +1,5 @@
+/** Handlers that read runs and their executions. An execution is one attempt of a run on one node. */
+
 import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';

@@ -1,3 +1,5 @@
+/** Reads execution output for responses: its last few KiB (the tail) from the state, or more from an output store. */
+
 import type { Clock } from '../../base/clock.ts';
 import { continuationBytes } from '../../base/text/decode.ts';
 import { readableText } from '../../base/text/readable-text.ts';
@@ -62,7 +64,7 @@ export async function readActiveOutputs(
   return views.map((view) => ({ view, output: { ...tailOf(view), ...statuses.get(view.id) } }));
 }
 
-/** The output tail in the row, without reading the output store. */
+/** Returns the output's tail: the last few KiB, which are kept in the execution's row, not in the output store. */
 export function tailOf(view: ExecutionView): OutputText {
   return endOf(Buffer.from(view.outputTail, 'utf8'), OUTPUT_BYTES_MAX, isMoreThanTail(view));
 }
@@ -84,7 +86,7 @@ async function readOutput(
   return endOf(tail, bytesMax, isMoreThanTail(view));
 }
 
-/** Decoding can lengthen a tail, because invalid UTF-8 bytes expand. */
+/** Whether the output is longer than its tail. Decoding can lengthen a tail, because invalid UTF-8 bytes expand. */
 function isMoreThanTail({ outputBytes, outputTail }: ExecutionView): boolean {
   return outputBytes > FINISH_TAIL_BYTES || outputBytes > Buffer.byteLength(outputTail, 'utf8');
 }
@@ -126,7 +128,7 @@ export function allocateOutputBytes(sizes: readonly OutputSize[], totalBytesMax:
   });
 }
 
-/** Newer executions are not queried: most finish within this time. */
+/** Nodes are not asked for the live status of executions younger than this, since most finish within this time. */
 const STATUS_MIN_AGE_MS = 2_000;
 /** Executions queried per response. */
 const QUERIED_MAX = 50;

@@ -74,7 +74,7 @@ export class RunExplainer {
     const view = await this.#job(run.job);
     if (view === undefined) return { lack, tags: change?.tags ?? null, nodes };
     const { job } = view;
-    // A run keeps its acquired units between attempts.
+    // A run that holds units of shared limits keeps them between attempts, so no limit can block it.
     const limits = job.limits === null || run.holds !== undefined ? [] : await this.#blockingLimits(run, job.limits);
     const heldBy = level < 9 ? undefined : this.#blockReason(run, view);
     const parents = awaitedParents(run, view);

@@ -1,3 +1,5 @@
+/** Describes the history of a run as a list of timestamped steps, for the `why` operation. */
+
 import { byCallerSuffix } from '../../jobs/caller.ts';
 import { describeEnding, describeSkippedNodes, WAIT_DESCRIPTIONS } from '../../jobs/runs/describe-outcome.ts';
 import { describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
@@ -14,7 +16,7 @@ interface Step {
 }
 
 const EXECUTIONS_MAX = 20;
-/** A run placed this soon after its last parent finished was waiting only for its parents. */
+/** A run that was assigned to a node this soon after its last parent finished was waiting only for its parents. */
 const PLACING_MS = 1_000;
 
 export function stepsOf({ run, executions }: FinishedRun, lacking: WaitContext): readonly Step[] {
@@ -49,7 +51,7 @@ export function stepsOf({ run, executions }: FinishedRun, lacking: WaitContext):
   return steps;
 }
 
-/** Once a run has been placed, its wait reason is known only if it was recorded, as for a lack of nodes. */
+/** Once a run is assigned to a node, the reason why it waited is known only if it was recorded. */
 function waitReasonText({ reason, lack, state }: RunView, lacking: WaitContext): string {
   const isKnown =
     Object.hasOwn(WAIT_DESCRIPTIONS, reason) || lack !== undefined || state === 'pending' || state === 'missed';

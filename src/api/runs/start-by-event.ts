@@ -84,12 +84,12 @@ export type EventOutcome =
   /** `isRepeated` means that the event already started a run, which is no longer retained. */
   | { readonly type: 'failed'; readonly error: unknown; readonly isRepeated?: true };
 
-/** Leaves room in a log entry. */
+/** Maximum size of a batch of events. It leaves some headroom in a Raft log entry. */
 const BATCH_BYTES_MAX = 300_000;
 
 /**
- * Submits events in order, as one log entry where the cluster supports it. Returns the outcomes of the first events, at least one:
- * the rest did not fit in the entry, or came after an event for which the cluster had no room.
+ * Submits events in order, as one Raft log entry since feature level 10. Returns outcomes for a non-empty prefix of
+ * `events`. The rest did not fit in the entry, or came after an event for which the cluster had no capacity.
  */
 export async function startByEvents(
   context: ApiContext,
@@ -139,7 +139,7 @@ async function submitBatch(context: ApiContext, name: string, events: readonly E
     return runs.map((outcome) => {
       if (outcome.type === 'run') return outcome;
       const error = new RefusalError(outcome.code, outcome.message);
-      // A missing job refuses the whole batch, so what is not found here is the run of an earlier copy.
+      // A missing job fails the whole batch, so `not-found` here means a duplicate event whose run has been pruned.
       return { type: 'failed', error, ...(outcome.code === 'not-found' ? { isRepeated: true } : {}) };
     });
   } catch (error) {
@@ -169,7 +169,7 @@ function payloadOf(job: Job, body: Uint8Array) {
   return { ...change, executorConfig: withoutReferences(change.executorConfig ?? {}) };
 }
 
-/** A zero among the first bytes is data here; detecting it as UTF-16 would garble the event. */
+/** Decodes an event's body. A zero in the first two bytes is treated as data, not as a sign of UTF-16. */
 function textOf(body: Uint8Array): string {
   if (!body.subarray(0, 2).includes(0)) return decodeText(body, 'the body');
   if (isUtf8(body)) return Buffer.from(body).toString();

@@ -87,7 +87,7 @@ async function runWithoutOverrides(context: ApiContext, request: ApiRequest): Pr
   }
 }
 
-/** Below the operator role, a caller could otherwise put any secret in a payload and read it where the job sends it. */
+/** Only operators may refer to secrets in overrides. Others could put a secret in a payload to reveal it. */
 export function forbidSecretReferences({ rights }: ApiRequest, change: RunOverrides): void {
   if (rights === undefined || isAtLeast(rights.role, 'operator')) return;
   const [name] = secretsOfCaller(change);
@@ -115,7 +115,7 @@ async function awaitRun(
   const isWaiting = wait === undefined ? !(await isDelayed(context, intent)) : wait === 'true';
   const { backend, clock } = context;
   if (again !== undefined) await requireFeatureLevel(context, "'again'", 9);
-  // A retry must have the same overrides. Without any, the hash input stays empty, as in older builds.
+  // Hash the overrides, since a retry must repeat them. Without any, the hashed text is empty, as in older builds.
   const { change, scheduledAtMs } = intent.type === 'run-job' ? intent : {};
   const terms = Object.keys(written).length === 0 ? [] : [written];
   const isPlain = change === undefined && scheduledAtMs === undefined && terms.length === 0;
@@ -152,7 +152,6 @@ async function runResponse(
   };
   if (finished === null) return problem('not-found', `run ${id} is no longer retained: its job was deleted`);
   if (finished === undefined) {
-    // The run is still active; point the client to it.
     const headers = { Location: `${jobPath(name)}/runs/${id}` };
     const begins = state === 'delayed' && beginsMs !== undefined ? { begins_at: writeInstant(beginsMs) } : {};
     return { status: 202, headers, body: { ...job, run: { id, state, ...begins } } };

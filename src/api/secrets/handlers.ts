@@ -29,7 +29,7 @@ export const SECRET_HANDLERS = {
   'secret-rekey': rekeySecrets,
 };
 
-/** See `SECRETS_MAX`. */
+/** Maximum size of one secret. `SECRETS_MAX` limits how many secrets a job may use. */
 const VALUE_BYTES_MAX = 16 * 1024;
 
 async function listSecrets({ backend, secrets }: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
@@ -71,7 +71,7 @@ async function rekeySecrets(context: ApiContext, request: ApiRequest): Promise<A
   }
   for (const { name, sealed, value = '' } of opened) {
     const change = { kind: 'secret', name, value: { sealed: box.seal(name, value) }, instead: sealed } as const;
-    // A refusal means that the secret was set meanwhile: with the current key, or else the next rekey covers it.
+    // Ignore a refusal, which means that the secret was changed meanwhile. If needed, the next rekey covers it.
     await submit(context, { ...request, requestId: undefined }, { type: 'set-record', ...change });
   }
   return { status: 200, headers: {}, body: { rekeyed: opened.length } };

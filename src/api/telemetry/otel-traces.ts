@@ -181,7 +181,6 @@ function rejectedIn(answer: string): { readonly rejected: number; readonly reaso
   }
 }
 
-/** Parses `name=value,name=value` with percent-encoding. */
 function readPairs(text: string): [string, string][] {
   return text.split(',').flatMap((part) => {
     const [, name = '', value = ''] = /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(part) ?? [];

@@ -28,7 +28,7 @@ interface StateMetricsOptions {
 }
 
 interface LastRun {
-  /** The job's `finishedNext`. The entry is valid while that is unchanged. */
+  /** The job's count of finished runs (`finishedNext`). This cache entry is valid while the count is unchanged. */
   readonly nextNumber: number;
   readonly tookMs: number | null;
 }
@@ -84,7 +84,7 @@ export class StateMetrics {
     metrics.replace('carillon_messages_undelivered_total', [{ labels: {}, value: undelivered }]);
   }
 
-  /** Measured in log time, which delivery attempts keep advancing. */
+  /** Measured against the leader's timestamp on the last applied log entry, which each delivery attempt advances. */
   async #oldestMessageSeconds(): Promise<number> {
     const { reader } = this.#options;
     const { messages, loggedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};

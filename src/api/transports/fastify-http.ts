@@ -128,7 +128,7 @@ function readHookHeaders(headers: FastifyRequest['headers']): HookHeaders {
   };
 }
 
-/** Old CLIs send only Node's default headers. Python would add `Accept-Encoding`, and curl omits `Connection`. */
+/** Detects early releases of our CLI, which send only Node's default headers, unlike Python or curl. */
 function isEarlierCommandLine(headers: FastifyRequest['headers']): boolean {
   const { accept, connection } = headers;
   const isNamed = headers['user-agent'] !== undefined || headers['accept-encoding'] !== undefined;

@@ -16,7 +16,6 @@ export interface CertificatePair {
 /** This node's certificate, which can be renewed while the server is running. */
 export interface ServerCertificate {
   readonly pair: CertificatePair;
-  /** Calls `use` with each renewed certificate. */
   onRenewed(use: (pair: CertificatePair) => void): void;
 }
 

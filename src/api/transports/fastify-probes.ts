@@ -1,4 +1,4 @@
-/** Probe-only HTTP servers for agents and for nodes that are not ready yet. They load none of the API's code. */
+/** HTTP servers with only health probes and metrics, for agents and unready nodes. They load no API handlers. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { notReadyYet, problem } from '../problem.ts';
 import type { ApiResponse } from '../request.ts';
@@ -24,7 +24,7 @@ export function createProbeServer(options: ProbeOptions): HttpTransport {
 /** For a node that is not ready: serves probes and metrics, and tells API clients why they must wait. */
 export function createNotReadyServer(options: ProbeOptions & { readonly reason: () => string }): HttpTransport {
   const server = createRejectingServer(options, () => notReadyYet(options.reason()));
-  // The client's next request may need to reach the server that takes over.
+  // Close each connection, so that the client's next request reaches the full API server once that takes over.
   server.instance.addHook('onSend', (_request, reply, _payload, done) => {
     reply.header('Connection', 'close');
     done();

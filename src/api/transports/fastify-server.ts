@@ -180,7 +180,7 @@ async function authenticateRequest(
   { isLoopback, hasTokens }: { readonly isLoopback: boolean; readonly hasTokens: boolean },
 ): Promise<ApiResponse | undefined> {
   const { authorization } = request.headers;
-  // A node without state cannot verify a client token. It only says why it cannot serve, so let the request through.
+  // A node without replicated state cannot verify a client token. Let the request through: it only gets an error.
   if (!hasTokens && hashOfToken(bearerToken(authorization)) !== null && request.routeOptions.url !== '/metrics')
     return undefined;
   const found = await guard({ authorization, peer: request.socket.remoteAddress });
@@ -232,13 +232,13 @@ function drainBody(request: FastifyRequest, reply: FastifyReply): void {
   request.raw.resume();
 }
 
-/** Otherwise Node would hold the response in memory forever for a client that does not read. */
+/** Disconnects a client that stops reading. Otherwise Node would hold its response in memory forever. */
 function closeIfStalled(socket: Socket, reply: FastifyReply, stallMs: number): void {
   // Injected test requests have no real socket.
   if (!(socket instanceof Socket)) return;
   socket.setTimeout(stallMs);
   reply.raw.once('finish', () => {
-    // Node resets the timeout unless the next request has already arrived; that one may wait long for a run.
+    // Node resets the timeout itself unless the next request has already arrived, which may wait long for a run.
     if (socket.timeout === stallMs) socket.setTimeout(0);
   });
 }

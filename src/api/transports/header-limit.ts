@@ -1,4 +1,4 @@
-/** The size limit of response headers, for HTTP and NATS. Node's client accepts 16 KiB of headers in all, and nginx 4 KiB. */
+/** The size limit of one response header. Node's client accepts 16 KiB of headers in total, and nginx 4 KiB. */
 
 export const HEADER_BYTES_MAX = 2_048;
 const TRUNCATED = '... (truncated)';

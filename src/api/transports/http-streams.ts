@@ -13,14 +13,14 @@ import type { ApiContext, ApiResponse, Query, StreamEvent } from '../request.ts'
 import { gapText, OutputLines } from '../runs/output-text.ts';
 
 const TEXT_TYPE = 'text/plain; charset=utf-8';
-/** How long an event stream's client may stop reading. It costs only its buffer. */
+/** How long an event stream's client may stop reading. This is generous, since a stalled stream costs little. */
 export const EVENTS_STALL_MS = 15 * 60_000;
 /** Buffer per stream, in addition to the kernel's socket buffer. */
 const BUFFER_BYTES = 16 * 1024;
 
 /**
- * Some proxies keep reading upstream after their client has left. So if half the stream slots are in use, endless
- * streams are closed after this time, and live clients reconnect.
+ * Some proxies keep a stream open after their client has left. So once half of the allowed change streams are in use,
+ * streams older than this are closed. Clients that are still there reconnect.
  */
 const EVENTS_MS = 60 * 60_000;
 

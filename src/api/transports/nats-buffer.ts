@@ -1,9 +1,9 @@
 /**
- * Buffers the messages on job subjects until the cluster has accepted them. Each job has a FIFO queue with one batch in flight, so
- * a single message goes out at once and batches form only under load. Every message ends in one response: a run, or a counted drop.
+ * Buffers the NATS messages that trigger jobs until the cluster accepts them. Each job has a FIFO queue with one batch
+ * in flight, so batches form only under load. Every message either starts a run or is counted as dropped.
  *
- *   NATS ──► queue of the job ──► batch ──► log ──► response
- *                   ▲───── backpressure, no leader ──┘
+ *   NATS ──► job's queue ──► batch ──► Raft log ──► response
+ *                 ▲─── backpressure, no leader ──┘
  */
 
 import { pauseOn, type Timer } from '../../base/clock.ts';
@@ -27,9 +27,9 @@ export interface BufferLimits {
   readonly bytes: number;
 }
 
-/** For all jobs of a server together. */
+/** The buffer's capacity, shared by all jobs on this server. */
 const LIMITS: BufferLimits = { messages: 200_000, bytes: 128 * 1024 * 1024 };
-/** Must stay well below the ten minutes for which a request id prevents a second run. */
+/** How long to retry during an outage. It must stay well below the ten minutes for which request IDs deduplicate. */
 export const UNAVAILABLE_MS = 60_000;
 export const RETRY_MS = 500;
 export const SHUTDOWN_MS = 10_000;

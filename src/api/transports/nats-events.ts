@@ -1,11 +1,11 @@
 /**
  * Event streams over NATS: one message per event on the client's reply subject, then an empty message. The
- * `Carillon-Event` header holds the resume cursor. Each message has its own reply subject, where NATS reports "no
- * responders" once the client has gone.
+ * `Carillon-Event` header holds the resume cursor. Each message asks for a reply, so that NATS reports "no responders"
+ * once the client has gone.
  *
- * That fails for a client that uses a plain request, whose library keeps one wildcard subscription, `_INBOX.x.*`, and
- * discards later messages. So the server first probes a sibling of the reply subject. If the probe is received, an
- * endless stream stops after a minute, and a client that is still listening reconnects.
+ * This fails if the client sent a plain request, because its library keeps a wildcard subscription (`_INBOX.x.*`) open
+ * and discards later messages. To detect that, the server first publishes to another subject under the same prefix. If
+ * that has a subscriber, an endless stream is closed after a minute; a client that is still listening reconnects.
  */
 import type { ServiceMsg } from '@nats-io/services';
 import { headers as createHeaders, createInbox, type NatsConnection, nuid } from 'nats';
@@ -23,7 +23,7 @@ export const NO_RESPONDERS = 503;
 const PAYLOAD_BYTES = 1024 * 1024;
 /** Space reserved for an event's headers, whose ID holds up to 100 offsets. */
 const HEADERS_BYTES = 4 * 1024;
-/** Heartbeat, which keeps clients from timing out. */
+/** Sent as a heartbeat, which keeps clients from timing out. */
 const HEARTBEAT = '{"type":"waiting"}';
 /** Lifetime of an endless stream if a client disconnect cannot be detected. */
 export const UNMONITORED_STREAM_MS = 60_000;
@@ -58,7 +58,7 @@ export class NatsEvents {
     const answers = connection.subscribe(`${inbox}.*`, {
       callback: (error, message) => {
         if (error === null && message.headers?.code !== NO_RESPONDERS) return;
-        // No wildcard subscription, so a disconnect will be detected.
+        // The probe found no subscriber, so the client has no wildcard subscription and a disconnect will be detected.
         if (error === null && message.subject.endsWith(PROBE_SUFFIX)) expiry?.cancel();
         else stop();
       },

@@ -1,8 +1,8 @@
 /**
  * The NATS transport: a micro service `carillon` on `carillon.<cluster>.api.<noun>.<verb>`, in a queue group across all
  * servers, with the same JSON as HTTP. It reconnects forever, and clients retry lost responses with the same request
- * ID. The library stops the whole service when any subscription is denied, so it is restarted periodically: NATS does
- * not announce permission changes.
+ * ID. The NATS library stops the whole service if any subscription is denied. NATS does not announce permission
+ * changes, so a stopped service is restarted periodically.
  */
 import { type Service, type ServiceMsg, type ServiceStats, Svcm } from '@nats-io/services';
 import { type NatsConnection, PermissionViolationError, type Status } from 'nats';
@@ -167,8 +167,8 @@ class NatsApiService implements NatsService {
         return this.#change();
       case 'error': {
         const { error } = status;
-        // A denied subscription must stop the service, which logs it once rather than per subject. The library misses
-        // this if the error omits the queue name, as NATS 2.9 does on reload.
+        // Stop the service if one of its subscriptions is denied, so that the denial is logged only once. The library
+        // does not do so itself if the error omits the queue name, as in NATS 2.9 after a reload.
         if (error instanceof PermissionViolationError && error.operation === 'subscription') {
           // Subscriptions to job subjects report their own errors.
           if (SERVICE_SUBJECT.test(error.subject)) void this.#service?.stop(error);

@@ -19,8 +19,8 @@ const LINES_PER_MINUTE = 6;
 const DRAIN_MS = 500;
 const DISCONNECTS = 'carillon_nats_subject_disconnects_total';
 /**
- * The publisher chooses the reply subject, but the response is sent with the permissions of the server. On these subjects it would be
- * an API request, a message between nodes, or a command to NATS.
+ * Reply subjects that get no response. The publisher chooses the reply subject, but the response is sent with the
+ * server's permissions, and here it would act as an API request, a message between nodes or a NATS command.
  */
 const RESERVED = /^(carillon\.|\$)/;
 
@@ -35,7 +35,7 @@ export class JobSubjects {
   #index = 0;
   #reading: Promise<void> = Promise.resolve();
   readonly #buffer: MessageBuffer;
-  /** Kept after `use(null)`: buffered messages still get their responses. */
+  /** The connection for responses. It is kept after `use(null)`, so that buffered messages are still answered. */
   #responding: NatsConnection | null = null;
   #drained: Promise<unknown> = Promise.resolve();
 
@@ -69,7 +69,7 @@ export class JobSubjects {
     this.#subscribe();
   }
 
-  /** NATS discards what it had queued for a lost connection, such as a slow consumer, and does not say how much that was. */
+  /** Reports possible message loss: NATS discards what it had queued for a lost connection, without saying how much. */
   noteDisconnect(): void {
     if (this.#subscriptions.size === 0) return;
     this.#context.metrics.count(DISCONNECTS);
@@ -131,7 +131,7 @@ export class JobSubjects {
     return /[*>]/.test(subject) ? `${this.#queue}-${sha256Hex(subject).slice(0, 16)}` : this.#queue;
   }
 
-  /** The data of a `Msg` is a view that would keep a whole chunk of the socket in memory. */
+  /** Copies a message, because `Msg.data` is a view that would keep a whole socket buffer in memory. */
   #copyOf(message: Msg): JobMessage {
     const { subject, data, reply = '' } = message;
     const headers = headersOf(message);
@@ -160,7 +160,7 @@ export class JobSubjects {
   }
 }
 
-/** Malformed headers are ignored. An exception in a subscription callback would abort the parsing of the messages behind it. */
+/** Ignores malformed headers. Throwing in a subscription callback would abort the parsing of later messages. */
 function headersOf(message: Msg): MsgHdrs | undefined {
   try {
     return message.headers;

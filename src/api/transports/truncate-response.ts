@@ -19,7 +19,7 @@ interface Truncation {
   readonly shares: readonly number[];
 }
 
-/** JSON escaping can expand a character to six bytes. */
+/** Tries smaller and smaller shares, because JSON escaping can expand a character to six bytes. */
 const OUTPUTS: Truncation = { warning: 'outputs are truncated', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
 const RESULTS: Truncation = { warning: 'function results are omitted', apply: leaveOutResults, shares: [0] };
 const JOBS: Truncation = { warning: 'some job fields are omitted', apply: cutJobs, shares: [0] };
@@ -51,7 +51,7 @@ export function truncateResponse(
     if (text !== whole.text) warnings.push(warning);
     if (!fits(text)) continue;
     const reason = `shortened to the ${bytesMax} bytes that NATS carries: ${warnings.join(', ')}`;
-    // First, so that it survives if the header is truncated.
+    // Put this warning first, so that it survives if the header is truncated.
     const known = answer.headers['Carillon-Warning'];
     const headers = { ...answer.headers, ...warningHeader(known === undefined ? [reason] : [reason, known]) };
     return { answer: { ...answer, headers }, text };
@@ -63,14 +63,14 @@ export function truncateResponse(
   return { answer: refusal, text: writeJson(refusal.body) };
 }
 
-/** Whether the client can page through the response. A write cannot be repeated for that. */
+/** Whether the client can request a smaller page instead. Only reads qualify, since a write cannot be repeated. */
 function hasPages({ isRead, query = {} }: OperationDefinition): boolean {
   return isRead === true && (Object.hasOwn(query, '_end') || Object.hasOwn(query, 'limit'));
 }
 
 function cutsOf(operation: OperationDefinition): readonly Truncation[] {
   if (hasPages(operation)) return [OUTPUTS];
-  // A job that was read may be put back, so it must be complete or absent.
+  // Never drop job fields from a read, since the client may save the job again.
   return operation.isRead === true ? [OUTPUTS, LISTS] : [OUTPUTS, RESULTS, JOBS, LISTS];
 }
 

@@ -1,3 +1,5 @@
+/** The protocol for workers: external processes that poll the API for attempts to run and report the results. */
+
 import {
   anything,
   as,

@@ -25,9 +25,9 @@ const SLOTS_MAX = 1_000;
 const RUNS_MAX = 2 * SLOTS_MAX;
 const WAIT_MS_MAX = 10_000;
 const TAGS_MAX = 100;
-/** Names and values together. Tags are stored in the replicated state. */
+/** Maximum size of all tag names and values together. Tags are stored in the replicated state. */
 const TAGS_BYTES_MAX = 8 * 1024;
-/** Limit for `place` and `execution`, which the server issues. */
+/** Maximum length of the IDs that the server issues and the worker sends back: `place` and `execution`. */
 const ID_LENGTH_MAX = 200;
 
 export async function handleWorkerPoll(context: ApiContext, { body }: ApiRequest): Promise<ApiResponse> {
@@ -96,7 +96,7 @@ export function readWorkerCall(value: Json, written = JSON.stringify(value)): Wo
   if (waitMs < 0 || waitMs > WAIT_MS_MAX) wrong('wait', wait, 'a duration from 0s to 10s');
   const list = Array.isArray(runs) ? (runs as readonly Json[]) : undefined;
   if (list === undefined || list.length > RUNS_MAX) wrong('runs', runs, `a list of at most ${RUNS_MAX} attempts`);
-  // A worker with attempts must send `place`; without it, the server cannot tell which attempts it never started.
+  // A worker with attempts must echo `place`, an ID from the last response, so that unstarted attempts can be found.
   if (!isId(place) && (place !== null || (list ?? []).length > 0)) wrong('place', place, '`place` of the last answer');
   const texts = partsOf(membersOf(written).get('runs') ?? '');
   const read = (list ?? [])
