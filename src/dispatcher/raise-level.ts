@@ -1,3 +1,4 @@
+/** Raises the feature level: the stored formats and behaviour that all servers of the cluster support. */
 import type { Log } from '../base/telemetry.ts';
 import { isAppended } from '../scheduler/leader/client-requests.ts';
 import type { Leader } from '../scheduler/leader/leader.ts';
@@ -13,7 +14,7 @@ export interface RaiseOptions {
   readonly log: Pick<Log, 'info'>;
 }
 
-/** Proposes a higher feature level (the formats and behaviour in use) once every server's build supports it. */
+/** Proposes a higher feature level once every server's build supports it. */
 export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sessions, leader: Leader): void {
   const rows = servers()?.map((server) => sessions.row(server)) ?? [];
   const common = commonLevel(rows, (row) => sessions.isPresent(row));

@@ -24,7 +24,7 @@ export interface FiringOptions {
   readonly schedules: Schedules;
   readonly cache: LeaderCache;
   readonly random: Random;
-  /** Whether this leader has had time to learn which nodes are alive. No backlogged time is missed before then. */
+  /** Whether this leader has had time to learn which nodes are alive. No backcluster time is missed before then. */
   readonly isSettled: () => boolean;
 }
 

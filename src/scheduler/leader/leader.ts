@@ -27,14 +27,14 @@ export type SchedulerMessage<NodeMessage> =
 export interface Leader {
   readonly cache: LeaderCache;
   readonly term: number;
-  /** Logged time of the newest entry when this leader took office. */
+  /** Cluster time of the newest entry when this leader took office. */
   readonly sinceMs: number;
   /** The timestamp for a command proposed now. */
   readonly nowMs: number;
   /** `settled` receives Raft's response, unless leadership changes first. */
   propose(command: Command, settled?: (outcome: AskOutcome<RaftAnswer>) => void): void;
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void;
-  /** `run` executes inside the actor, and is dropped if leadership has changed. It may be up to `looseMs` late. */
+  /** `run` executes inside the actor, and is dropped if leadership has changed. `looseMs` is the timer slack. */
   after(delayMs: number, run: () => void, looseMs?: number): void;
   /** Wraps `run` so that it can be called from outside the actor. */
   bindToActor(run: () => void): () => void;

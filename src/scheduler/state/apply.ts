@@ -175,7 +175,10 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
   }
 }
 
-/** Applies one of the leader's own commands. Events make it drop skipped items until their quarantine ends. */
+/**
+ * Applies one of the leader's own commands. If an item's job is quarantined, the item is skipped and an event tells the
+ * leader to stop proposing it.
+ */
 function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientCommand>): void {
   const { state, loggedMs, events } = applying;
   switch (command.type) {
@@ -262,7 +265,7 @@ function applyToWait(
     applying.events.push({ type: 'wait-ended', run, ordinal });
 }
 
-/** Not contained: the other servers apply the command, so this one must stop and never skip it. */
+/** This error is fatal: the other servers apply the command, so this one must stop rather than skip it. */
 function unknownCommand(command: never): never {
   const { type } = command as Command;
   throw new CodedError(

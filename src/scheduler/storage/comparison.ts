@@ -21,12 +21,12 @@ export type Verdict =
   /** A majority agrees on a state that differs from this server's. */
   | { readonly type: 'outvoted'; readonly index: number; readonly by: readonly string[] };
 
-/** Logged time between two hashes. */
+/** Cluster time between two hashes. */
 const EVERY_MS = 10_000;
 /** Hashes kept per server. Servers that lag by fewer than this can be compared. */
 const HASHES_MAX = 8;
 
-/** True for the first entry of each ten seconds of logged time, so all servers choose the same entries. */
+/** True for the first entry of each ten seconds of cluster time, so all servers choose the same entries. */
 export function isHashPoint(loggedMsBefore: number, loggedMs: number): boolean {
   return Math.floor(loggedMs / EVERY_MS) > Math.floor(loggedMsBefore / EVERY_MS);
 }

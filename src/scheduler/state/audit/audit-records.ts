@@ -45,7 +45,7 @@ export function changesOf(
       noted.type === 'job' ? [{ operation: operationOf(command), about: noted.job.job.name }] : [],
     );
   const after = auditedFieldsOf(state, command);
-  // A record whose secret changed may be equal in every visible field.
+  // Always audit a token, secret or calendar: the change may be in a hidden field.
   if (command.type !== 'set-record' && isSameJson(before.thing, after)) return [];
   const changed = withoutEqual(before.thing, after);
   return [{ operation: operationOf(command), about: subjectName(command, result), ...changed }];
@@ -68,7 +68,7 @@ function jobChange(name: string, before: JobRow | undefined, after: JobRow | und
   return [{ operation: !isSwitch ? 'put' : after.job.disabled ? 'disable' : 'enable', about: name, fields }];
 }
 
-/** Returns the changed fields in table order. Each executor option counts as a field. */
+/** Returns the names of the changed fields. Each executor option counts as a field. */
 export function changedFields(before: Job, after: Job): readonly string[] {
   const [left, right]: readonly ShortJob[] = [shortJob(before), shortJob(after)];
   return changedKeys(left, right).flatMap((field) => {

@@ -60,7 +60,7 @@ export function addAuditNotes(applying: ApplyContext, notes: readonly AuditNote[
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
 }
 
-/** Enforces audit retention by logged time. Called for every entry. */
+/** Enforces audit retention by cluster time. Called for every entry. */
 export function dropOldAudit({ state, loggedMs }: ApplyContext): void {
   const { audit } = state.meta;
   if (audit === undefined) return;

@@ -1,13 +1,13 @@
 /**
- * Ids and fences are the entry's index plus an offset. They must not repeat even if two clusters start from the same
- * backup, data directory or disk image, so the offset grows whenever the cluster may be continuing from a copy:
+ * Ids and fencing tokens are the log index plus an offset. They must not repeat even if two clusters start from the
+ * same backup, data directory or disk image, so the offset grows whenever the cluster may be continuing from a copy:
  *
  *   restore or recovery   ids continue at the current time in ms, times `IDS_PER_MS`
  *   new leader            one id is skipped per ms since the last entry: the directories may be restored copies,
  *                         and the cluster that last used them wrote fewer entries than that
  *
- * Fences thus fit in 32 bits until the cluster's downtime totals 24 days. Below feature level 9 the offset only grows
- * by `INDEX_GAP`.
+ * Fencing tokens thus fit in 32 bits until the cluster's downtime totals 24 days. Below feature level 9 the offset only
+ * grows by `INDEX_GAP`.
  */
 import { isAtLevel } from '../model/feature-level.ts';
 import type { MetaRow } from '../model/rows.ts';
@@ -28,7 +28,7 @@ export function offsetForNow({ appliedIndex, indexOffset = 0 }: Indexed, nowMs: 
   return Math.max(indexOffset, nowMs * IDS_PER_MS - appliedIndex);
 }
 
-/** Returns the meta changes for a leader's first command. `sinceMs` is the logged time when it took office. */
+/** Returns the meta changes for a leader's first command. `sinceMs` is the cluster time when it took office. */
 export function newLeaderMeta(
   meta: MetaRow,
   { term, loggedMs, sinceMs = meta.loggedMs }: { term: number; loggedMs: number; sinceMs?: number },

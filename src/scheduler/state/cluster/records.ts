@@ -58,7 +58,7 @@ const EARLIER_MAX = 10;
 
 type Source = Pick<RowSource, 'get'>;
 
-/** Returns a version number for a calendar change: its logged time, or slightly later to keep it unique. */
+/** Returns a version number for a calendar change: its cluster time, or slightly later to keep it unique. */
 export function nextCalendarVersion(
   { calendarsChanged = 0 }: Pick<MetaRow, 'calendarsChanged'>,
   loggedMs: number,

@@ -66,7 +66,7 @@ export function isKnownKind({ type }: StateRow): boolean {
   return Object.hasOwn(RESTORED_TYPES, type);
 }
 
-/** Which cluster's value each meta field takes. */
+/** For each cluster-wide field: whether a restore takes the backup's value or keeps this cluster's own. */
 const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   type: 'own',
   appliedIndex: 'own',
@@ -149,7 +149,7 @@ function isOfPartialState([key, written]: RestoredRow): boolean {
 
 function startRestore(state: State, backup: string): void {
   const { audit, ...meta } = state.meta;
-  // The backup's audit log uses the same keys.
+  // Delete this cluster's audit rows, because the backup's use the same keys.
   for (const list of AUDIT_LISTS) {
     const { first, next } = audit?.[list] ?? { first: 0, next: 0 };
     for (let number = first; number < next; number += 1) state.delete(keys.audit(list, number));
@@ -191,7 +191,7 @@ function restoreMeta({ state }: ApplyContext, backup: MetaRow): void {
   const taken = Object.fromEntries(
     Object.entries(backup).filter(([field]) => META[field as keyof MetaRow] === 'backup'),
   ) as Partial<MetaRow>;
-  // Logged time must not precede any row of the backup.
+  // Cluster time must not precede any row of the backup.
   const loggedMs = Math.max(meta.loggedMs, backup.loggedMs);
   const own = isAtLevel(state, 9) ? offsetForNow(meta, loggedMs) : (meta.indexOffset ?? 0);
   const indexOffset = Math.max(own, idIndex(backup) + INDEX_GAP - meta.appliedIndex);

@@ -14,12 +14,12 @@ import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import type { State } from './state.ts';
 
-/** The context in which one log entry is applied. */
+/** The context in which one log entry is applied, and helpers for reading and changing common rows. */
 export interface ApplyContext {
   readonly state: State;
   readonly command: Command['type'];
   readonly index: number;
-  /** Logged time of this entry in ms: the leader's clock, but never before an earlier entry's. */
+  /** Cluster time in ms: the leader's timestamp on this entry, but never before an earlier entry's. */
   readonly loggedMs: number;
   readonly events: StateEvent[];
   /** The caller to record in changed rows; empty for the cluster's own commands. */

@@ -1,8 +1,9 @@
 /**
- * Idempotency. The response to each mutating request is kept for ten minutes of logged time, so that a repeat by the
- * client or a forwarding server gets the first response and has no second effect. If the request created a run, the ten
- * minutes start when the run ends. A refusal is kept only for copies of the same call: a delete that found no job must
- * not succeed a second later, but the client may try again.
+ * Idempotency. The response to each mutating request is kept for ten minutes under its "scope", a hash of the
+ * operation, job and request id. A retry by the client or a forwarding server gets that response and has no second
+ * effect. If the request created a run, the ten minutes start when the run ends. A refusal is kept only under the call
+ * id, which a server's resends share: a delete that found no job must not succeed a second later, but the client may
+ * try again.
  *
  *   oldest ──► … ──► newest     a row that is still valid when it reaches the old end is appended again
  */
@@ -31,7 +32,7 @@ import { type ApplyContext, jobRow } from './apply-context.ts';
 import type { State } from './state.ts';
 
 export const RESPONSE_RETENTION_MS = 600_000;
-/** Maximum expired responses dropped per entry. Below feature level 7, leftovers still answer a reused id. */
+/** Maximum expired responses dropped per entry. Below feature level 7, those not yet dropped still answer retries. */
 const DROPPED_PER_ENTRY = 100;
 const DROPPED_BELOW_LEVEL_6 = 4;
 /** A response may expire this much early, so that the rows of short runs need not be appended again. */
@@ -158,7 +159,7 @@ function append(state: State, scope: string, row: RequestRow): void {
   };
 }
 
-/** Expires responses by logged time. Called for every entry. */
+/** Expires responses by cluster time. Called for every entry. */
 export function expireResponses({ state, loggedMs }: ApplyContext): void {
   const most = isAtLevel(state, 6) ? DROPPED_PER_ENTRY : DROPPED_BELOW_LEVEL_6;
   const oldMs = loggedMs - RESPONSE_RETENTION_MS;
@@ -180,7 +181,7 @@ export function expireResponses({ state, loggedMs }: ApplyContext): void {
     // Take the row out of the list: a million delayed runs may wait for months.
     if (delayed?.request === requestOldest)
       state.put(keys.request(requestOldest), { ...row, calledMs, newer: null, isAside: true });
-    // A request deduplicated onto another's delayed run can expire, since its key still finds the run.
+    // Keep a row that is still valid. One that points to another request's delayed run may go: the run's key finds it.
     else if (calledMs > oldMs || (delayed === undefined && hasRunSince(state, row, oldMs + EARLY_MS)))
       append(state, requestOldest, { ...row, atMs: loggedMs, calledMs, newer: null });
   }

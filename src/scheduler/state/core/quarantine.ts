@@ -1,11 +1,11 @@
 /**
- * Contains bugs in `apply`. Every server applies the same entries, so an uncaught exception would stop all of them, and stop them again
- * at each restart. Instead, the failed step is rolled back and its job is quarantined until an operator releases it.
+ * Limits the damage of bugs in `apply`. Every server applies the same entries, so an uncaught exception would stop all
+ * of them, again at each restart. Instead, the failed step is rolled back and its job is quarantined until released.
  *
  *   step throws ──► roll back ──► `apply-failed` ──► job quarantined ──► unquarantine ──► the leader reloads the job's work
  *
- * A step is a client command, or one item of a batched command, so other jobs in the same entry are not affected. A quarantined job
- * starts nothing. Its rows stay as they are, so it catches up after its release as it would after downtime.
+ * A step is a client command, or one item of a batched command, so other jobs in the same entry are not affected. A
+ * quarantined job starts nothing. Its rows are kept, so after an operator releases it, it catches up as after downtime.
  */
 
 import { CodedError, type ErrorCode, noSuch, stackOf } from '../../../base/errors.ts';
@@ -25,7 +25,7 @@ import {
 } from './apply-context.ts';
 import type { State } from './state.ts';
 
-/** Failures that are local to one server: its disk, or data from a newer build. Containing them would make the servers diverge. */
+/** Failures local to one server (its disk, or data from a newer build). Rolling back would make servers diverge. */
 const FATAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['storage-failed', 'directory-unusable', 'newer-directory']);
 
 /** The commands that start runs or end their waits. */
@@ -50,9 +50,9 @@ export function contain(applying: ApplyContext, uid: string | undefined, step: (
 }
 
 /**
- * `contain` for work that the leader proposes by itself; also returns false if the job's quarantine suspends the step. Results of
- * running attempts are still recorded. A command type that has failed for the job is not tried again: during a rolling upgrade to a
- * fixed build it would fail on some servers only.
+ * Like `contain`, for the leader's own commands; also returns false if the job's quarantine suspends the step. Results
+ * of running attempts are still recorded. A command type that has failed for the job is not tried again: during a
+ * rolling upgrade to a fixed build it would fail on some servers only.
  */
 export function containUnlessSuspended(applying: ApplyContext, uid: string | undefined, step: () => void): boolean {
   const { state, command } = applying;
@@ -83,7 +83,6 @@ function quarantine({ state, command, loggedMs }: ApplyContext, uid: string): st
   return row.job.name;
 }
 
-/** Idempotent. */
 export function unquarantineJob(applying: ApplyContext, name: string): Applied {
   const { state, events } = applying;
   const row = jobNamed(state, name);
@@ -114,7 +113,7 @@ export function failedRequest(name?: string): Refusal {
   return { type: 'refused', code: 'internal', message };
 }
 
-/** Undefined if the job may start runs. */
+/** Returns the refusal for a quarantined job, or undefined if the job may start runs. */
 export function refusedByQuarantine(state: State, name: string): Refusal | undefined {
   const row = state.meta.quarantined === undefined ? undefined : jobNamed(state, name);
   if (row === undefined || quarantineOf(state, row.uid) === null) return undefined;

@@ -39,7 +39,7 @@ export class RowCache {
 
   /** Makes a clean cell eligible for eviction. */
   keep(cell: Cell): void {
-    // It is offered again after its next flush.
+    // Skip a cell that is not on disk yet; `keep` is called again after its flush.
     if (cell.isDirty || cell.writing > 0) return;
     if (cell.queue === null) this.#push(cell);
     else if (cell.queue === this.#live && !isLive(cell.row)) this.#forget(cell);

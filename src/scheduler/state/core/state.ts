@@ -1,16 +1,14 @@
 /**
- * The state machine's storage: rows on disk, with an in-memory overlay of rows not yet written.
+ * The state machine's storage: key-value rows on disk, with an in-memory overlay of rows not yet written. One row,
+ * `meta`, holds the cluster-wide values and the index of the last applied log entry.
  *
  *   apply ──get/put/delete──► cells (decoded rows: dirty, being written, or clean and cached)
  *                                │ one synced batch at a time, with the meta row and row hash
  *                                ▼
  *                             Storage ──► reads of uncached rows
  *
- * Responses never wait for a flush, because the Raft log is already durable. Rows are immutable: a change puts a new
- * row.
- *
- * `model/` has the row, command and event types, and `apply.ts` dispatches each command to the rules in the other
- * folders. Consensus is in raft/, communication with nodes in dispatcher/, and execution in executors/.
+ * Responses never wait for a flush, because the Raft log is already durable. Rows are immutable: a change stores a new
+ * row. `model/` has the row, command and event types, and `apply.ts` dispatches each command to the other folders.
  */
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { crc32Of, mix32 } from '../../../base/hash.ts';
@@ -372,7 +370,7 @@ function decodeStored(key: string, bytes: Uint8Array): StateRow {
   }
 }
 
-/** I/O errors and corrupt rows are local to one server. They have a code, which tells `apply` not to contain them. */
+/** I/O errors and corrupt rows are local to one server. The error code makes `apply` stop instead of rolling back. */
 function unreadable(key: string, cause: unknown): CodedError {
   if (cause instanceof CodedError) return cause;
   return new CodedError('storage-failed', `row ${key} cannot be read: ${messageOf(cause)}`, { cause });

@@ -1,6 +1,6 @@
 /**
  * Parent-child links between jobs. A job refers to its parents by name, and a parent's status row lists its children.
- * When an ephemeral parent is deleted, its list is kept under its name for the next job of that name.
+ * When an ephemeral parent is deleted, its children become "orphans", which the next job of that name adopts.
  */
 import { forbidsOverlap, type Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';

@@ -1,7 +1,7 @@
 /**
- * The fire history: a job's scheduled times and their outcomes, as a doubly linked list of rows. A row covers a range
- * of consecutive times with the same outcome, reason and generation. An open fire has its own row until it is resolved
- * and merged with its neighbours.
+ * The fire history: a job's scheduled times and their outcomes ("fires"), as a doubly linked list of rows. A row covers
+ * consecutive times with the same outcome, reason and generation (revision of the job). A fire is `open` until its run
+ * is known to have started or ends; it has its own row until then, and is merged with its neighbours afterwards.
  *
  *   status.fireHead ─► [open 12:03] ─older─► [ran 11:00…12:02, 63] ─older─► [missed 10:58…10:59, 2] ◄─ status.fireTail
  */
@@ -215,7 +215,7 @@ export function endBackfill({ state, index }: ApplyContext, uid: string, { sched
 }
 
 // Triggers: a parent's run produces one outcome for each child, just as a scheduled time does. They are stored in the
-// child's fire history (`fires.ts`) under the logged time at which the parent's run ended.
+// child's fire history (`fires.ts`) under the cluster time at which the parent's run ended.
 
 export type Decision = Pick<NewFire, 'outcome' | 'reason'>;
 
@@ -237,8 +237,7 @@ export function decideTrigger({ state, loggedMs }: ApplyContext, { uid, job }: J
 export function recordTrigger(applying: ApplyContext, { uid, generation }: JobRow, decision: Decision): number {
   const { state, loggedMs, events } = applying;
   const head = newestFire(state, uid);
-  // Several parent runs may end in the same ms. A separate row needs a distinct time, and so does a miss, which is
-  // notified.
+  // Several parent runs may end in the same ms, but a new row needs a distinct time. So does each notified miss.
   const isNotified = decision.outcome === 'missed' && isAtLevel(state, 9);
   const isMerging = !isNotified && head !== undefined && canMerge(head, { ...decision, generation });
   const atMs = Math.max(loggedMs, (head?.lastMs ?? 0) + (isMerging ? 0 : 1));
@@ -247,7 +246,7 @@ export function recordTrigger(applying: ApplyContext, { uid, generation }: JobRo
   return atMs;
 }
 
-/** Returns the newest trigger's time, possibly a few ms ahead of logged time. A new schedule must start after it. */
+/** Returns the newest trigger's time, possibly a few ms ahead of cluster time. A new schedule must start after it. */
 export function lastTriggerMs(state: State, uid: string): number {
   const head = newestFire(state, uid);
   return head?.isTrigger === true ? head.lastMs : 0;

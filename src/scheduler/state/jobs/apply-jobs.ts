@@ -1,4 +1,7 @@
-/** Creates, updates, toggles and deletes jobs. An update closes the job's generation and opens the next. */
+/**
+ * Creates, updates, toggles and deletes jobs. A "put" creates or updates one. An update starts a new generation of the
+ * job: the command's `closing` accounts for the old schedule up to now, and its `opening` starts the new one.
+ */
 
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
@@ -103,7 +106,7 @@ export function isUnchanged(state: State, row: JobRow, job: Job, opening: Openin
 interface PutContext {
   /** Position within the entry; part of a new job's uid. */
   readonly place: number;
-  /** The request's scope, used for the id of the first run. */
+  /** The request's idempotency key, used for the id of the first run. */
   readonly scope: string;
   /** Leave an unchanged job alone. False for a single put, which always starts a new generation. */
   readonly skipsUnchanged: boolean;
@@ -209,7 +212,7 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
   };
 }
 
-/** The view is stored for repeated requests, so it omits the fields that builds at feature level 1 do not know. */
+/** The view is stored for repeated requests, so it omits the fields that the oldest builds do not know. */
 function deletedView({
   parentStatus: _status,
   anchorMs: _anchor,
@@ -268,7 +271,7 @@ function reopenJob(
   const before = jobRow(state, uid) as JobRow;
   const { by: _by, made: _made, exceptions: _exceptions, ...row } = before;
   if (closing.generation !== row.generation) throw new StaleCommand();
-  // The closing's items must cover every scheduled time of the old generation up to this entry's logged time.
+  // The closing's items must cover every scheduled time of the old generation up to this entry's cluster time.
   if (closing.nextMs !== null && closing.nextMs <= loggedMs) throw new StaleCommand();
   const { fromMs = loggedMs } = opening;
   if (opening.nextMs !== null && opening.nextMs <= fromMs) throw new StaleCommand();

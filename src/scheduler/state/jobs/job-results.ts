@@ -31,7 +31,7 @@ export function importResults(applying: ApplyContext, results: readonly Imported
       errorCount: Math.max(errorCount, earlier.errorCount),
       lastSuccessMs: greatest(lastSuccessMs, earlier.lastSuccessMs),
       lastErrorMs: greatest(lastErrorMs, earlier.lastErrorMs),
-      // A status from a run in this cluster is newer.
+      // Keep an existing status: it comes from a run in this cluster, so it is newer.
       status: status === '' ? earlier.status : status,
     });
     return { type: 'job', job: jobView(state, row), change: 'changed' };

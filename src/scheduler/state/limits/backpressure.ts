@@ -1,8 +1,8 @@
 /**
  * Backpressure: refuses work when too many runs are waiting or delayed, or when disks are nearly full.
  *
- * A disk shortage is part of the state, so a server refuses a request before forwarding it:
- * that costs no entry, and no copy of the request can succeed later.
+ * A disk shortage is part of the replicated state, so a server can refuse a request before forwarding it. That costs no
+ * log entry, and no copy of the request can succeed later. A shortage has two grades (see `isScarce`):
  *
  *   low      requests that add, enable or run jobs are refused; updates, disabling and deletions are accepted
  *   scarce   in addition, due runs are missed (`shed`) and waiting runs are not assigned
@@ -42,7 +42,7 @@ function addsRows(state: State, intent: Intent): boolean {
   switch (intent.type) {
     case 'put-job':
       return addsJob(state, intent);
-    // Jobs that add nothing can still be put individually.
+    // The whole list is refused if any job adds work. The other jobs can still be saved individually.
     case 'put-jobs':
       return intent.jobs.some((wanted) => addsJob(state, wanted));
     case 'toggle-job':

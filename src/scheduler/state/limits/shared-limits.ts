@@ -1,4 +1,4 @@
-/** Shared limits: applies operators' changes, and tracks the units that runs acquire and release. */
+/** Shared limits are cluster-wide semaphores with an optional rate limit. Runs acquire and release their "units". */
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import type { Finish } from '../../../jobs/execution.ts';
@@ -111,7 +111,7 @@ export function holdsOrphanedUnits(state: State, execution: string): boolean {
   return state.has(keys.held(run)) || state.get<RunRow>(keys.run(...partsOfRun(run)))?.holds !== undefined;
 }
 
-/** Handles a finished attempt of a deleted job. `row` exists until the purge reaches its run. */
+/** Handles a finished attempt of a deleted job. `row` is undefined if the run's rows have already been removed. */
 export function endOrphan(state: State, run: string, key: string, row: ExecutionRow | undefined, finish: Finish): void {
   if (!isAtLevel(state, 7) || !state.has(keys.open(finish.execution))) return;
   state.delete(keys.open(finish.execution));

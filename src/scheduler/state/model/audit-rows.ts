@@ -16,7 +16,7 @@ export type AuditedFields = Readonly<Record<string, Json | undefined>>;
 export interface AuditRow extends Attributed {
   readonly type: 'audit';
   readonly index: number;
-  /** Logged time. */
+  /** Cluster time. */
   readonly atMs: number;
   /** An API operation name. */
   readonly operation: string;
@@ -36,13 +36,13 @@ interface ListEnds {
   /** Rows are numbered from `first` to `next` (exclusive). */
   readonly first: number;
   readonly next: number;
-  /** Logged time of the first row. */
+  /** Cluster time of the first row. */
   readonly sinceMs: number;
 }
 
-/** Stored in the meta row. */
+/** The bounds of each list, stored in the cluster-wide `MetaRow`. */
 export type AuditCounts = Readonly<Partial<Record<AuditList, ListEnds>>> & {
-  /** The current rate-limit window for refusals, in logged time. */
+  /** The current rate-limit window for refusals, in cluster time. */
   readonly minute?: {
     readonly untilMs: number;
     readonly noted: number;
@@ -63,7 +63,7 @@ export interface AuditNote extends Attributed {
 /** The entry that made a change, and its author. */
 export interface ChangeStamp extends Attributed {
   readonly index: number;
-  /** Logged time. */
+  /** Cluster time. */
   readonly atMs: number;
 }
 

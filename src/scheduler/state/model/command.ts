@@ -1,6 +1,7 @@
 /**
- * Commands: the payload of log entries. `apply` never reads a clock: `nowMs` is the leader's time and `nextMs` is
- * computed by the leader. Commands are encoded as versioned JSON, and a server stops at one that it does not know.
+ * Commands: the payload of Raft log entries. `apply` never reads a clock or evaluates a schedule: `nowMs` is the
+ * leader's time and `nextMs` is computed by the leader. Commands are encoded as versioned JSON, and a server stops at
+ * one that it does not know. "Since feature level N" marks what is used only once all servers support that level.
  */
 
 import type { Finish } from '../../../jobs/execution.ts';
@@ -24,8 +25,8 @@ export interface Target {
 }
 
 /**
- * One link of a job's cursor chain. It accounts for every scheduled time in (previousMs, lastMs], and nextMs is the
- * first time after that. A `run` link covers exactly one time.
+ * A "link": the outcome of a job's scheduled times in (previousMs, lastMs]. It applies only if previousMs is the job's
+ * cursor, the last time with an outcome. nextMs is the first time after lastMs. A `run` link covers exactly one time.
  */
 export interface FireItem {
   readonly uid: string;
@@ -49,7 +50,7 @@ export interface FireItem {
   readonly beginsMs?: number;
 }
 
-/** Closes a job's current generation: the remaining links up to now, and the next scheduled time. */
+/** Closes a job's generation (the period between two edits): its links up to now, and its next scheduled time. */
 export interface Closing {
   readonly uid: string;
   readonly generation: number;
@@ -74,7 +75,7 @@ export interface JobPut {
   readonly opening: Opening;
   /** Targets of the `runoncreate` run, or null for no run. */
   readonly firstRun: readonly Target[] | null;
-  /** See `Expecting`. */
+  /** See `VersionCondition`. */
   readonly expectedIndex?: number | null;
 }
 
@@ -132,7 +133,7 @@ type RequestedChange =
       readonly place?: BackfillPosition;
       /** The run was triggered by a NATS message or a webhook. Since feature level 9. */
       readonly isEvent?: true;
-      /** Since feature level 9. */
+      /** Enqueue options such as delay, key and priority. Since feature level 9. */
       readonly terms?: EnqueueOptions;
     }
   /** One part of a batch. Since feature level 9. */
@@ -160,7 +161,7 @@ type InternalChange =
   | { readonly type: 'assign'; readonly items: readonly AssignItem[] }
   /** Fires the timers of these delayed runs, run keys or batches. Since feature level 9. */
   | { readonly type: 'end-delays'; readonly ids: readonly string[] }
-  /** Waits that have passed their deadline. */
+  /** Ends or extends the waits of runs and targets that have found no slot by their deadline. */
   | {
       readonly type: 'expire';
       readonly waits: readonly { run: string; ordinal: number | null; lack?: NodeShortage }[];
@@ -187,18 +188,18 @@ type InternalChange =
     }
   /** Removes long-absent agents and removed servers from the registry. */
   | { readonly type: 'forget-nodes'; readonly nodes: readonly Target[] }
-  /** All servers support `level`, as does `version`. `sinceMs` is the logged time when the leader took office. */
+  /** All servers support `level`, as does `version`. `sinceMs` is the cluster time when the leader took office. */
   | { readonly type: 'raise-level'; readonly level: number; readonly version: string; readonly sinceMs?: number }
   /** Records low disk space on the servers; null clears it. */
   | { readonly type: 'note-shortage'; readonly shortage: ClusterShortage | null }
-  /** The subscriptions of the leader's notification rules. Since feature level 7, like the next two. */
+  /** The subscriptions from the leader's notification rules. Since feature level 7, like the next two commands. */
   | { readonly type: 'note-wishes'; readonly wishes: readonly NotificationSubscription[] }
   /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */
   | {
       readonly type: 'settle-messages';
       readonly settled: readonly { readonly key: string; readonly undelivered: readonly Undelivered[] | null }[];
     }
-  /** These checks are due, and these runs have exceeded `limitMs`. */
+  /** Reports deadline checks that are due (by row key), and runs that have been running for longer than `limitMs`. */
   | {
       readonly type: 'check-times';
       readonly checks: readonly string[];
@@ -211,7 +212,7 @@ type InternalChange =
       readonly type: 'renew-zones';
       readonly jobs: readonly Replan[];
       readonly version?: string;
-      /** Likewise for calendars: the number of their last change. Since feature level 9. */
+      /** The last calendar change that all jobs have been replanned for. Since feature level 9. */
       readonly calendars?: number;
     }
   /** Starts more of the children that earlier entries deferred. Since feature level 9. */
@@ -219,7 +220,7 @@ type InternalChange =
   /** Removes more rows of a deleted job. */
   | { readonly type: 'purge'; readonly uid: string };
 
-/** Limits on links or waits, targets and results, so that no command overflows an entry or stalls a server. */
+/** Maximum items, targets and results per command, so that none overflows a log entry or stalls a server. */
 export const COMMAND_ITEMS_MAX = 200;
 export const COMMAND_TARGETS_MAX = 1_000;
 export const FINISHES_MAX = 100;

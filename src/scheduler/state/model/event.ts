@@ -1,6 +1,6 @@
 /**
- * Events emitted by `apply`. The leader's cache follows the rows through these alone, so every change to due jobs,
- * waits, open executions or nodes needs an event. A new leader reads the rows instead of past events.
+ * Events emitted by `apply`. They alone keep the leader's cache current, so every change to due jobs, waiting runs,
+ * unfinished executions or nodes needs an event. A new leader reads the rows instead of past events.
  */
 
 import type { ExecutionOutcome } from '../../../jobs/execution.ts';
@@ -13,7 +13,7 @@ export type StateEvent =
   /** The job's next scheduled time. Also emitted after a rejected fire, so that the leader plans it again. */
   | { readonly type: 'due-moved'; readonly uid: string; readonly nextMs: number | null }
   | { readonly type: 'job-deleted'; readonly uid: string; readonly name: string; readonly hasOpenRuns: boolean }
-  /** A range of scheduled times has an outcome. An `open` fire is emitted again when it is resolved. */
+  /** A range of scheduled times has an outcome. If that is `open` (its run has not started), a second event follows. */
   | {
       readonly type: 'fired';
       readonly uid: string;
@@ -70,7 +70,7 @@ export type StateEvent =
   /** A `start-children` was applied; more may be left (`children.ts`). */
   | { readonly type: 'children-started' }
   | { readonly type: 'level-raised' }
-  /** A new notification is due. Retries are found by sweeps instead. */
+  /** A new notification is due. Retries have no event; the leader's periodic scan finds them. */
   | { readonly type: 'message-due'; readonly key: string }
   /** All rows of a backup have arrived; its active runs must now be ended. */
   | { readonly type: 'restore-complete' }
@@ -86,7 +86,7 @@ export type StateEvent =
     }
   /** The result was not recorded because of a quarantine. Its node keeps it and sends it again. */
   | { readonly type: 'finish-deferred'; readonly execution: string }
-  /** The job was released or deleted. */
+  /** The job was released from quarantine or deleted. */
   | { readonly type: 'quarantine-ended'; readonly uid: string }
   /** A client command was applied. With `isStale` it was outdated, and the leader must build it again. */
   | {

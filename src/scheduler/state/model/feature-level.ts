@@ -55,5 +55,4 @@ export function checkVersion(what: string, version: number, known: number): void
   );
 }
 
-/** A row's JSON form. */
 export type WrittenRow = readonly [version: number, row: object];

@@ -1,7 +1,7 @@
 /**
- * Intents: client requests as parsed by the API, and their results. The leader turns an intent into a command by adding
- * the time, the next scheduled times and the targets. The server that received the request responds after applying that
- * command.
+ * Intents: client requests as parsed by the API, and their results. The leader turns an intent into a log command by
+ * adding the time, the next scheduled times and the nodes to run on. The server that received the request responds
+ * after applying that command. "Since feature level N" marks what is used only once all servers support that level.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
@@ -33,16 +33,14 @@ export type Intent =
   | ({ readonly type: 'delete-job'; readonly name: string } & VersionCondition)
   /** Without `disabled` the flag is flipped, which is all that leaders at feature level 1 support. */
   | ({ readonly type: 'toggle-job'; readonly name: string; readonly disabled?: boolean } & VersionCondition)
-  /**
-   * `scheduledAtMs` is the past time to backfill. It and `change` exist since feature level 4, `isEvent` since level 9.
-   */
+  /** `scheduledAtMs` is a time to backfill; `change` overrides job fields. Since feature level 4 (`isEvent`: 9). */
   | {
       readonly type: 'run-job';
       readonly name: string;
       readonly change?: RunOverrides;
       readonly scheduledAtMs?: number;
       readonly isEvent?: true;
-      /** Since feature level 9. */
+      /** Enqueue options such as delay, key and priority. Since feature level 9. */
       readonly terms?: EnqueueOptions;
     }
   /** Since feature level 9. */
@@ -69,7 +67,7 @@ export type DirectIntent =
   | { readonly type: 'note'; readonly notes: readonly AuditNote[] }
   /** Imports job counters from another scheduler. Since feature level 8. */
   | { readonly type: 'note-results'; readonly results: readonly ImportedResults[] }
-  /** Since feature level 8. */
+  /** Deletes a job's ended runs and resets its counters. Since feature level 8. */
   | { readonly type: 'forget-runs'; readonly name: string }
   /** Since feature level 8. */
   | ({ readonly type: 'restore' } & RestoreStep)
@@ -86,7 +84,7 @@ export interface ManyRuns {
   /** The batch id returned for the first part. */
   readonly batch?: string;
   readonly isLast: boolean;
-  /** Replaces `runs`. Events form no batch that a client could query. Since feature level 10. */
+  /** Runs triggered by webhooks or NATS messages. They replace `runs` and form no batch. Since feature level 10. */
   readonly events?: readonly EventRun[];
 }
 
@@ -112,16 +110,16 @@ export interface Submission extends Attributed {
   /** Hex SHA-256 of the request body. Reusing an id with a different body is refused. */
   readonly bodyHash: string;
   readonly intent: Intent;
-  /** A run started by this request id. If it ended without success, the job runs again. Since feature level 9. */
+  /** The run that this request id started earlier. If it did not succeed, the job runs again. Since feature level 9. */
   readonly again?: string;
 }
 
 /** Identifies the client request behind a command. */
 export interface RequestKey extends Attributed {
-  /** Hash of the operation, job and request id. It is the same for all clients and servers. */
+  /** The idempotency key: a hash of the operation, job and request id. It is the same on all servers. */
   readonly scope: string;
   readonly bodyHash: string;
-  /** Random, and shared by a server's copies of the request. A client's retry gets a new id and a new decision. */
+  /** Random, and kept when a server resends the request. A client's retry gets a new id, so a refusal is not reused. */
   readonly callId: string;
   /** See `Submission`. */
   readonly again?: string;
@@ -154,7 +152,7 @@ export interface Refusal {
   readonly field?: 'limits' | 'calendars';
 }
 
-/** The result of a submission, remembered under its request id for ten minutes of logged time. */
+/** The result of a submission, remembered under its request id for ten minutes of cluster time. */
 export type Result =
   | { readonly type: 'job'; readonly job: JobView; readonly isNew: boolean }
   /** In request order. */
@@ -177,7 +175,7 @@ export type CompleteAnswer =
   | { readonly type: 'proposed' }
   /** Valid as of `index`; the forwarding server waits until it has applied that index. */
   | { readonly type: 'result'; readonly result: Result; readonly index: number }
-  /** `isCatchingUp`: the job has more overdue times than one entry can record, and can only be changed once they have fired. */
+  /** `later`: send it again. `isCatchingUp`: the job must first fire more overdue times than one entry can record. */
   | { readonly type: 'later'; readonly isCatchingUp?: true }
   | { readonly type: 'refused'; readonly code: 'no-leader' | 'not-leader' | 'overloaded' | 'too-large' };
 
@@ -205,15 +203,13 @@ export interface StoredJob {
   readonly change: JobChange;
 }
 
-/**
- * `request/<scope>`: the response for repeats. `request/<call id>`: the refusal for a server's copies of the request.
- */
+/** A stored response: `request/<scope>` answers client retries, and `request/<call id>` holds a refusal. */
 export interface RequestRow {
   readonly type: 'request';
   readonly bodyHash: string;
-  /** Logged time at which the row was appended to the expiry list. */
+  /** Cluster time at which the row was appended to the expiry list. */
   readonly atMs: number;
-  /** Logged time of the request, if different. Since feature level 7. */
+  /** Cluster time of the request, if different. Since feature level 7. */
   readonly calledMs?: number;
   /** The row is out of the expiry list while its run is delayed. Since feature level 9. */
   readonly isAside?: true;
@@ -225,9 +221,7 @@ export interface RequestRow {
     | { readonly type: 'jobs'; readonly jobs: readonly (StoredJob | null)[] }
     /** The job's rows are gone, so the response includes its view. */
     | { readonly type: 'deleted'; readonly job: JobView }
-    /**
-     * `callId` identifies the request that created the run; its copies do not count as repeats. Since feature level 9.
-     */
+    /** `callId` is that of the request that created the run; resending it is not a repeat. Since feature level 9. */
     | { readonly type: 'run'; readonly run: string; readonly callId?: string }
     | {
         readonly type: 'runs';

@@ -1,4 +1,4 @@
-/** Parts of the meta row: the steps and progress of a restore, and the disk shortage. */
+/** Types for the restore progress and disk shortage fields of `MetaRow`, the row with the cluster-wide values. */
 
 import { formatFreeSpace } from '../../../store/disk-space.ts';
 import type { WrittenRow } from './feature-level.ts';
@@ -23,7 +23,7 @@ export const PARTIAL_BACKUP_MESSAGE =
 
 export interface Restored {
   readonly backup: string;
-  /** Logged time. Scheduled times up to here have an unknown outcome unless the backup records one. */
+  /** When the restore finished. Scheduled times up to here have an unknown outcome unless the backup records one. */
   readonly untilMs: number;
 }
 
@@ -48,7 +48,7 @@ export interface RestoreProgress {
 
 /** Low disk space on the servers, recorded in the state so that all decide alike. See `backpressure.ts`. */
 export interface ClusterShortage {
-  /** No majority of the servers has more than half of the required free space. */
+  /** The severe grade: no majority of the servers has more than half of the required free space. */
   readonly isScarce: boolean;
   /** The servers that are low on space, with their free bytes at the time. */
   readonly servers: readonly { readonly name: string; readonly freeBytes: number }[];

@@ -16,7 +16,7 @@ export interface NotifiedEvent {
   readonly nominalMs: number | null;
   readonly run: RunSummary | null;
   readonly endOf?: JobNotification['endOf'];
-  /** The fire's or run's reason. */
+  /** Why the scheduled time or run ended as it did. */
   readonly reason: string;
   readonly failures: number;
   readonly heldBack: number;
@@ -31,7 +31,7 @@ export interface NotifiedEvent {
   readonly limitMs?: number;
 }
 
-/** The added fields describe the deciding attempt. */
+/** The added fields describe the attempt that decided the run's outcome. */
 export interface RunSummary extends NotificationRun {
   readonly outcome: ExecutionOutcome | null;
   readonly signal: string | null;
@@ -58,7 +58,7 @@ export interface MessageRow {
   readonly undelivered: readonly Undelivered[] | null;
 }
 
-/** Stored in the meta row. */
+/** Stored in the cluster-wide `MetaRow`. */
 export interface MessageCounts {
   /** Number of the next row. */
   readonly next: number;
@@ -78,18 +78,18 @@ export interface CheckRow {
 export interface Check {
   readonly what: 'summary' | 'waiting' | 'not-started' | 'not-succeeded';
   readonly nominalMs: number;
-  /** Logged time at which the check is due. */
+  /** Cluster time at which the check is due. */
   readonly atMs: number;
 }
 
 /** Notification state in the status row of a job with subscribers. */
 export interface NotificationState {
-  /** End of the current throttling hour, in logged time. */
+  /** End of the current throttling hour, in cluster time. */
   readonly untilMs: number;
   /** Counted per event type, so that successes cannot suppress a failure. */
   readonly counts: Readonly<Partial<Record<Happening, number>>>;
   /** Consecutive failed runs. */
   readonly failures: number;
-  /** The next success is reported as `recovered`. */
+  /** A problem was reported, so the next success is reported as `recovered`. */
   readonly isTroubled: boolean;
 }

@@ -3,7 +3,7 @@
 import type { ParentRunEnd } from './status-row.ts';
 import type { RunView } from './views.ts';
 
-/** `batch/<id>`. */
+/** `batch/<id>`: the progress of the runs that one request enqueued. */
 export interface BatchRow {
   readonly type: 'batch';
   readonly job: string;
@@ -21,7 +21,7 @@ export interface BatchRow {
   readonly endedMs: number | null;
 }
 
-/** `later/<ms>/<id>`, where the id is that of a run, a run key or a batch. */
+/** `later/<ms>/<id>`: a timer for the delayed run, deduplication key or batch with that id. */
 export interface TimerRow {
   readonly type: 'later';
 }
@@ -36,7 +36,7 @@ export interface RunKeyRow {
   readonly ended?: RunView;
 }
 
-/** `line/<uid>/<hash of the key>`. Runs are given as `<cause><key>`. */
+/** `line/<uid>/<hash of the key>`: runs that execute one at a time. `turn` is the run that may execute now. */
 export interface SerialQueueRow {
   readonly type: 'line';
   readonly turn: string;
@@ -52,11 +52,10 @@ export interface TriggerRow {
   readonly type: 'trigger';
   /** The parent's run. */
   readonly ended: ParentRunEnd;
-  /** Job uids. */
   readonly children: readonly string[];
 }
 
-/** Stored in the meta row. */
+/** The bounds of the `trigger/…` list, stored in the cluster-wide `MetaRow`. */
 export interface TriggerCounts {
   readonly first: number;
   readonly next: number;

@@ -96,7 +96,7 @@ function parentStatus(source: RowSource, name: string): NonNullable<JobView['par
   return parent.job.disabled ? 'disabled' : (source.get<StatusRow>(keys.status(parent.uid)) as StatusRow).status;
 }
 
-/** The newest fires may still be open. With this many open fires, no miss is reported. */
+/** How far `newestMiss` looks past history rows whose runs have not started. Beyond that, no miss is reported. */
 const FIRES_EXAMINED_MAX = 3;
 
 export function newestMiss(source: RowSource, uid: string, fireHead: number | null): MissView | null {

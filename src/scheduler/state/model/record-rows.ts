@@ -44,7 +44,7 @@ export type RecordChange = {
 }[RecordKind] & {
   /** Refused if there is a record of this name. */
   readonly isNew?: true;
-  /** For key rotation: the old ciphertext. The change is skipped if it differs, and keeps the secret's author. */
+  /** For key rotation: the change applies only if the secret still has this ciphertext, and keeps its author. */
   readonly instead?: string;
 };
 

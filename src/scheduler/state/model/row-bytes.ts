@@ -5,7 +5,7 @@ import { checkVersion, type WrittenRow } from './feature-level.ts';
 import type { StateRow } from './rows.ts';
 import { NEW_STATUS, type StatusRow } from './status-row.ts';
 
-/** Version 2 omits job and status fields that have their default value. */
+/** Version 2 omits job and status fields that have their default values. */
 const ROW_VERSION = 2;
 
 export function encodeRow(row: StateRow): Uint8Array {

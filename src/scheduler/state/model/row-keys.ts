@@ -1,4 +1,4 @@
-/** The keys of all rows. Range scans rely on their lexicographic order. */
+/** The storage keys of all state rows (see `rows.ts`). Range scans rely on their lexicographic order. */
 import { uidFromKey, uidKey } from '../../../jobs/ids.ts';
 import type { AuditList } from './audit-rows.ts';
 import type { RecordKind } from './record-rows.ts';

@@ -1,7 +1,9 @@
 /**
- * The row types of the replicated state; `row-keys.ts` has their keys. Keys use fixed-width uids, so one job's rows
- * never mix with another's. `apply` never scans: it reaches a job's active runs, finished runs and fires through lists
- * whose ends are in the status row. Property order is part of the stored bytes.
+ * The row types of the replicated state, a key-value store; `row-keys.ts` has their keys. `MetaRow` is the single row
+ * with the cluster-wide values. Keys use fixed-width job ids (uids), so one job's rows never mix with another's.
+ * `apply` never scans: it reaches a job's runs and schedule history through lists whose ends are in the job's status
+ * row. Property order is part of the stored bytes. "Since feature level N" marks what is written only once all servers
+ * support that level.
  */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
@@ -28,9 +30,9 @@ export interface MetaRow extends ClusterLevel {
   readonly type: 'meta';
   readonly appliedIndex: number;
   readonly appliedTerm: number;
-  /** Logged time: the greatest `nowMs` of any applied command. */
+  /** Cluster time: the latest timestamp that a leader has put on an applied command. */
   readonly loggedMs: number;
-  /** '' before genesis. */
+  /** The cluster id; '' until the first command (`genesis`) is applied. */
   readonly cluster: string;
   readonly settings: ClusterSettings;
   readonly jobs: number;
@@ -59,7 +61,7 @@ export interface MetaRow extends ClusterLevel {
   readonly later?: number;
   /** The number of quarantined jobs; absent if there are none. */
   readonly quarantined?: number;
-  /** Logged time of the last contained failure that concerned no job. */
+  /** Cluster time of the last rolled-back `apply` failure that concerned no job. */
   readonly applyFailedMs?: number;
   /** Absent while the servers have enough disk space. */
   readonly shortage?: ClusterShortage;
@@ -85,7 +87,7 @@ export interface MetaRow extends ClusterLevel {
   readonly ledTerm?: number;
   /** Set during a restore, when nothing runs. Since feature level 8. */
   readonly restoring?: Restoring;
-  /** Since feature level 8. */
+  /** The last finished restore. Since feature level 8. */
   readonly restored?: Restored;
 }
 
@@ -95,7 +97,7 @@ export interface NameRow {
   readonly uid: string;
 }
 
-/** `job/<uid>`: the job's definition and its current generation's schedule settings. `by` is the last editor. */
+/** `job/<uid>`: the job's definition. Each edit starts a new `generation`. `by` is the last editor. */
 export interface JobRow extends Attributed, ScheduleSettings {
   readonly type: 'job';
   readonly uid: string;
@@ -103,7 +105,7 @@ export interface JobRow extends Attributed, ScheduleSettings {
   readonly generation: number;
   readonly createdMs: number;
   readonly modifiedIndex: number;
-  /** Logged time at which the current generation started. */
+  /** Cluster time at which the current generation started. */
   readonly openedMs: number;
   /** The job's processors are active, because it was saved at feature level 7 or later. */
   readonly isProcessed?: true;
@@ -130,7 +132,7 @@ export interface RunRow extends Attributed {
   readonly scheduledAtMs: number | null;
   readonly createdMs: number;
   readonly finishedMs: number | null;
-  /** Start deadline, in logged time. */
+  /** Start deadline, in cluster time. */
   readonly startByMs: number;
   readonly group: string;
   readonly targets: number;
@@ -158,7 +160,7 @@ export interface RunRow extends Attributed {
   readonly updatedBy?: Caller;
   /** The run is a backfill counted in its fire's `fills`. Since feature level 7. */
   readonly isFilling?: true;
-  /** For a run triggered by a parent: the key time of its fire. Since feature level 7. */
+  /** For a run triggered by a parent: the `firstMs` of its `FireRow`. Since feature level 7. */
   readonly triggeredMs?: number;
   /** The parent runs that triggered it or that it waited for. Since feature level 9. */
   readonly parents?: readonly ParentRunEnd[];
@@ -172,7 +174,7 @@ export interface RunRow extends Attributed {
   readonly isSlow?: true;
   /** When a delayed run's delay ends or ended. Since feature level 9. */
   readonly beginsMs?: number;
-  /** For a delayed run: the scope of the request that created it. Since feature level 9. */
+  /** For a delayed run: the idempotency key of the request that created it. Since feature level 9. */
   readonly request?: string;
   /** Deduplication key, unique among the job's active runs. Empty for gathered events. Since feature level 9. */
   readonly key?: string;
@@ -198,14 +200,14 @@ export interface ExecutionRow {
   readonly node: string;
   readonly nodeName: string;
   readonly session: number;
-  /** Index of the entry that assigned it. */
+  /** Fencing token, derived from the index of the log entry that assigned the execution. */
   readonly fence: number;
   /** Number of this target's earlier attempts that may have started. */
   readonly tries: number;
-  /** Start deadline, in logged time. It is kept when a refused attempt is reassigned. */
+  /** Start deadline, in cluster time. It is kept when a refused attempt is reassigned. */
   readonly startByMs: number;
   readonly assignedMs: number;
-  /** At assignment, the job retried lost attempts. The node follows this even if the job changes later. */
+  /** The attempt is retried if it is lost. Fixed at assignment, because its node relies on it despite later edits. */
   readonly isTriedAgain?: true;
   /** On a target's first attempt in a multi-node run: its attempt count. Absent if 1, or below feature level 9. */
   readonly attempts?: number;
@@ -229,12 +231,12 @@ export interface OpenRow {
   readonly assignedMs: number;
 }
 
-/** `wait/<run>` (a pending run) or `wait/<run>/<ordinal>` (a target awaiting a retry). */
+/** A "wait" for a slot: `wait/<run>` for a pending run, `wait/<run>/<ordinal>` for a target awaiting a retry. */
 export interface WaitRow {
   readonly type: 'wait';
   readonly run: string;
   readonly ordinal: number | null;
-  /** Start of the wait in logged time; for a retry, the end of its backoff. 0 below feature level 3. */
+  /** Start of the wait in cluster time; for a retry, the end of its backoff. 0 below feature level 3. */
   readonly fromMs: number;
   readonly untilMs: number;
   /** The deadline, if `untilMs` is only the time of a recheck (`start-deadlines.ts`). Since feature level 9. */
@@ -278,7 +280,7 @@ export interface FireRow {
   readonly older: number | null;
 }
 
-/** `node/<nodeId>`: a registered node and its current session. */
+/** `node/<nodeId>`: a registered node and its current session. `boot` grows each time its process starts. */
 export interface NodeRow {
   readonly type: 'node';
   readonly node: string;
@@ -293,9 +295,9 @@ export interface NodeRow {
   readonly address: string;
   readonly session: number;
   readonly isOpen: boolean;
-  /** Logged time at which the session was opened; absent in rows from older builds. */
+  /** Cluster time at which the session was opened; absent in rows from older builds. */
   readonly openedMs?: number;
-  /** Logged time at which the session was closed; null while it is open. */
+  /** Cluster time at which the session was closed; null while it is open. */
   readonly closedMs: number | null;
   /** The node left gracefully, so nothing can still be running on it. False if it timed out. */
   readonly hasLeft: boolean;
@@ -306,13 +308,13 @@ export interface NodeRow {
   readonly executors?: readonly string[];
   /** Absent if the node's build does not report it. Since feature level 9. */
   readonly machine?: MachineStart;
-  /** See `NodeFacts`. Since feature level 9. */
+  /** How long the node's shell jobs can outlive it. Absent if they die with it. Since feature level 9. */
   readonly outlivedMs?: number;
-  /** See `NodeFacts`. Since feature level 9. */
+  /** The server that proxies the node's messages. Absent if it connects directly. Since feature level 9. */
   readonly via?: string;
 }
 
-/** `due/<next ms>/<uid>`, and `finished/<uid>/<n>` with `failed/<uid>/<n>`. */
+/** `due/<next ms>/<uid>`: indexes jobs by their next scheduled time. */
 export interface DueRow {
   readonly type: 'due';
 }
@@ -360,7 +362,7 @@ export type StateRow =
   | VersionsRow
   | VersionRow;
 
-/** 9999-12-31, which every build can read and write. */
+/** Stands for "never": 9999-12-31, a time that every build can read and write. */
 export const NEVER_MS = 253_402_214_400_000;
 
 /** `purge/<uid>`: the lists of a job that still have rows to remove. */
@@ -382,7 +384,6 @@ export interface PurgeRow {
 export interface HeldRow {
   readonly type: 'held';
   readonly units: Units;
-  /** Number of attempts still running. */
   readonly attempts: number;
 }
 

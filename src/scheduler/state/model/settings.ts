@@ -1,10 +1,10 @@
-/** Replicated cluster settings: written from the flags at genesis, and changed by `carillon cluster set`. */
+/** Replicated cluster settings: taken from flags when the cluster is formed, and changed by `carillon cluster set`. */
 export interface ClusterSettings {
   /** Time zone of jobs that specify none. Default `UTC`. */
   readonly defaultZone: string;
   /** Number of matching nodes for a job without `targets` or tag counts. Default `all`, as in Dkron. */
   readonly defaultTargets: 'all' | number;
-  /** Fire retention in ms. Default 400 days. */
+  /** How long the outcomes of scheduled times are kept. Default 400 days. */
   readonly keepFiresMs: number;
   /** Cluster-wide limit on pending runs. Default 100,000. */
   readonly pendingRunsMax: number;

@@ -17,7 +17,7 @@ export interface StatusRow {
   readonly lastSuccessMs: number | null;
   readonly lastErrorMs: number | null;
   readonly status: JobStatus;
-  /** The newest run's logged time, and the ordinal that makes its group unique. */
+  /** The two parts of the newest run's `group` (Dkron's run identifier): a timestamp and a tie-breaker. */
   readonly groupMs: number;
   readonly groupOrdinal: number;
   /** Number of active (pending or running) runs, and the newest in their list. */
@@ -28,7 +28,7 @@ export interface StatusRow {
   readonly delayedHead: string | null;
   /** Number of active runs that are backfills. */
   readonly backfills: number;
-  /** The run that waits for the others to end. It has no wait row until then. */
+  /** The run that waits for the job's other runs to end. Only then does it start waiting for a slot. */
   readonly queued: string | null;
   /** Consecutive failed runs, counted only for `pause_after`. */
   readonly failures: number;
@@ -40,7 +40,7 @@ export interface StatusRow {
   readonly failedNext: number;
   /** Failures after this time are retained. 0: all of them; null: no run was dropped since feature level 7. */
   readonly failuresSinceMs: number | null;
-  /** `firstMs` of the newest and oldest fire rows. */
+  /** `firstMs` of the newest and the oldest row in the history of the job's scheduled times. */
   readonly fireHead: number | null;
   readonly fireTail: number | null;
   /** Uids of the child jobs. */

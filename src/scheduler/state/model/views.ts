@@ -66,7 +66,7 @@ export interface RunView extends Attributed {
   readonly scheduledAtMs: number | null;
   readonly createdMs: number;
   readonly finishedMs: number | null;
-  /** Dkron's group: logged ms × 10⁶ + ordinal, as decimal text. */
+  /** Dkron's run identifier: creation time in ms × 10⁶ + a tie-breaker, as decimal text. */
   readonly group: string;
   readonly targets: number;
   readonly lack?: NodeShortage;

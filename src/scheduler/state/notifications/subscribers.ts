@@ -21,7 +21,7 @@ const PER_HOUR_MAX = 10;
 const HOUR_MS = 3_600_000;
 const INITIAL_STATE: NotificationState = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
 
-/** Stores the subscriptions that the leader's messenger reports. */
+/** Stores the subscriptions from the leader's notification rules. `wishes` is their stored name. */
 export function setSubscriptions(state: State, wishes: readonly NotificationSubscription[]): void {
   const { wishes: _past, ...meta } = state.meta;
   state.meta = wishes.length === 0 ? meta : { ...meta, wishes };
@@ -49,7 +49,7 @@ export function patchNotificationState(state: State, uid: string, change: Partia
   patchStatus(state, uid, { told: { ...notificationStateOf(state, uid), ...change } });
 }
 
-/** Queues a notification for its subscribers. With `isEarly`, only programs are notified. */
+/** Queues a notification. With `isEarly` (too few failures in a row to alert people), only programs get it. */
 export function notifySubscribers(
   applying: ApplyContext,
   row: JobRow,

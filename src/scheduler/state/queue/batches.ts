@@ -5,7 +5,7 @@ import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 
 const RETENTION_MS = 7 * 86_400_000;
-/** How long to wait for a request's remaining parts. By then, the receiving server has died or the job is gone. */
+/** A large request is applied in parts. After this long, the missing ones are assumed never to arrive. */
 const PARTS_TIMEOUT_MS = 3_600_000;
 const ID_PREFIX = 'm';
 
@@ -19,7 +19,7 @@ export function newBatch({ state, index, loggedMs }: ApplyContext, { job }: JobR
   return id;
 }
 
-/** Identifies a batch among the ids in `later/…`; all others start with a job uid and a hyphen. */
+/** Whether a timer's id is that of a batch. All other timer ids start with a job uid and a hyphen. */
 export function isBatch(id: string): boolean {
   return !id.includes('-');
 }

@@ -14,7 +14,7 @@ import { dropUnlistedResponse, relistResponse } from '../core/idempotency.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type RunRow } from '../model/rows.ts';
 
-/** Moves a delayed run to its job's active runs. The caller creates its wait. */
+/** Moves a delayed run to its job's active runs. The caller must then queue it for a slot or end it. */
 export function endDelay(applying: ApplyContext, before: RunRow): RunRow {
   const { state, loggedMs } = applying;
   const { id, beginsMs = 0 } = before;

@@ -28,7 +28,8 @@ export function hasBlockingRun(state: State, uid: string, isIgnored: (run: RunRo
     next = run.older;
     if (!isIgnored(run) && !(isRequestedCause(run.cause) && longWaits(state, run).length > 0)) return true;
   }
-  // After a run id collision the count stays too high.
+  // The scan may have been cut short. Since feature level 10 this ignores `openRuns`, which id collisions left too
+  // high.
   return isAtLevel(state, 10) ? linkedRun(state, uid, next) !== null : runs < statusRow(state, uid).openRuns;
 }
 
@@ -37,7 +38,7 @@ export function longWaitingRuns(state: State, uid: string): readonly RunRow[] {
   return [...openRuns(state, uid)].filter((run) => longWaits(state, run).length > 0);
 }
 
-/** Returns the run's waits if everything left of it is in a long wait, and otherwise none. */
+/** Returns the run's wait rows if all its unfinished work is in a long wait, and otherwise none. */
 export function longWaits(state: State, { id, state: runState, targets, openTargets }: RunRow): readonly WaitRow[] {
   const isLong = (wait: WaitRow | undefined): wait is WaitRow =>
     wait !== undefined && wait.fromMs + LONG_WAIT_MS <= state.meta.loggedMs;
@@ -53,7 +54,7 @@ export function longWaits(state: State, { id, state: runState, targets, openTarg
   return [];
 }
 
-/** Yields active runs, newest first, up to `ROWS_MAX` rows. Stops at a dangling link, as the leader calls it too. */
+/** Yields active runs, newest first, up to `ROWS_MAX` rows. Stops at a dangling link, so the leader never throws. */
 export function* openRuns(state: State, uid: string): Iterable<RunRow> {
   let key = statusRow(state, uid).openHead;
   for (let examined = 0; key !== null && examined < ROWS_MAX; ) {
@@ -66,8 +67,8 @@ export function* openRuns(state: State, uid: string): Iterable<RunRow> {
 }
 
 // Keeps the waiting runs of a job that forbids overlap from starting together. Several can be waiting, because a run in
-// a long wait lets later ones pass, or because the job allowed overlaps when they were created. The
-// leader checks this when it places a run, and `apply` checks it again. Since feature level 10.
+// a long wait lets later ones pass, or because the job allowed overlaps when they were created. The leader checks this
+// when it assigns a run, and `apply` checks it again. Since feature level 10.
 
 /** Whether a waiting run must keep waiting because another run of its job is running. */
 export function wouldOverlap(state: State, run: string): boolean {
@@ -82,18 +83,18 @@ export function mustStartAlone(state: State, id: string): boolean {
   if (run === undefined) return false;
   // Manual runs and backfills always start.
   if (run.cause === CAUSE.hand || run.cause === CAUSE.backfill || isBootRun(run)) return false;
-  // A run with `leftOut` goes only to nodes that the others do not use.
+  // A run that skips busy nodes (`leftOut`) cannot overlap: it goes only to nodes that the others do not use.
   return run.state === 'pending' ? run.leftOut === undefined : longWaits(state, run).length > 0;
 }
 
-/** Looks only at the newest active runs (`openRuns`): with an older one, a backlog could otherwise never start. */
+/** Examines only the newest active runs. Assuming that an unexamined one is running could block the job forever. */
 export function isAnyRunning(state: State, uid: string): boolean {
   for (const run of openRuns(state, uid))
     if (run.state === 'running' && run.cause !== CAUSE.backfill && longWaits(state, run).length === 0) return true;
   return false;
 }
 
-/** Whether an event's run has not started yet. A later event would wait for the same nodes, so it gains nothing by passing it. */
+/** Whether a run triggered by an event is still pending. A later event would only wait for the same nodes. */
 export function isEventWaiting(state: State, uid: string): boolean {
   if (!isAtLevel(state, 10)) return false;
   for (const run of openRuns(state, uid))

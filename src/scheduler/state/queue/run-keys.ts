@@ -8,7 +8,7 @@ import { keys } from '../model/row-keys.ts';
 import type { RunRow } from '../model/rows.ts';
 import type { RunView } from '../model/views.ts';
 
-/** In `later/…`, a key's id looks like a run id with this letter as its cause. */
+/** The id of a key's timer is `<job uid>-k<hash>`: like a run id, with this letter in place of the cause. */
 const ID_PREFIX = 'k';
 
 /** Returns the run that holds the key, if any. Checks the expiry itself, since timers fire late under backpressure. */

@@ -14,7 +14,7 @@ import type { SerialQueueRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { RunRow } from '../model/rows.ts';
 
-/** Runs examined behind a stuck head: the minimum per queue, and the total at which an entry examines no more. */
+/** Limits for `passTurn`: runs that it may always examine, and the total per log entry beyond which it stops. */
 const EXAMINED_MIN = 20;
 const EXAMINED_MAX = 1_000;
 

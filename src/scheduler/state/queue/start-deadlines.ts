@@ -12,11 +12,11 @@ import { type ApplyContext, jobOfRun, runRow, statusRow } from '../core/apply-co
 import { isAtLevel } from '../model/feature-level.ts';
 import { type JobRow, NEVER_MS, type RunRow, type WaitRow } from '../model/rows.ts';
 
-/** A wait is long after this time (`long-waits.ts`) and is notified. Below feature level 9 the run is missed. */
+/** After waiting this long for a slot, a run causes a notification. Below feature level 9 it is missed instead. */
 export const LONG_WAIT_MS = 600_000;
 /** Deadline for `catch_up: all` runs below feature level 9. */
 const CAUGHT_UP_START_WITHIN_MS = 86_400_000;
-/** A run whose fire was committed late gets at least this share of the schedule's interval. */
+/** A scheduled run that was created late may still wait for at least this share of the schedule's interval. */
 const LATE_SHARE = 0.9;
 
 /**

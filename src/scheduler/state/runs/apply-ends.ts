@@ -1,4 +1,4 @@
-/** Ends and cancels runs, and applies the consequences: the fire's outcome, queued runs, child jobs and retention. */
+/** Ends and cancels runs, then updates what depends on them: schedule history, queued runs, child jobs, retention. */
 import { noSuch } from '../../../base/errors.ts';
 import type { ExecutionOutcome } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
@@ -51,7 +51,7 @@ const REPLACED_MAX = 100;
 const MISSED_BY_RESTORE = { outcome: 'missed', reason: RESTORED } as const;
 const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
 
-/** Records that one target has made its final attempt (`last`) and stores the run. The last target ends the run. */
+/** Records that one target (one node's share of the run) has made its final attempt. The last target ends the run. */
 export function settleTarget(
   applying: ApplyContext,
   before: RunRow,
@@ -155,7 +155,7 @@ function startChildren(
     const child = jobRow(applying.state, children[started] as string);
     if (child === undefined) continue;
     const start = () => startChild(applying, child, ended, isRestored);
-    // The failure has quarantined the child, so the second try only records the trigger as missed.
+    // If `start` throws, the child is quarantined, so the second try only records the trigger as missed.
     if (!contain(applying, child.uid, start)) contain(applying, child.uid, start);
   }
   return children.slice(started);

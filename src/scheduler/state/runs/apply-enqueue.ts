@@ -39,12 +39,12 @@ import { createRun } from './apply-runs.ts';
 type RunJob = Extract<Command, { type: 'run-job' }>;
 type RunJobs = Extract<Command, { type: 'run-jobs' }>;
 
-/** Each event adds a request row, so a large batch removes more expired rows than other entries do. */
+/** Each event stores a response, so expired responses are removed after every this many events. */
 const EVENTS_PER_SWEEP = 50;
 
 interface RunRequest
   extends Pick<RunJob, 'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent'> {
-  /** The request's scope, if the request contains only this run. */
+  /** The request's idempotency key, if the request contains only this run. */
   readonly scope?: string;
   readonly batch?: string;
 }
@@ -57,7 +57,7 @@ export function runJob(applying: ApplyContext, command: RunJob): Applied {
   const { run, isRepeated } = outcome;
   return {
     result: { type: 'run', job: jobView(applying.state, found), run, ...(isRepeated === true ? { isRepeated } : {}) },
-    // An empty `callId` makes copies of this request report `isRepeated` too.
+    // With an empty `callId`, a server that resends this request gets `isRepeated` too.
     answer: { type: 'run', run: run.id, ...(isRepeated === true ? { callId: '' } : {}) },
   };
 }
@@ -68,7 +68,7 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
   const { requestId, batch = newBatch(applying, found), isLast } = command;
-  // A repeated part has its remembered response, so this one belongs to a longer list with the same request id.
+  // A retried part would have got its stored response, so this part is from a longer list with the same request id.
   if (isAtLevel(applying.state, 10) && applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
     return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
   const runs = command.runs.map((run, place) =>

@@ -1,4 +1,7 @@
-/** Expires waits for a slot. A whole run is missed; a single target fails or is skipped. */
+/**
+ * Handles a run, or one of its targets, that found no slot by its deadline. Unless the wait can be extended, a whole
+ * run is missed, and a target (one node's share of the run) fails or is skipped.
+ */
 import type { RefusalReason } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';

@@ -102,8 +102,8 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
 }
 
 /**
- * A stopping node kills its executions and reports them as lost, for leaders below feature level 9. They are known to
- * be dead, so they count as failed, or as cancelled if the run was being cancelled.
+ * A stopping node kills its executions and reports them as lost, which leaders below feature level 9 expect. They are
+ * known to be dead, so they count as failed, or as cancelled if the run was being cancelled.
  */
 function reclassifyFinish(state: State, { isStopped }: RunRow, reported: Finish): Finish {
   if (reported.outcome !== 'lost' || reported.reason !== NODE_STOPPED || !isAtLevel(state, 9)) return reported;
@@ -132,8 +132,8 @@ function reassignDeadlineMs(applying: ApplyContext, run: RunRow, { tries, startB
 }
 
 /**
- * Whether catch-up would start this run if it had not been assigned yet. If so, an order that arrived too late (no
- * leader, or a partitioned node) gets a new deadline. See docs/internals/decisions/0020.
+ * Whether catch-up would start this run if it had not been assigned yet. If so, an assignment that reached its node too
+ * late (no leader, or a network partition) gets a new deadline. See docs/internals/decisions/0020.
  */
 function wouldCatchUp({ state, loggedMs }: ApplyContext, { id, cause, scheduledAtMs, createdMs }: RunRow): boolean {
   const dueMs = cause === CAUSE.backfill ? createdMs : (scheduledAtMs ?? createdMs);

@@ -1,4 +1,7 @@
-/** Applies a link of a job's cursor chain. It must continue the cursor, so no scheduled time is lost or repeated. */
+/**
+ * Applies the leader's plan for a range of a job's scheduled times: run, skip or miss. The range must start at the
+ * job's cursor (the last time that has an outcome), so that no scheduled time is lost or repeated.
+ */
 
 import type { FireReason } from '../../../jobs/fire.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';

@@ -172,8 +172,8 @@ export function resumeWait(applying: ApplyContext, run: string, untilMs?: number
 }
 
 /**
- * A scheduled time fires once, so it identifies its run. Other ids are derived from the entry's index and the run's group, which is
- * unique within the job, and never from text that a caller supplies.
+ * A scheduled time fires once, so it identifies its run. Other ids are derived from the entry's index and the run's
+ * group, which is unique within the job, and never from text that a caller supplies.
  */
 function newRunId(applying: ApplyContext, uid: string, origin: Origin, group: string): string {
   if (origin.cause === CAUSE.schedule) return runIdOf(uid, origin.cause, origin.key);

@@ -1,7 +1,7 @@
 /**
- * Removes the rows of deleted jobs and of runs beyond retention. A job's name and schedule go immediately; runs and
- * fires go in the same entry if they are few, and otherwise through later `purge` commands. Running attempts continue:
- * their results are discarded, and only their units are tracked (`shared-limits.ts`).
+ * Removes the rows of deleted jobs and of runs beyond retention. A job's name and schedule are removed immediately; its
+ * runs and history in the same log entry if they are few, and otherwise by later `purge` commands. Running attempts
+ * continue: their results are discarded, and only their use of shared limits is tracked (`shared-limits.ts`).
  */
 
 import { executionIdOf } from '../../../jobs/ids.ts';
