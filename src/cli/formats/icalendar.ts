@@ -1,6 +1,6 @@
 /**
- * Converts iCalendar events to calendar closures: all-day events become closed days, others closed hours, with the
- * summary as a comment. Recurring events are expanded, because any occurrence may have an exception.
+ * Converts iCalendar events to closures, the lines of a Carillon calendar that say when jobs do not run. All-day events
+ * become closed days, others closed hours. Recurring events are expanded, since any occurrence may have an exception.
  */
 import type ICAL from 'ical.js';
 import { CodedError, messageOf } from '../../base/errors.ts';
@@ -26,10 +26,10 @@ export interface ExpandedCalendar {
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
-/** A recent past time may still be due. */
+/** Recent past days are included, because a job may still catch up on a scheduled time in them. */
 const PAST_DAYS = 7;
 const YEARS = 5;
-/** Per event; enough for an hourly event over the whole period. */
+/** Maximum number of occurrences per event; enough for an hourly event over the whole period. */
 const REPEATS_MAX = 100_000;
 const REMARK_MAX = 60;
 

@@ -19,7 +19,7 @@ interface TextSource {
   readonly what: string;
 }
 
-/** Throws `invalid` with the line number. */
+/** Parses a job file. On a syntax error, throws an `invalid` error that includes the line number. */
 export async function parseJobTexts(text: string, { file, what }: TextSource): Promise<readonly JobText[]> {
   const isNamedYaml = /\.ya?ml$/i.test(file);
   if (JSON_START.test(text)) {
@@ -38,10 +38,10 @@ export async function parseJobTexts(text: string, { file, what }: TextSource): P
   }));
 }
 
-/** Matches after leading comments too, so that the JSON parser reports them. */
+/** Also matches after leading `//` or `/*` comments, so that the JSON parser gets to report them as errors. */
 const JSON_START = /^\s*(?:\/[/*].*\s+)*[{[]/;
 
-/** For empty or foreign content, the JSON parser gives the better error. */
+/** True for an empty file or one recognized as another format. For those, the JSON parser gives the better error. */
 function isNotYaml(text: string): boolean {
   return text.trim() === '' || describeFormat(text)?.startsWith('YAML') === false;
 }
@@ -98,7 +98,7 @@ export async function lineNumberOf({ text, linesBefore, document, item }: JobPos
   return linesBefore + lines.linePos(offset).line;
 }
 
-/** One cache entry is enough, because errors are reported file by file. */
+/** The last parsed file. One cache entry is enough, because errors are reported file by file. */
 let last: { readonly text: string; readonly parsed: ReturnType<typeof parse> } | undefined;
 
 function parsed(text: string): ReturnType<typeof parse> {

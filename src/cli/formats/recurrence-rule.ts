@@ -1,6 +1,6 @@
 /**
- * Expands an iCalendar recurrence rule (RFC 5545, section 3.3.10) up to a limit. It replaces the iterator of ical.js, which searches
- * forever if a rule never matches, and fails or invents dates if it rarely does. The search costs one step per day.
+ * Expands an iCalendar recurrence rule (RFC 5545, section 3.3.10) up to a time limit, one day at a time. It replaces
+ * the iterator of ical.js, which loops forever if a rule never matches, and fails or invents dates if it rarely does.
  *
  * Times are wall-clock seconds since 1970, and days are day numbers since 1970.
  */
@@ -9,7 +9,7 @@ import { DAY_SECONDS, dateOf, dayNumberOf, daysInMonth, weekdayOf } from '../../
 type NumberPart = `BY${'SECOND' | 'MINUTE' | 'HOUR' | 'MONTHDAY' | 'YEARDAY' | 'WEEKNO' | 'MONTH' | 'SETPOS'}`;
 type Parts = { readonly [Part in NumberPart]?: readonly number[] } & { readonly BYDAY?: readonly string[] };
 
-/** As ical.js parses it. The caller applies `UNTIL`, which may be in another time zone. */
+/** A rule in the form that ical.js parses. The caller applies `UNTIL`, which may be in another time zone. */
 export interface RecurrenceRule {
   readonly freq: string;
   readonly interval: number;
@@ -42,13 +42,14 @@ const CLOCK_PARTS = [
   { part: 'BYSECOND', seconds: 1, size: 60 },
 ] as const;
 
-/** For periods of a day or less, each `unit` seconds long. */
+/** Yields the matching times for a frequency of daily or shorter, whose period is `unit` seconds long. */
 function* shortPeriodTimes(rule: RecurrenceRule, unit: number, start: number, limit: number): Iterable<number> {
   const step = unit * rule.interval;
   const offsets = clockTimes(rule, start, (seconds) => (seconds < unit ? 'expand' : 'omit'));
   const selected = [...positions(rule, offsets.length)].map((index) => offsets[index] as number);
   if (selected.length === 0) return;
-  // Grouped by their remainder, so that one lookup finds the periods of a day that fall on the interval.
+  // The periods' start times within a day, grouped modulo `step`, so that one lookup finds those that `INTERVAL`
+  // selects.
   const periods = new Map<number, number[]>();
   for (const period of clockTimes(rule, start, (seconds) => (seconds < unit ? 'omit' : 'filter'))) {
     const group = periods.get(period % step) ?? [];
@@ -64,7 +65,7 @@ function* shortPeriodTimes(rule: RecurrenceRule, unit: number, start: number, li
   }
 }
 
-/** For weeks, months and years. */
+/** Yields the matching times for a weekly, monthly or yearly frequency. */
 function* longPeriodTimes(rule: RecurrenceRule, start: number, limit: number): Iterable<number> {
   const times = clockTimes(rule, start, () => 'expand');
   const isMatch = dayFilter(rule, dayOf(start));
@@ -90,7 +91,10 @@ function periodStarts(rule: RecurrenceRule, startDay: number): (period: number) 
   };
 }
 
-/** Combines hours, minutes and seconds, in order. An absent part takes its value from `start` if it expands, and any value if it filters. */
+/**
+ * Returns the times of day (in seconds, sorted) that `BYHOUR`, `BYMINUTE` and `BYSECOND` select. If the rule lacks a
+ * part, the role `expand` takes its value from `start`, and `filter` allows every value.
+ */
 function clockTimes(
   { parts }: RecurrenceRule,
   start: number,
@@ -142,7 +146,7 @@ function dayFilter(rule: RecurrenceRule, startDay: number): (day: number) => boo
   };
 }
 
-/** What a rule leaves open comes from its start. */
+/** Returns the day and month parts that the rule omits, which default to those of its start date. */
 function defaultParts({ freq, parts }: RecurrenceRule, startDay: number): Parts {
   if (parts.BYDAY !== undefined || parts.BYYEARDAY !== undefined) return {};
   const { month, day } = dateOf(startDay);
@@ -163,7 +167,7 @@ function positionInYear(day: number): Position {
   return { before: day - dayNumberOf(year, 1), after: dayNumberOf(year + 1, 1) - 1 - day };
 }
 
-/** Ordinals count units of `days` days: 1 is the first and -1 the last. An absent list matches everything. */
+/** Whether `ordinals` includes a position, counted in units of `days` days (1 is first, -1 last). True if absent. */
 function isListed(ordinals: readonly number[] | undefined, { before, after }: Position, days: number): boolean {
   if (ordinals === undefined) return true;
   return ordinals.includes(Math.floor(before / days) + 1) || ordinals.includes(-Math.floor(after / days) - 1);

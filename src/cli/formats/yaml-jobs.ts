@@ -11,7 +11,7 @@ export interface YamlValue extends ParsedText {
   readonly warnings: readonly string[];
 }
 
-/** Throws `invalid` with the line number, prefixed by `what`. Empty documents are skipped. */
+/** Skips empty documents. On a syntax error, throws an `invalid` error with `what` and the line number. */
 export async function parseYamlTexts(written: string, what: string): Promise<readonly YamlValue[]> {
   const [{ parseAllDocuments, visit, LineCounter }, { adviceFor, findMistakes }] = await Promise.all([
     import('yaml'),
@@ -74,7 +74,7 @@ class SourceScalar {
 /** Bounds the exponential expansion of nested aliases. */
 const ALIASES_MAX = 100_000;
 
-/** In string fields, scalars such as `1.10` keep their source text. */
+/** Converts a job to JSON. In string fields, a scalar such as `1.10` keeps its source text. */
 function jobOf(value: unknown): JsonOut {
   if (!isMap(value)) return jsonOf(value);
   return Object.fromEntries(

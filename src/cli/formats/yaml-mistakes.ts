@@ -9,7 +9,7 @@ export interface Mistake {
   readonly isDefinite: boolean;
 }
 
-/** Finds values that a valid document silently truncates or misreads. */
+/** Finds values in a valid document that YAML silently truncates or misreads. */
 export function findMistakes(document: Document.Parsed, text: string): readonly Mistake[] {
   const mistakes: Mistake[] = [];
   visit(document, {
@@ -36,7 +36,7 @@ const STRING_FIELDS: ReadonlySet<string> = new Set(
   DOCUMENT_FIELDS.filter(({ kind }) => kind.type === 'string').map(({ json }) => json),
 );
 
-/** Trailing comments are common in these fields, and a shell would treat `#` the same way. */
+/** A trailing `#text` in these fields is not suspicious: comments are common there, and a shell would drop it too. */
 const COMMENTED: ReadonlySet<string> = new Set(['schedule', 'timezone', 'command']);
 
 function scalarMistake(name: string, { value, tag, comment, range }: Scalar, text: string): Mistake | undefined {

@@ -23,7 +23,7 @@ interface CommandNeeds {
   readonly change: string;
 }
 
-/** Returns undefined if a `cd` line is needed but the interpreter is not a shell. */
+/** Builds the job's script. Returns undefined if it needs a `cd` line but the crontab's SHELL is not a shell. */
 export function commandFor(command: string, { shell, change }: CommandNeeds): string | undefined {
   const lines = change === '' ? [command] : [change, command];
   if (shell === '' || /^(?:\/usr)?\/bin\/sh$/.test(shell)) return lines.join('\n');
@@ -55,7 +55,9 @@ export function environmentOf(
   return { ...CRON_DEFAULTS, ...own, ...(home === undefined ? {} : { HOME: home }) };
 }
 
-/** Finds `$USER` or `$LOGNAME`. Without a user they are empty, and `rm -r /srv/$LOGNAME` would delete too much. */
+/**
+ * Finds `$USER` or `$LOGNAME`. They are empty if the job has no user, so `rm -r /srv/$LOGNAME` would delete too much.
+ */
 export function userVariableIn(command: string): string | undefined {
   return /\$(?:(?:LOGNAME|USER)\b|\{(?:LOGNAME|USER)\})/.exec(command)?.[0];
 }

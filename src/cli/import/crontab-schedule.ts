@@ -55,7 +55,7 @@ function readField(field: string, place: number, notes: string[]): string {
       );
       return single;
     }
-    // Sunday at the end of a range is 7.
+    // Write Sunday as 7 at the end of a range: `5-0` becomes `5-7`.
     return place === WEEKDAY ? item.replace(/^([1-6]|[a-z]{3})-0(?=\/|$)/i, '$1-7') : item;
   });
   return items.join();
@@ -65,8 +65,8 @@ const DAY = 2;
 const WEEKDAY = 4;
 
 /**
- * If either day field starts with `*`, even with a step, cron requires both to match. Days `1-7` with a weekday of `*`
- * and step 7 thus mean the first Sunday. Carillon expresses this with `+`.
+ * Cron normally fires when either the day of month or the weekday matches. If one of them starts with `*`, even with a
+ * step, both must match. Carillon expresses "both" with a `+` before the weekday.
  */
 function withBothDays(fields: readonly string[]): readonly string[] {
   const days = [fields[DAY] ?? '*', fields[WEEKDAY] ?? '*'];

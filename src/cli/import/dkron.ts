@@ -29,7 +29,7 @@ export function importDkron(value: unknown, { zones, serverZones, tags }: DkronO
   const ranked = serverZones.map((zone) => ({ zone, wrong: countMismatches(reported, zone, zones) }));
   const { zone, wrong } = ranked.reduce((best, other) => (other.wrong < best.wrong ? other : best));
   const notes: Note[] = [];
-  // Several zones can match, such as London and UTC in winter, and a machine in UTC has no other candidate.
+  // The zone is a guess if several candidates fit equally well, as London and UTC do in winter.
   const isGuess = serverZones.length > 1 && ranked.filter((other) => other.wrong === wrong).length > 1;
   if (isGuess && wrong === 0 && documents.some(isInServerZone)) {
     const text = `jobs without a timezone are read in ${zone}: if Dkron's servers have another one, name it with --timezone`;
@@ -62,7 +62,7 @@ function isInServerZone({ schedule, timezone }: Fields): boolean {
 
 function reportedTime(document: Fields): readonly ReportedTime[] {
   const nextMs = readNext(document['next']);
-  // Before `starts_at`, Dkron reports that as the next time.
+  // Until a job's `starts_at`, Dkron reports that value as its next time, which says nothing about the zone.
   if (
     nextMs === undefined ||
     nextMs === readNext(document['starts_at']) ||
@@ -158,7 +158,7 @@ interface DkronSchedule {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** `~` is hashed from the job name, so a renamed job gets the values resolved from its Dkron `name`. */
+/** Converts a schedule. `~` is hashed from the job name, so a renamed job gets fixed values to keep its times. */
 function readDkronSchedule(text: string, name: string, renamed: string): DkronSchedule {
   const after = readDkronAfter(text);
   if (after === undefined) return { schedule: name === renamed ? text : withNumbers(text, name), fields: {} };

@@ -1,9 +1,7 @@
 /**
- * Converts jobs from other schedulers to documents for `job put` and `apply`. This folder does no I/O: the `carillon
- * import` command reads the sources and writes the files.
- *
- *   text ──► crontab, dkron, kubernetes ──► Imported ──► check-jobs ──► import-files
- *                                              └── notes, each at its place in the source
+ * Converts jobs from other schedulers (cron, Dkron, Kubernetes) to documents for `job put` and `apply`. Each importer
+ * returns the jobs, plus notes on what could not be converted exactly. This folder does no I/O: the `carillon import`
+ * command reads the sources and writes the files.
  */
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 
@@ -21,7 +19,7 @@ export interface ImportedJob {
   readonly document: JobFields;
   /** The job's comment in the source. */
   readonly comment: string;
-  /** Also written to the job's file, as comments. */
+  /** Notes about this job. They are printed, and also written to its file as comments. */
   readonly notes: readonly string[];
 }
 

@@ -91,7 +91,7 @@ export function namesFor(others: readonly string[]): ReadonlyMap<string, string>
   return new Map(others.map((own) => [own, nameOf(own)]));
 }
 
-/** A name has at most 255 bytes, and a character can take three. */
+/** Length limit for a name from another scheduler. A job name has at most 255 bytes, and a character can take three. */
 const OTHER_CHARACTERS_MAX = 80;
 
 /** Excludes options, numbers, lock and log files, and shell expansions. */

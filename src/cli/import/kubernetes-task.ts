@@ -7,12 +7,12 @@ export const TASK_EXECUTORS = ['kubernetes', 'container', 'shell'] as const;
 export type TaskExecutor = (typeof TASK_EXECUTORS)[number];
 
 export interface Task {
-  /** Job fields. */
+  /** The job fields that say what to run, such as `executor` and `executor_config`. */
   readonly fields: Fields;
   readonly notes: readonly string[];
 }
 
-/** `template` is the `jobTemplate`. Returns the task, or the reason why it cannot be imported. */
+/** Converts a CronJob's `jobTemplate` for the given executor, or returns the reason why it cannot be imported. */
 export function taskBy(executor: TaskExecutor, template: Fields, namespace: string): Task | string {
   const pod = fieldsIn(template, 'spec', 'template', 'spec');
   const [container, ...others] = listIn(pod, 'containers');
@@ -26,7 +26,7 @@ export function taskBy(executor: TaskExecutor, template: Fields, namespace: stri
   return { fields, notes: [...notes, ...own] };
 }
 
-/** Uses the short form if image, command and environment suffice, otherwise a full Job manifest. */
+/** Uses plain executor options (the "short form") if image, command and environment suffice, else a Job manifest. */
 function inKubernetes(template: Fields, namespace: string): Task {
   const short = shortForm(template);
   if (short !== undefined) return { fields: kubernetes({ ...short, namespace }), notes: [] };
@@ -129,7 +129,7 @@ function inShell(container: Fields): Partial<Task> & Pick<Task, 'notes'> {
   return { fields, notes: [place, ...lost, ...replacedNotes(container)] };
 }
 
-/** Only Kubernetes expands `$(VAR)` in commands. */
+/** Warns about `$(VAR)` in a command, which only Kubernetes expands. */
 function replacedNotes(container: Fields): readonly string[] {
   const all = [...words(container['command']), ...words(container['args'])].join(' ');
   const [found] = /\$\([A-Za-z_]\w*\)/.exec(all) ?? [];

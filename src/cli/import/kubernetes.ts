@@ -63,7 +63,7 @@ const CONCURRENCY: ReadonlyMap<string, string> = new Map([
   ['Replace', 'replace'],
 ]);
 
-/** Carillon treats times older than this as catch-up after downtime. */
+/** A scheduled time that is more overdue than this falls under the job's `catch_up` policy. */
 const CATCH_UP_SECONDS = 60;
 
 function deadlineFields(seconds: number | undefined, notes: string[]): Fields {

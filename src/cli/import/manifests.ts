@@ -9,7 +9,7 @@ export interface Manifest {
   readonly fields: Fields;
 }
 
-/** Throws `invalid` with the position of the first error. */
+/** On a syntax error, throws an `invalid` error that includes its position. */
 export function readManifests(text: string, source: string): readonly Manifest[] {
   if (/^\s*(?:- )?(?:[\w.-]+:\s+)?\{\{/m.test(text))
     throw new CodedError('invalid', `${source} is a Helm template: render it first with helm template`);
@@ -62,7 +62,6 @@ export function fieldsIn(fields: Fields, ...path: readonly string[]): Fields {
   return isJsonMap(found) ? found : {};
 }
 
-/** Also accepts quoted numbers. */
 export function numberIn(fields: Fields, name: string): number | undefined {
   const found = fields[name];
   if (typeof found === 'number') return found;

@@ -1,4 +1,7 @@
-/** Matches a crontab import against a previous one, to keep job names stable and protect other crontabs' jobs. */
+/**
+ * Matches a crontab import against an earlier one, so that jobs keep their names and those from other crontabs are not
+ * overwritten. The job label `LABEL` records which crontab a job came from.
+ */
 import type { Imported, ImportedJob } from './import.ts';
 import { NameAllocator } from './job-names.ts';
 
@@ -62,7 +65,9 @@ function lineOf(document: Fields): string {
   return JSON.stringify([document['schedule'], commandOf(document)]);
 }
 
-/** Compares only the last line, because the preamble that the import adds may change. */
+/**
+ * Identifies a job by its user and the last line of its command. The import adds the earlier lines, which may change.
+ */
 function commandOf({ command, executor_config: config }: Fields): string {
   const { su = null } = (config ?? {}) as Fields;
   return JSON.stringify([su, String(command).trimEnd().split('\n').at(-1)]);

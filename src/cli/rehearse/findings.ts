@@ -1,4 +1,7 @@
-/** Collects a rehearsal's findings: scheduled times that did not run as planned, with the reasons of `job why`. */
+/**
+ * Collects the findings of a rehearsal (a simulation of the cluster): runs that were missed, skipped, late, overlapping
+ * or cut off. Reasons are worded as in `carillon job why`.
+ */
 import type { ExecutionState } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
@@ -27,7 +30,7 @@ export interface Finding {
   latestByMs: number;
 }
 
-/** A run is late from this delay on. */
+/** A run counts as late if it starts at least this long after its scheduled time plus the job's jitter. */
 const LATE_MS = 1_000;
 const TIMES_MAX = 1_000;
 /** Intentional skips, which are not findings. */
@@ -48,7 +51,7 @@ export class Findings {
     this.#nodes = nodes;
   }
 
-  /** Call after the event's entry has been applied. */
+  /** Call this after the log entry that produced the event has been applied. */
   onEvent(event: StateEvent): void {
     switch (event.type) {
       case 'fired':
@@ -94,7 +97,7 @@ export class Findings {
     if (parts === undefined || parts.attempt > 1 || parts.ordinal > 0) return;
     const { run } = parts;
     this.runs += 1;
-    // Without a recorded wait, the run was deferred outside the log for lack of a slot (`backlog.ts`).
+    // If no reason was recorded, the leader held the run back in memory until a slot was free (`backlog.ts`).
     this.#late(run, this.#state.meta.loggedMs, this.#waits.get(run) ?? `waited ${describeWait('', NOTHING_KNOWN)}`);
     this.#waits.delete(run);
     const { uid, row } = this.#rowOf(run);
@@ -117,7 +120,7 @@ export class Findings {
     if (byMs >= meantMs + LATE_MS) this.#add({ uid, kind: 'late', why, atMs, byMs });
   }
 
-  /** Simulated work never fails by itself, so an unsuccessful run was cut off. */
+  /** Records a run that was cut off (lost, timed out or cancelled). Simulated runs never fail in any other way. */
   #ended({ run, finished }: Extract<StateEvent, { type: 'run-ended' }>): void {
     const cut = finished?.executions.find(({ state }) => CUT_OFF.has(state));
     if (finished === null || cut === undefined || finished.run.state === 'succeeded') return;
@@ -213,7 +216,7 @@ export function compare(before: readonly Finding[], after: readonly Finding[]): 
   return [...differences, ...ended];
 }
 
-/** Ignores the details after the colon, such as node counts, which vary between times. */
+/** Identifies a finding. Ignores the part of `why` after the colon, whose details (such as node counts) vary. */
 function keyOf({ job, kind, why }: Pick<Finding, 'job' | 'kind' | 'why'>): string {
   return JSON.stringify([job, kind, why.split(':', 1)]);
 }

@@ -1,6 +1,6 @@
 /**
- * Simulates one leader over a period. The scheduler and state machine are the production code; time is virtual, the log
- * commits immediately, rows are in memory, and work only takes time.
+ * A rehearsal simulates the cluster's leader over a period. The scheduler and state machine are the production code.
+ * Time is virtual, log entries commit immediately, the state is in memory, and jobs only take time without running.
  *
  *   scheduler actor ──propose──► log ──apply──► events ──► scheduler actor ──► nodes in time ──propose──► …
  *                                                 └──────► findings
@@ -69,9 +69,12 @@ export interface Rehearsed {
   readonly untilMs: number;
 }
 
-/** The clock never jumps and no event is lost, so polling only has to reassign runs waiting for a failed node. */
+/**
+ * The scheduler's periodic checks can be rare here, because the clock never jumps and no event is lost. Polling is
+ * needed only to reassign runs that wait for a failed node.
+ */
 const PACE = { sweepMs: 24 * 3_600_000, pollMs: 10_000 };
-/** Above this, changed rows are flushed to storage, where they are kept as bytes. */
+/** Once this many state rows have changed, they are flushed to the in-memory storage, which keeps them as bytes. */
 const CHANGED_ROWS_MAX = 20_000;
 const DOWN_MS = DEFAULT_TIMING.leaseMs + DEFAULT_TIMING.marginMs;
 
@@ -200,7 +203,9 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     }
   }
 
-  /** For a job created after the period starts, moves the anchor back by whole intervals. */
+  /**
+   * Returns the time from which `@every` counts. If that is after the period starts, moves it back by whole intervals.
+   */
   #anchorOf(job: Job, putMs: number): number {
     const schedule = this.#schedules.of(job);
     const tooLateMs = putMs - this.#scenario.fromMs;

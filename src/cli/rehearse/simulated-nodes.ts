@@ -1,4 +1,4 @@
-/** Simulated nodes, on which work only takes time. They replace the dispatcher and reuse its failed-node rules. */
+/** Simulated nodes for a rehearsal: an attempt takes time but runs nothing. They replace the leader's dispatcher. */
 import { abandonedFinish, rowsOf } from '../../dispatcher/orders.ts';
 import { openNames } from '../../dispatcher/sessions.ts';
 import { type Finish, UNKNOWN_FINISH } from '../../jobs/execution.ts';
@@ -9,7 +9,7 @@ import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import type { RunRow } from '../../scheduler/state/model/rows.ts';
 
-/** The node fails permanently. */
+/** A message saying that a node has failed permanently. */
 export interface NodeGone {
   readonly type: 'node-gone';
   readonly node: string;
@@ -19,7 +19,7 @@ export interface NodesOptions {
   readonly state: State;
   readonly leader: Leader;
   readonly tookMs: (job: Job, run: RunRow) => number;
-  /** How long a node may be silent before its session is closed. */
+  /** How long a node may be silent before the leader declares it down and closes its session. */
   readonly downMs: number;
 }
 
@@ -83,7 +83,7 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
     this.#finish([{ ...UNKNOWN_FINISH, ...how, execution, startedAtMs, finishedAtMs: this.#options.leader.nowMs }]);
   }
 
-  /** Abandons a failed node's executions, repeating until none is left. */
+  /** Marks a failed node's executions as lost by the dispatcher's rules, and checks again until none is left. */
   #abandon(gone: string): void {
     const { state, leader } = this.#options;
     const { roster, open } = leader.cache;

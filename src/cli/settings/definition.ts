@@ -9,7 +9,7 @@ export interface SettingDefinition {
   readonly help: string;
   /** A longer description for the reference. */
   readonly meaning?: string;
-  /** '' for a flag without a value. */
+  /** The value's name in the help, such as `FILE`; '' for a flag without a value. */
   readonly placeholder: string;
   /** Settings that make this one unnecessary. */
   readonly instead?: readonly string[];
@@ -22,7 +22,7 @@ export interface SettingDefinition {
   readonly read: (text: string, zones: Zones) => unknown;
   /** Explains in more detail why a value is invalid. */
   readonly why?: (text: string, zones: Zones) => string | undefined;
-  /** The value when unset, if `read('')` does not produce one. */
+  /** Set if the unset setting is null. Otherwise its value is `read('')`. */
   readonly none?: null;
   /** The flag can be repeated; `read` gets one line per value. */
   readonly isRepeatable?: true;

@@ -65,7 +65,9 @@ export function readNatsUrl(text: string): string | undefined {
   }
 }
 
-/** Differs from the NATS default, because Debian's package starts a `nats-server` on that port. */
+/**
+ * The default port for `--join`. It is not 4222, because Debian's package starts its own `nats-server` on that port.
+ */
 export const JOIN_PORT = 4_280;
 
 /** Like `readPeers`, but defaults to `JOIN_PORT`. */
@@ -86,7 +88,6 @@ export function readPeers(text: string): readonly string[] | undefined {
   return user === undefined && !hosts.some((host) => host.includes('/')) ? servers : undefined;
 }
 
-/** Case-insensitive. */
 export function oneOf<const Value extends string>(values: readonly Value[]): (text: string) => Value | undefined {
   return (text) => values.find((value) => value === text.trim().toLowerCase());
 }

@@ -37,7 +37,7 @@ export interface SettingSources {
   readonly isRoot?: boolean;
 }
 
-/** Throws `settings` with all validation errors. */
+/** Throws a `settings` error that lists all invalid settings. */
 export function readSettings(node: 'dev' | 'server', given: SettingSources, zones: Zones): ServerSettings;
 export function readSettings(node: NodeCommand, given: SettingSources, zones: Zones): NodeSettings;
 export function readSettings(node: NodeCommand, given: SettingSources, zones: Zones): NodeSettings {
@@ -78,7 +78,7 @@ function effectiveDefault(
 ): string {
   const isGiven = (name: string): boolean => (explicitValue(name, given) ?? '') !== '';
   if (instead.some(isGiven)) return '';
-  // An empty value may be an unset shell variable; using the default would start with an empty directory.
+  // Reject an empty `data-dir`: it may be an unset shell variable, and the default directory would lack the data.
   if (wanted === DATA_DIRECTORY && explicitValue('data-dir', given) === '') return REQUIRED;
   return node === 'server' && joined !== undefined && isGiven('join') ? joined : wanted;
 }
@@ -148,7 +148,7 @@ function explicitValue(name: string, { flags, environment, file }: SettingSource
   return flags[name] ?? environment[variableOf(name)] ?? fileValue(file, name);
 }
 
-/** An invalid value is ignored, because the variable may be meant for another program. */
+/** Reads the setting's standard environment variable. An invalid value is ignored: it may be for another program. */
 function aliasValue({ alias, read }: SettingRow, { environment }: SettingSources, zones: Zones): string | undefined {
   const text = alias === undefined ? undefined : environment[alias];
   return text === undefined || read(text, zones) === undefined ? undefined : text;

@@ -9,7 +9,7 @@ import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
 import type { NodeCommand } from './definition.ts';
 import { type NodeSettings, SETTINGS } from './table.ts';
 
-/** Settings that failed to parse are absent, and violate no rule. */
+/** Checks all rules. Settings that failed to parse are absent from `settings`, and cause no further errors. */
 export function checkRules(node: NodeCommand, settings: Partial<NodeSettings>): ValidationError[] {
   return [
     ...checkHttpAuth(settings),
@@ -121,7 +121,7 @@ function checkPairs(settings: Partial<NodeSettings>): ValidationError[] {
   return PAIRS.flatMap(([left, leftKey, right, rightKey]) => {
     const [hasLeft, hasRight] = [settings[leftKey] !== '', settings[rightKey] !== ''];
     if (hasLeft === hasRight || settings[leftKey] === undefined || settings[rightKey] === undefined) return [];
-    // `checkNatsMode` already rejects both.
+    // With `join` or `nats-peers`, `checkNatsMode` already rejects both settings of this pair.
     if (left === 'nats-user' && [...(settings.natsPeers ?? []), ...(settings.join ?? [])].length > 0) return [];
     const [given, missing] = hasLeft ? [left, right] : [right, left];
     const allowed = `--${left} and --${right} together, or neither`;

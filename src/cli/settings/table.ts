@@ -28,7 +28,9 @@ export interface HttpAddress {
 /** Most jobs wait for I/O rather than for a CPU. */
 export const SLOTS_PER_CPU = 16;
 
-/** Markers for computed defaults, shown in the help. The tests of released settings compare their text. */
+/**
+ * Markers for defaults that are computed at start-up. The help shows their text, and compatibility tests compare it.
+ */
 export const PROCESSORS = `${SLOTS_PER_CPU} × processors`;
 export const HOST_NAME = 'the short host name';
 export const DATA_DIRECTORY = '/var/lib/carillon, or ~/.local/state/carillon for other users than root';
@@ -287,7 +289,7 @@ export const SETTINGS = {
   ...NOTIFICATION_SETTINGS,
 } as const satisfies Record<string, SettingDefinition>;
 
-/** Settings that the running command does not accept have another command's default. */
+/** The parsed settings, where `given` names those set explicitly. Settings of other commands have their defaults. */
 export type NodeSettings = SettingsOf<typeof SETTINGS> & {
   readonly given: ReadonlySet<string>;
 };

@@ -119,7 +119,9 @@ export async function startAgentNode(
   return { url, address, directory, nats: member.connection.server, ended: stop.asked.then(close) };
 }
 
-/** No job starts on this node unless a leader has responded within the lease. */
+/**
+ * The health check for leader contact: this node starts no jobs unless a leader has responded within the lease time.
+ */
 async function leaderCheck({ work }: RunningNode) {
   const outcome = await askPromise(work.executor, { type: 'inspect' }, INSPECT_MS);
   const state = outcome.type === 'answer' && outcome.answer.type === 'state' ? outcome.answer : undefined;

@@ -39,7 +39,7 @@ export function describeUp(
     `NATS   ${natsPeers.length === 0 ? redactUrl(natsUrl) : (nats ?? natsPeers.join(', '))}`,
     `Data   ${directory}`,
     '',
-    // A certificate is valid for the host name, not for loopback.
+    // With HTTPS, suggest the advertised address, because the certificate is not valid for loopback.
     ...(isJoined && kind === 'server' ? firstSteps(settings, url.startsWith('https:') ? shownUrl : url) : []),
     'Ctrl-C stops it.',
   );
@@ -76,7 +76,7 @@ function firstSteps(settings: Shown, url: string): readonly string[] {
   ];
 }
 
-/** The command is the same on every machine. */
+/** Returns the command that starts another node. It is the same on every machine. */
 function commandFor(kind: 'server' | 'agent', { join, clusterKeyFile, cluster, bootstrapExpect }: Shown): string {
   const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
   const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];

@@ -34,7 +34,7 @@ export interface Member {
   readonly connection: NatsConnection;
   readonly natsHealth: NatsHealth;
   readonly boots: PeerBoots;
-  /** Leaves discovery and disconnects from NATS. Call it after the node has stopped. */
+  /** Stops announcing this node and disconnects from NATS. Call it after the node has stopped. */
   close(): Promise<void>;
 }
 
@@ -54,7 +54,7 @@ export interface JoinOptions {
   readonly metrics: Metrics;
   readonly onStopProcess: StopProcess;
   readonly stopAsked: Promise<void>;
-  /** See `FormationOptions`. */
+  /** Called with what the node is waiting for. `isAlone` means that no other server could answer clients. */
   readonly onWaiting: (reason: string, isAlone: boolean) => void;
 }
 
@@ -109,7 +109,8 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
       signal: stopping.signal,
       onWaiting,
       onMustStop: (error) => onStopProcess(error, 'presence'),
-      // Only for incarnations past start-up, so that a rejected duplicate cannot fence off the running node.
+      // Records a peer's boot number (its start count), after which messages from its earlier processes are dropped. It
+      // is called only once the peer is past start-up, so a rejected duplicate cannot lock out the running node.
       onPeerBoot: (nodeId, boot) => void boots.record(nodeId, boot),
     });
     endMoving();
@@ -176,7 +177,10 @@ export function heardName({ presence }: Pick<Member, 'presence'>, node: string):
   return node === nodeId ? nodeName : presence.peers.get(node)?.here.name;
 }
 
-/** Returns the IDs of recently seen nodes, or the NATS address if not even this node's own announcements come back. */
+/**
+ * Returns the IDs of recently seen nodes. If even this node's own announcements do not come back, NATS is at fault, and
+ * its address is returned instead.
+ */
 export function heardNodes(
   { presence, natsAccess }: Pick<Member, 'presence' | 'natsAccess'>,
   nowMs: number,
@@ -186,7 +190,6 @@ export function heardNodes(
   return new Set([presence.identity.nodeId, ...others]);
 }
 
-/** For display. */
 export function addressOf({ door }: Pick<NatsAccess, 'door'>): string {
   return door.servers.join(', ');
 }
@@ -196,7 +199,9 @@ const SERVER_SEEN_MS = 3_500;
 /** Waiting servers announce themselves four times a second. */
 const WAITING_SEEN_MS = 3_000;
 
-/** Fails on conflicts that need an operator, such as a duplicate node name or a second cluster. */
+/**
+ * A health check that fails on conflicts an operator must resolve, such as a duplicate node name or a second cluster.
+ */
 export function presenceCheck({ presence }: Pick<Member, 'presence'>) {
   const conflicts = presence.conflicts();
   return { name: 'presence', isOk: conflicts.length === 0, detail: conflicts.join('; ') };
@@ -204,12 +209,14 @@ export function presenceCheck({ presence }: Pick<Member, 'presence'>) {
 
 const STOPPED = new CodedError('stopped', 'a signal came before the cluster was found');
 
-/** Nodes send every few seconds, so an ongoing problem recurs within this time. */
+/**
+ * How long a rejected message is reported. Nodes send every few seconds, so an ongoing problem recurs within this time.
+ */
 const REFUSED_MS = 15_000;
 
-/** The NATS health check: reports failed connections and recently rejected frames. */
+/** The NATS health check: reports failed connections and recently rejected messages from other nodes. */
 class NatsHealth {
-  /** Keyed by the connection's purpose. */
+  /** The current error of each failed connection, keyed by the connection's purpose, such as `exec`. */
   readonly #problems = new Map<string, string>();
   #refused: { readonly why: string; readonly atMs: number } | null = null;
 
@@ -219,7 +226,6 @@ class NatsHealth {
     else this.#problems.set(purpose, problem);
   }
 
-  /** Returns why the connection is down, or undefined if it is up. */
   problemOf(purpose: string): string | undefined {
     return this.#problems.get(purpose);
   }

@@ -25,7 +25,7 @@ export function initProcess(
   load: () => Promise<LoadedConfig>,
 ) {
   const { settings, secrets } = loaded;
-  // The node adds its own name to log lines.
+  // `plainLog` lacks the node name, because `startNode` adds it.
   const plainLog = createPinoLog({ level: settings.logLevel });
   const log = plainLog.with({ node: settings.nodeName });
   log.info(`${kind} starts`, { version, cluster: settings.cluster, pid: process.pid });

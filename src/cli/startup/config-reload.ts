@@ -23,8 +23,8 @@ const STDERR = 2;
 let hasEarlySighup = false;
 
 /**
- * Call before reading the settings. By default SIGHUP would kill a starting node, and systemd would treat that as a
- * clean exit. On a terminal, the default is kept.
+ * Remembers a SIGHUP during start-up for later; call it before reading the settings. By default the signal would kill
+ * the node, which systemd treats as a clean exit. On a terminal, the default is kept.
  */
 export function deferEarlySighup(): void {
   if (isatty(STDERR)) return;
@@ -67,7 +67,7 @@ export class ConfigReloader {
     return this.#apiToken === null ? null : () => this.#apiToken ?? '';
   }
 
-  /** The consensus thread has its own logger. */
+  /** Registers a listener for log level changes, which the consensus thread needs for its own logger. */
   onLogLevel(listener: (level: LogLevel) => void): void {
     this.#setThreadLogLevel = listener;
   }

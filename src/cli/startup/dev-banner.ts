@@ -74,7 +74,7 @@ export type LocalRequest = (request: {
   readonly payload?: string;
 }) => Promise<{ readonly statusCode: number; readonly body: string }>;
 
-/** Statuses to retry: a server on a busy machine returns them for a while. */
+/** HTTP statuses to retry: a starting server on a busy machine returns them for a while. */
 const RETRY_STATUSES: ReadonlySet<number> = new Set([429, 503, 504]);
 const RETRY_MS = 100;
 

@@ -32,7 +32,7 @@ import type { Secrets } from './secrets.ts';
 import { startServing } from './serving-node.ts';
 import { StopSignals } from './stop-signals.ts';
 
-/** How long clients have to receive their responses after the drain. */
+/** During shutdown, how long clients have to receive their responses after the running jobs have finished. */
 const GRACE_MS = 1_000;
 
 /** `afterHttp` is called once the API is up, before waiting for NATS. */
@@ -166,12 +166,12 @@ const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set([
   'not-leader',
 ]);
 
-/** About 2 s. On a nearly full disk the feature level is not raised, so the executors would never be recorded. */
+/** Wait only about 2 s for the node's executors to be recorded: on a nearly full disk they never are. */
 const EXECUTOR_POLLS_MAX = 32;
 
 /**
- * Waits until the node can run jobs: it has elected itself and registered this incarnation. A new cluster records the
- * node's executors slightly later, after raising its feature level.
+ * Waits until the node can run jobs: it has elected itself leader and is listed as alive since this start. In a new
+ * cluster, its executors are recorded slightly later, once the cluster has enabled all features.
  */
 export async function waitUntilRunnable(
   backend: Pick<ServerBackend, 'health' | 'members'>,

@@ -1,4 +1,4 @@
-/** The HTTPS certificate. Renewals are not signalled, so its files are polled. Invalid new files are ignored. */
+/** Keeps the HTTPS certificate current by polling its files for renewals. Invalid new files are ignored. */
 import { X509Certificate } from 'node:crypto';
 import type { CertificatePair, ServerCertificate } from '../../api/transports/fastify-https.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -8,7 +8,7 @@ import { type CertificateSettings, readCertificate, SecretFileReader } from './s
 
 const POLL_MS = 10_000;
 const DAY_MS = 86_400_000;
-/** Warn this long before expiry, or at a fifth of the certificate's lifetime if that is shorter. */
+/** Warn this long before expiry, or when a fifth of the certificate's lifetime is left if that is later. */
 const WARN_MS = 14 * DAY_MS;
 const WARN_SHARE = 1 / 5;
 

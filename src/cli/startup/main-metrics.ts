@@ -47,7 +47,7 @@ export class MainMetrics {
     this.#size.refresh();
     this.#node?.system.sample();
     reportLoopDelay(this.#metrics, 'main');
-    // A state read error stops the node elsewhere; until then, keep the last values.
+    // Keep the last values if the state cannot be read. Other code stops the node on that error.
     await this.#state?.refresh().catch(() => {});
     return this.#metrics.text();
   }

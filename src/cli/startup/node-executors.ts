@@ -76,7 +76,7 @@ export function createExecutors(
   own.set('kubernetes', new RemoteWorkExecutor({ clients, remove: removeByClient(clients), livesElsewhere: true }));
   const executors = new Map<string, Executor>([
     ...Object.keys(EXECUTORS)
-      // Worker jobs run in external workers, each of which acts as its own agent.
+      // Nodes have no `worker` executor: those jobs run in external worker processes.
       .filter((name) => name !== 'worker')
       .map((name) => [name, own.get(name) ?? clients] as const),
     ...[...programs.keys()].map((name) => [name, shell] as const),
@@ -97,7 +97,7 @@ function canWork(name: string, program: Program | undefined, { functionsDir }: E
   return needs.every((name) => isInstalled(name, fileURLToPath(import.meta.url)));
 }
 
-/** Caches a result, because every heartbeat may request it. */
+/** Caches a result for `CACHE_MS`, because every heartbeat may request it. */
 function cached<Found>(compute: () => Found): () => Found {
   let known: { readonly found: Found; readonly atMs: number } | null = null;
   return () => {

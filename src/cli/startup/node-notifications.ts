@@ -58,7 +58,7 @@ export function startMessenger({ renewal, nodeName, cluster, address, zones, log
   };
 }
 
-/** Connects on the first event. */
+/** Publishes job events to NATS. It connects when the first event is published. */
 interface EventPublisher {
   /** Resolves once the NATS server has received the event. */
   publish(subject: string, payload: string, signal: AbortSignal): Promise<void>;
@@ -87,7 +87,7 @@ function eventPublisher(findEndpoint: () => Promise<NatsEndpoint | null>, name: 
         throw error;
       });
       const connection = await connecting;
-      // While disconnected, the client would buffer the event and the dispatcher's retry would duplicate it.
+      // Fail while disconnected: the client would buffer the event, and the caller's retry would then duplicate it.
       if (signal.aborted || connection.info === undefined) throw new Error('NATS is unreachable');
       connection.publish(subject, payload);
       await connection.flush();

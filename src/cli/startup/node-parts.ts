@@ -67,8 +67,8 @@ export interface ReservedAddress extends HttpAddress {
 }
 
 /**
- * Checks the port first, so that a start that fails on it has not already formed a cluster. For port 0, reserves a free
- * port, because a node advertises its address before it listens.
+ * Checks that the HTTP port is free, so that a node does not form a cluster and only then fail to listen. For port 0,
+ * reserves a free port, because a node advertises its address before it listens.
  */
 export function reserveAddress({ host, port }: HttpAddress): Promise<ReservedAddress> {
   return new Promise((resolve, reject) => {
@@ -106,7 +106,7 @@ function addressText({ host, port }: HttpAddress): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Periodically refreshes the backend's cached facts. Await the returned stop function before closing the state. */
+/** Periodically refreshes the state that the API backend caches. Await the returned stop function before closing it. */
 export function keepFactsFresh(backend: ServerBackend, onStopProcess: StopProcess): () => Promise<void> {
   const clock = new SystemClock();
   let reading: Promise<void> | null = null;

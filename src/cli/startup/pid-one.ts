@@ -20,9 +20,9 @@ const ADVICE =
   'carillon: running as PID 1, so orphaned job processes will remain as zombies: use an init process (docker run --init), or Node 22.15 or later with /bin/sh\n';
 
 /**
- * A terminal already sends INT and QUIT to the node, so they are not forwarded there. A background child gets stdin
- * only through another descriptor. Each forwarded signal interrupts `wait`; the last `wait` yields the exit code if the
- * shell still has it.
+ * The init script. On a terminal it does not forward INT and QUIT, which the node already receives. Descriptor 3 passes
+ * stdin to the background child. Signals interrupt `wait`, so it is repeated until the node has exited; the last `wait`
+ * fetches the exit code, unless the shell has already discarded it (127).
  */
 const SCRIPT = `
 pass() { if [ -n "$node" ]; then kill -"$1" "$node"; else early=$1; fi; }

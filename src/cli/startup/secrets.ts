@@ -41,7 +41,7 @@ const FILE_BYTES_MAX = 65_536;
 const OTHERS_READ = 0o004;
 const OTHERS_SEARCH = 0o001;
 
-/** `secrets` must not be used if there are errors. Absent settings are skipped. */
+/** Reads the files of the settings that are set. The returned `secrets` must not be used if `faults` is not empty. */
 export async function checkSecrets(
   settings: Partial<NodeSettings>,
 ): Promise<{ readonly secrets: Secrets; readonly faults: readonly ValidationError[] }> {
@@ -97,7 +97,7 @@ export async function readCertificate(
   return files.reject(name, name === 'http-tls-key' ? httpTlsKey : httpTlsCert, message);
 }
 
-/** OpenSSL detects a mismatch only if certificate and key are of the same type; others would fail at the handshake. */
+/** Checks the pair explicitly: OpenSSL would notice a key of another type (RSA or EC) only at the handshake. */
 function certificateError(pair: CertificatePair): readonly ['http-tls-cert' | 'http-tls-key', string] | undefined {
   let key: KeyObject;
   try {
@@ -153,7 +153,7 @@ interface SecretFile {
   readonly isOpenToOthers: boolean;
 }
 
-/** The path may be a pipe, so its size cannot be checked in advance. */
+/** Reads a file up to a size limit, or returns an error text. It may be a pipe, whose size is not known in advance. */
 async function readBounded(path: string): Promise<SecretFile | string> {
   let file: FileHandle | undefined;
   try {

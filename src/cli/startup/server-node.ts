@@ -29,7 +29,7 @@ import { startServing } from './serving-node.ts';
 import { openStartupServer, type Waiting } from './startup-server.ts';
 import type { StopSignals } from './stop-signals.ts';
 
-/** How long clients have to receive their responses after the drain. */
+/** During shutdown, how long clients have to receive their responses after the running jobs have finished. */
 const GRACE_MS = 1_000;
 /** Timeout for the leadership transfer, longer than an election. After it, the others elect a leader themselves. */
 const TRANSFER_MS = 2_000;
@@ -131,7 +131,7 @@ export async function startServerNode(
   const url = await waiting.handOver(http);
   const endRefreshing = keepFresh(log);
   const service = startNatsService({ context, cluster, nodeName, version, door: natsAccess.door });
-  // The service joins the queue group as soon as NATS is reachable.
+  // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
   const moveOn = () => {
     member.connection.tryOther();
@@ -143,14 +143,16 @@ export async function startServerNode(
   return { url, address, directory, nats: member.connection.server, ended };
 }
 
-/** Returns undefined until the genesis entry has been applied. */
+/**
+ * Whether the cluster has ever had a job or is being restored. Undefined until its first log entry has been applied.
+ */
 function hadJobs({ consensus }: RunningNode): boolean | undefined {
   if (consensus === null) return undefined;
   const { cluster, namesIndex, restoring } = readMeta(consensus.reader());
   return cluster === '' ? undefined : namesIndex > 0 || restoring !== undefined;
 }
 
-/** A removed server is about to stop, and serves no reads until then. */
+/** A health check that fails once this server has been removed from the cluster. It then serves no reads, and stops. */
 function memberCheck(isOk: boolean): HealthView['checks'][number] {
   return { name: 'member', isOk, detail: isOk ? '' : 'the other servers do not count this one among them' };
 }
@@ -159,8 +161,8 @@ const POLL_MS = 250;
 const READY_POLL_MS = 1_000;
 
 /**
- * Polls health to join or leave the NATS queue group and to log leader changes. Calls `moveOn` to switch NATS servers
- * if no leader is reachable.
+ * Polls this server's health, so that it takes NATS API requests (joins the queue group) only while it is ready. Also
+ * logs leader changes, and calls `moveOn` to switch NATS servers if no leader is reachable.
  */
 function watchHealth(parts: {
   readonly service: NatsService;
@@ -223,7 +225,7 @@ async function close(parts: {
   log.info('server has stopped');
 }
 
-/** Longer than any successful election. */
+/** Warn after this long without a leader, which is longer than any successful election. */
 const FIRST_WARNING_MS = 5_000;
 const REPEAT_WARNING_MS = 60_000;
 
@@ -242,7 +244,7 @@ export class LeadershipLog {
     if (leader === null) return this.#onNoLeader(checks, nowMs);
     this.#gap = null;
     const leads = `${leader.node} ${term}`;
-    // In a new cluster, names become known slightly later than IDs.
+    // Wait until the leader's name is known; in a new cluster it briefly equals the node ID.
     if (leads === this.#lastLogged || leader.name === leader.node) return;
     this.#lastLogged = leads;
     this.#log.info(`${leader.name} leads`, { term });

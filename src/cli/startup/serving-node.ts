@@ -42,7 +42,7 @@ import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
 export interface ServingOptions {
   readonly settings: ServerSettings;
   readonly version: string;
-  /** The node adds its own name to log lines. */
+  /** A logger without the node name, which `startNode` adds. */
   readonly log: Log;
   readonly metrics: PromMetrics;
   readonly renewal: ConfigReloader;
@@ -160,7 +160,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     tryOtherNats: () => thread?.tryOtherNats(),
     keepFresh(nodeLog) {
       const meta = node.consensus === null ? null : readMeta(node.consensus.reader());
-      // Nothing is stored before the genesis entry.
+      // Until the cluster's first log entry is applied, there are no stored settings to compare with.
       const stored = meta === null || meta.cluster === '' ? settings : meta.settings;
       nodeLog.info(`zone data ${zones.version}, of ${zones.source}`);
       for (const line of describeDifferences(settings, stored)) nodeLog.warn(line);

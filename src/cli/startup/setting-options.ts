@@ -15,7 +15,7 @@ import { type NodeSettings, settingsFor, variableOf } from '../settings/table.ts
 import type { LoadedConfig } from './config-reload.ts';
 import { checkSecrets, SecretFileReader } from './secrets.ts';
 
-/** A snapshot from start-up, because the node later sets variables for its threads. */
+/** A copy of the environment at start-up, because the node later sets `CARILLON_` variables for its threads. */
 const ENVIRONMENT = { ...process.env };
 
 export type NodeOptions = Readonly<Record<string, string | string[] | boolean>>;

@@ -41,7 +41,7 @@ export interface Waiting {
 
 const GRACE_MS = 200;
 
-/** Called early, so that a start that fails on its port has not already formed a cluster. */
+/** Call this before joining the cluster, so that a node does not form a cluster and only then fail to listen. */
 export async function openStartupServer(wanted: HttpAddress, options: StartupServerOptions): Promise<StartupServer> {
   const { nodeName, apiToken, certificate, log, metrics, startNats } = options;
   let reason = 'it listens for the other nodes';

@@ -1,6 +1,6 @@
 /**
- * Identifies the servers at the `--join` addresses by querying each `nats-server` until it responds. A new cluster
- * forms only with one of these servers. Connection errors are kept for the operator.
+ * Finds the names of the servers at the `--join` addresses by querying each `nats-server` until it responds. A new
+ * cluster must include one of these servers. Connection errors are kept, to tell the operator why the node is waiting.
  */
 
 import { createSocket } from 'node:dgram';
@@ -22,7 +22,7 @@ export class JoinedServers {
   readonly #settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>;
   readonly #endpoint: NatsEndpoint;
   readonly #abort = new AbortController();
-  /** Keyed by address. */
+  /** Server names, keyed by address. */
   readonly #names = new Map<string, string>();
   readonly #errors = new Map<string, string>();
 

@@ -8,7 +8,7 @@ import type { Channel } from '../../../cluster/transport/transport.ts';
 import { account, publisherLogin } from '../../nats-logins.ts';
 import type { NodeSettings } from '../../settings/table.ts';
 
-/** Offset of the route port from the client port, as 6222 is from 4222. */
+/** NATS servers connect to each other ("routes") on the client port plus this offset, as with 6222 and 4222. */
 const ROUTE_PORT_OFFSET = 2_000;
 
 export interface ClusterKeys {
@@ -58,7 +58,7 @@ export function natsConfig(
   const authorization = account('route', clusterKey);
   // NATS accepts JSON as configuration.
   return JSON.stringify({
-    // NATS servers with the same name do not connect, which would hide a duplicate node name.
+    // Keep the name unique: NATS servers with the same name do not connect, which would hide a duplicate node name.
     server_name: `${nodeName}.${instanceId}`,
     listen: `${host}:${port}`,
     // Detect dead machines quickly: NATS keeps routing requests to them until it does.
@@ -75,7 +75,7 @@ export function ownerOf(serverName: string): string {
   return serverName.replace(/\..*$/s, '');
 }
 
-/** The third token of every subject between nodes. A new channel does not compile until it is listed here. */
+/** The third part of every subject that nodes use among themselves. The type forces new channels to be listed here. */
 const NODE_TOKENS: Readonly<Record<Channel | 'unheard', true>> = {
   ...{ raft: true, bulk: true, exec: true, alive: true },
   ...{ leader: true, forward: true, report: true, unheard: true },

@@ -54,7 +54,7 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<num
   const port = await ownPort(settings);
   let written = await readDesired(options, port);
   await writeFile(file, written.config, { mode: 0o600 });
-  // Rejected clients retry every second.
+  // Rate-limit the logged errors, because rejected clients retry every second.
   const faults = rateLimited(log, new SystemClock(), ERRORS_PER_MINUTE);
   const start = () => {
     const started = startNatsServer(binary, ['--config', file]);

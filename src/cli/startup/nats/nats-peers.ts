@@ -56,7 +56,9 @@ export function openPeers({ dataDir, natsPeers }: Pick<NodeSettings, 'dataDir' |
   return natsPeers.length === 0 ? null : new NatsPeers(dataDir, natsPeers);
 }
 
-/** A server prefers its local `nats-server`, so that a broken remote link does not cost it the leadership. */
+/**
+ * Adds the peers' addresses. A server's own `nats-server` is first, so a remote failure cannot cost it the leadership.
+ */
 export function withPeerAddresses(endpoint: NatsEndpoint, peers: NatsPeers | null, ownPort?: number): NatsEndpoint {
   if (peers === null) return endpoint;
   const own = ownPort === undefined ? [] : [`127.0.0.1:${ownPort}`];

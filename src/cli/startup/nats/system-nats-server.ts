@@ -21,7 +21,7 @@ kill "$guard"
 exit $code`;
 
 export function findNatsServer(): string | undefined {
-  // A release archive bundles one next to its Node.js.
+  // A release archive bundles a `nats-server` next to its Node.js.
   const packaged = join(dirname(process.execPath), '../nats-server');
   return findProgram('nats-server', [packaged, ...programDirectories()].join(delimiter));
 }
