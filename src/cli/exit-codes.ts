@@ -1,3 +1,4 @@
+/** Exit codes of nodes and client commands, and how a run's outcome maps to an exit code. */
 import { constants } from 'node:os';
 import type { ErrorCode } from '../base/errors.ts';
 

@@ -1,3 +1,4 @@
+/** Parses the `carillon` command line and runs the requested command. */
 import { Command } from 'commander';
 import { compileEarly } from '../base/process/system-v8.ts';
 import {

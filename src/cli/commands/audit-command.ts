@@ -85,7 +85,6 @@ async function follow(session: Session, query: Query, first: number): Promise<nu
   }
 }
 
-/** Fetches all entries after the given one, across pages. */
 async function entriesAfter(
   session: Pick<Session, 'ask'>,
   query: Query,

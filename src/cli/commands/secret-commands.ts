@@ -70,7 +70,6 @@ function withoutLineEnd(text: string): string {
   return /^[^\n]*\n$/.test(text) ? text.replace(/\r?\n$/, '') : text;
 }
 
-/** Prompts for a line without echoing it. */
 function readHidden(question: string): Promise<string> {
   process.stderr.write(question);
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });

@@ -1,3 +1,4 @@
+/** Converts the command and variables of a crontab entry to job fields. */
 import { findEmailAddresses } from '../../jobs/fields/notify.ts';
 import { VARIABLE_NAME } from '../../jobs/values/variables.ts';
 import type { Variable } from './crontab-lines.ts';
@@ -55,9 +56,7 @@ export function environmentOf(
   return { ...CRON_DEFAULTS, ...own, ...(home === undefined ? {} : { HOME: home }) };
 }
 
-/**
- * Finds `$USER` or `$LOGNAME`. They are empty if the job has no user, so `rm -r /srv/$LOGNAME` would delete too much.
- */
+/** Finds `$USER` or `$LOGNAME`. They are empty if the job has no user: `rm -r /srv/$LOGNAME` would delete too much. */
 export function userVariableIn(command: string): string | undefined {
   return /\$(?:(?:LOGNAME|USER)\b|\{(?:LOGNAME|USER)\})/.exec(command)?.[0];
 }

@@ -1,3 +1,4 @@
+/** Splits a crontab into entries and variables, and detects whether it has a user column. */
 import { isWellKnownUser } from '../../jobs/schedule/cron/crontab-mistakes.ts';
 import { WRAPPERS } from './job-names.ts';
 

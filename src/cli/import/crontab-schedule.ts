@@ -1,3 +1,4 @@
+/** Converts a crontab schedule to a Carillon schedule, with notes where the two differ. */
 export interface ReadSchedule {
   readonly schedule: string;
   readonly notes: readonly string[];

@@ -1,3 +1,4 @@
+/** Converts a crontab to jobs, one per entry, that behave as they did under cron. */
 import {
   commandFor,
   environmentOf,
@@ -116,7 +117,6 @@ function nonEmpty(fields: Readonly<Record<string, unknown>>): Readonly<Record<st
 
 const TITLE_CHARACTERS_MAX = 100;
 
-/** Returns the whole comment if it is short, otherwise its first line. */
 function titleOf(comment: string): string {
   const whole = comment.replaceAll('\n', ' ').trim();
   const title = whole.length <= TITLE_CHARACTERS_MAX ? whole : (comment.split('\n')[0] ?? '').trim();

@@ -1,3 +1,4 @@
+/** Converts the job list of Dkron, another scheduler, to Carillon jobs. */
 import { unknownFields, withFieldNames } from '../../api/jobs/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { EXECUTORS } from '../../jobs/executor-kinds/executor-kinds.ts';
@@ -180,7 +181,6 @@ interface ReportedTime {
   readonly nextMs: number;
 }
 
-/** Counts the reported next times that do not match their schedule in the zone. */
 function countMismatches(reported: readonly ReportedTime[], zone: string, zones: Zones): number {
   const table = zones.table(zone);
   if (table === undefined) return reported.length;

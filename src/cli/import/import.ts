@@ -17,7 +17,6 @@ export interface Note {
 export interface ImportedJob {
   readonly place: number | string;
   readonly document: JobFields;
-  /** The job's comment in the source. */
   readonly comment: string;
   /** Notes about this job. They are printed, and also written to its file as comments. */
   readonly notes: readonly string[];

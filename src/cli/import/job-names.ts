@@ -60,7 +60,6 @@ export function slug(text: string, charactersMax = NAME_CHARACTERS_MAX): string 
   return name;
 }
 
-/** Allocates unique names: `backup`, `backup-2`. */
 export class NameAllocator {
   readonly #taken: Set<string>;
 

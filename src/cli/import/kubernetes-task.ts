@@ -1,3 +1,4 @@
+/** Converts the pod of a Kubernetes CronJob to a task: the executor and options that say what a job runs. */
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { formatSize } from '../../jobs/values/size.ts';
 import { withoutEmpty } from './import.ts';

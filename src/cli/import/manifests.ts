@@ -14,7 +14,6 @@ export function readManifests(text: string, source: string): readonly Manifest[]
   if (/^\s*(?:- )?(?:[\w.-]+:\s+)?\{\{/m.test(text))
     throw new CodedError('invalid', `${source} is a Helm template: render it first with helm template`);
   const lineCounter = new LineCounter();
-  // Kubernetes supports `<<` merge keys.
   const documents = parseAllDocuments(text.replace(/\r\n?/g, '\n'), { lineCounter, merge: true, logLevel: 'error' });
   if ('empty' in documents) return [];
   return documents.flatMap((document): readonly Manifest[] => {

@@ -65,9 +65,7 @@ function lineOf(document: Fields): string {
   return JSON.stringify([document['schedule'], commandOf(document)]);
 }
 
-/**
- * Identifies a job by its user and the last line of its command. The import adds the earlier lines, which may change.
- */
+/** Identifies a job by its user and the last line of its command. Earlier lines are generated and may change. */
 function commandOf({ command, executor_config: config }: Fields): string {
   const { su = null } = (config ?? {}) as Fields;
   return JSON.stringify([su, String(command).trimEnd().split('\n').at(-1)]);

@@ -24,7 +24,6 @@ export interface Finding {
   readonly kind: FindingKind;
   readonly why: string;
   count: number;
-  /** The first `TIMES_MAX` times. */
   readonly timesMs: number[];
   /** The greatest delay, for late runs. */
   latestByMs: number;
@@ -172,9 +171,7 @@ function timeOf({ scheduledAtMs, createdMs }: Pick<RunRow, 'scheduledAtMs' | 'cr
 export interface Difference extends Pick<Finding, 'job' | 'kind' | 'why' | 'timesMs' | 'latestByMs'> {
   readonly before: number;
   readonly after: number;
-  /** `latestByMs` before the change. */
   readonly latestBeforeMs: number;
-  /** Whether the difference is negligible. */
   readonly isSame: boolean;
 }
 

@@ -203,9 +203,7 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     }
   }
 
-  /**
-   * Returns the time from which `@every` counts. If that is after the period starts, moves it back by whole intervals.
-   */
+  /** Returns the time from which `@every` counts. For a job created later, goes back by whole intervals. */
   #anchorOf(job: Job, putMs: number): number {
     const schedule = this.#schedules.of(job);
     const tooLateMs = putMs - this.#scenario.fromMs;

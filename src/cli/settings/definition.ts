@@ -1,3 +1,4 @@
+/** Types and helpers for defining a node setting: its help text, defaults and parser. */
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { readBoolean } from './parsers.ts';
 
@@ -38,12 +39,10 @@ export function forAllNodes(defaultValue: string): SettingDefinition['standards'
   return { dev: defaultValue, server: defaultValue, agent: defaultValue };
 }
 
-/** For `server` and `agent`, but not `dev`. */
 export function forClusterNodes(defaultValue: string): SettingDefinition['standards'] {
   return { server: defaultValue, agent: defaultValue };
 }
 
-/** For `dev` and `server`, but not `agent`. */
 export function forServers(defaultValue: string): SettingDefinition['standards'] {
   return { dev: defaultValue, server: defaultValue };
 }

@@ -22,13 +22,11 @@ export function readAddress(text: string): { readonly host: string; readonly por
   return host === undefined || port > 65_535 ? undefined : { host: host || '::', port };
 }
 
-/** Requires an explicit host and a nonzero port. */
 export function readReachableAddress(text: string): ReturnType<typeof readAddress> {
   const address = readAddress(text);
   return address?.port === 0 || text.trim().startsWith(':') ? undefined : address;
 }
 
-/** Tags are separated by newlines or commas. */
 export function readTags(text: string): Readonly<Record<string, string>> | undefined {
   const tags: [string, string][] = [];
   for (const part of text.split(/[\n,]/)) {
@@ -40,7 +38,6 @@ export function readTags(text: string): Readonly<Record<string, string>> | undef
   return Object.fromEntries(tags);
 }
 
-/** Parses an HTTP or HTTPS URL and drops trailing slashes. */
 export function readWebAddress(text: string): string | undefined {
   const address = text.trim().replace(/\/+$/, '');
   return address === '' || (/^https?:\/\//i.test(address) && URL.canParse(address)) ? address : undefined;
@@ -65,12 +62,9 @@ export function readNatsUrl(text: string): string | undefined {
   }
 }
 
-/**
- * The default port for `--join`. It is not 4222, because Debian's package starts its own `nats-server` on that port.
- */
+/** The default port for `--join`. It is not 4222, because Debian's package starts its own `nats-server` there. */
 export const JOIN_PORT = 4_280;
 
-/** Like `readPeers`, but defaults to `JOIN_PORT`. */
 export function readJoin(text: string): readonly string[] | undefined {
   const hosts = hostsIn(text).map((host) => (/^([^:]+|\[.*\])$/.test(host) ? `${host}:${JOIN_PORT}` : host));
   return readPeers(hosts.join());

@@ -31,9 +31,7 @@ export interface SettingSources {
   readonly flags: Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly file: unknown;
-  /** Defaults to the machine's host name. */
   readonly hostName?: string;
-  /** Defaults to whether this process runs as root. */
   readonly isRoot?: boolean;
 }
 
@@ -69,7 +67,6 @@ export function checkSettings(
   return { settings: { ...settings, natsPeers: joined.length > 0 ? joined : natsPeers }, faults };
 }
 
-/** Returns a setting's default, which can depend on other settings. */
 function effectiveDefault(
   node: NodeCommand,
   { instead = [], joined }: SettingRow,

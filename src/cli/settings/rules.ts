@@ -30,7 +30,6 @@ function checkOtherKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<Nod
   ];
 }
 
-/** The `server` and `version` tags are set by the node and cannot be overridden. */
 function checkReservedTags({ tags = {} }: Partial<NodeSettings>): ValidationError[] {
   const own = ['server', 'version'].filter((name) => Object.hasOwn(tags, name));
   return own.map((name) => ({
@@ -49,7 +48,6 @@ function checkHttpAuth({ http, apiTokenFile, insecureNoAuth, join = [] }: Partia
   return [{ field: 'http-addr', value: `${http.host}:${http.port}`, allowed: '127.0.0.1, ::1 or localhost', message }];
 }
 
-/** An agent can advertise an address only if it serves HTTP. */
 function checkAdvertiseAddress({ http, advertise }: Partial<NodeSettings>): ValidationError[] {
   if (http !== null || advertise === undefined || advertise === null) return [];
   const message = 'is required with advertise-addr';

@@ -28,14 +28,11 @@ export interface HttpAddress {
 /** Most jobs wait for I/O rather than for a CPU. */
 export const SLOTS_PER_CPU = 16;
 
-/**
- * Markers for defaults that are computed at start-up. The help shows their text, and compatibility tests compare it.
- */
+/** Markers for defaults computed at start-up. The help shows their text, and compatibility tests compare it. */
 export const PROCESSORS = `${SLOTS_PER_CPU} × processors`;
 export const HOST_NAME = 'the short host name';
 export const DATA_DIRECTORY = '/var/lib/carillon, or ~/.local/state/carillon for other users than root';
 
-/** In help order. */
 export const SETTINGS = {
   'node-name': {
     key: 'nodeName',

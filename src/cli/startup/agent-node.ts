@@ -31,7 +31,6 @@ export async function startAgentNode(
   const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('agent', loaded, version, load);
   const { apiToken, certificate } = renewal;
   const probing = { nodeName, apiToken, certificate, log, metrics };
-  // Load the HTTP server only if it is needed.
   const waiting =
     settings.http === null
       ? null
@@ -119,9 +118,7 @@ export async function startAgentNode(
   return { url, address, directory, nats: member.connection.server, ended: stop.asked.then(close) };
 }
 
-/**
- * The health check for leader contact: this node starts no jobs unless a leader has responded within the lease time.
- */
+/** The leader health check: this node starts no jobs unless a leader has responded within the lease time. */
 async function leaderCheck({ work }: RunningNode) {
   const outcome = await askPromise(work.executor, { type: 'inspect' }, INSPECT_MS);
   const state = outcome.type === 'answer' && outcome.answer.type === 'state' ? outcome.answer : undefined;

@@ -1,3 +1,4 @@
+/** The text that `server` and `agent` print at start-up: addresses, and the commands to run next. */
 import { isLoopbackHost } from '../../api/transports/http-guard.ts';
 import { redactUrl } from '../../client/client.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';

@@ -199,9 +199,7 @@ const SERVER_SEEN_MS = 3_500;
 /** Waiting servers announce themselves four times a second. */
 const WAITING_SEEN_MS = 3_000;
 
-/**
- * A health check that fails on conflicts an operator must resolve, such as a duplicate node name or a second cluster.
- */
+/** A health check that fails on conflicts that need an operator, such as a duplicate node name or second cluster. */
 export function presenceCheck({ presence }: Pick<Member, 'presence'>) {
   const conflicts = presence.conflicts();
   return { name: 'presence', isOk: conflicts.length === 0, detail: conflicts.join('; ') };
@@ -209,9 +207,7 @@ export function presenceCheck({ presence }: Pick<Member, 'presence'>) {
 
 const STOPPED = new CodedError('stopped', 'a signal came before the cluster was found');
 
-/**
- * How long a rejected message is reported. Nodes send every few seconds, so an ongoing problem recurs within this time.
- */
+/** How long a rejected message is reported. Nodes send every few seconds, so an ongoing problem stays visible. */
 const REFUSED_MS = 15_000;
 
 /** The NATS health check: reports failed connections and recently rejected messages from other nodes. */

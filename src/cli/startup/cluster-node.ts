@@ -1,3 +1,4 @@
+/** Process set-up shared by `server` and `agent`: logging, signals, configuration reload and metrics. */
 import { createPinoLog } from '../../base/log/pino-log.ts';
 import { createPromMetrics } from '../../base/metrics/prom-metrics.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
@@ -7,7 +8,6 @@ import { nodeConfig, stopProcessWith } from './node-parts.ts';
 import { StopSignals } from './stop-signals.ts';
 
 export interface ClusterNode {
-  /** Empty without HTTP. */
   readonly url: string;
   /** The advertised HTTP `host:port`; empty without HTTP. */
   readonly address: string;

@@ -45,7 +45,6 @@ export class ConfigReloader {
   #post: NotificationConfig;
   #renewPost: (post: NotificationConfig) => void = () => {};
 
-  /** Installs the SIGHUP handler. */
   constructor(load: () => Promise<LoadedConfig>, { settings, secrets, post }: LoadedConfig, log: Log) {
     this.#load = load;
     this.#log = log;

@@ -1,3 +1,4 @@
+/** The start-up banner of `carillon dev`, and the sample job that `--sample` creates. */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CodedError } from '../../base/errors.ts';

@@ -1,3 +1,4 @@
+/** Starts `carillon dev`: a single-node cluster for development, with NATS if it is available. */
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
@@ -52,7 +53,6 @@ export async function startDevNode(
   const temporary = settings.dataDir === '' ? temporaryDirectory('carillon-dev-') : null;
   const directory = temporary?.path ?? resolve(settings.dataDir);
   const disk = await openSystemDisk(directory);
-  // Starts concurrently with the node.
   const startingNats = settings.natsUrl === '' ? startDevNats(log) : Promise.resolve(null);
   // Awaited below; avoid an unhandled rejection until then.
   startingNats.catch(() => {});

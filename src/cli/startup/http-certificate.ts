@@ -37,7 +37,6 @@ export class HttpCertificate implements ServerCertificate {
     this.#listeners.push(use);
   }
 
-  /** Polls for as long as the node runs. */
   watch(metrics: Metrics): void {
     this.#reportExpiry(metrics);
     this.#clock.after(

@@ -42,7 +42,6 @@ export class MainMetrics {
     return targets.length === 0 ? async () => {} : pushMetrics({ targets, read, metrics: this.#metrics, log });
   }
 
-  /** Returns the Prometheus text format. */
   async text(): Promise<string> {
     this.#size.refresh();
     this.#node?.system.sample();

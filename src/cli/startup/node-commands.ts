@@ -1,3 +1,4 @@
+/** The commands that start a node: `carillon dev`, `server` and `agent`. */
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';

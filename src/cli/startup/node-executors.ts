@@ -1,3 +1,4 @@
+/** Creates a node's executors, which each run one kind of job (shell, HTTP, function, container and so on). */
 import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';

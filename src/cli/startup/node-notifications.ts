@@ -1,3 +1,4 @@
+/** Sets up a server's sending of job notifications (email, webhooks, NATS events) and its output processors. */
 import type { NatsConnection } from 'nats';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';

@@ -1,3 +1,4 @@
+/** Start-up helpers for all node commands: configuration, HTTP address, fatal errors and encryption keys. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';

@@ -31,7 +31,6 @@ export interface Secrets {
   readonly otherClusterKey?: Uint8Array;
   /** Has no servers if `dev` was started without a NATS URL. */
   readonly nats: NatsEndpoint;
-  /** Undefined without TLS. */
   readonly certificate?: CertificatePair;
   /** Warnings about world-readable files. */
   readonly warnings: readonly string[];
@@ -119,7 +118,6 @@ export class SecretFileReader {
   readonly faults: ValidationError[] = [];
   readonly warnings: string[] = [];
 
-  /** Returns undefined if no path is given or the file is invalid. */
   async read<Value>(
     name: SettingName,
     path: string | undefined,
@@ -138,7 +136,6 @@ export class SecretFileReader {
     return reading.value;
   }
 
-  /** Validates a PEM file and returns its path. */
   async checkPem(name: SettingName, path: string | undefined, kind: 'secret' | 'public'): Promise<string | undefined> {
     return (await this.read(name, path, readPem, kind)) === undefined ? undefined : path;
   }

@@ -1,3 +1,4 @@
+/** Starts and stops `carillon server`, a node that takes part in Raft consensus, serves clients and can run jobs. */
 import type { HealthView } from '../../api/backend/backend.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import { whyNoLeader } from '../../api/backend/state-checks.ts';
@@ -143,9 +144,7 @@ export async function startServerNode(
   return { url, address, directory, nats: member.connection.server, ended };
 }
 
-/**
- * Whether the cluster has ever had a job or is being restored. Undefined until its first log entry has been applied.
- */
+/** Whether the cluster has ever had a job or is being restored. Undefined until its first log entry is applied. */
 function hadJobs({ consensus }: RunningNode): boolean | undefined {
   if (consensus === null) return undefined;
   const { cluster, namesIndex, restoring } = readMeta(consensus.reader());

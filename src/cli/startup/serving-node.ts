@@ -51,7 +51,6 @@ export interface ServingOptions {
   readonly directory: string;
   /** Null for a single-node cluster. */
   readonly nats: NatsAccess | null;
-  /** Absent if the node has no key for secrets. */
   readonly secretKey?: SecretKey | undefined;
   /** Resolves to the NATS on which events are published, or null. */
   readonly findNats: () => Promise<NatsEndpoint | null>;

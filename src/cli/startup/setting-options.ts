@@ -1,3 +1,4 @@
+/** Turns node settings into command-line flags, and loads their values along with the files that they refer to. */
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { missingForS3 } from '../../backup/system-s3-store.ts';

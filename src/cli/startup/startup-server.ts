@@ -18,7 +18,6 @@ export interface StartupServer {
   readonly address: HttpAddress;
   /** Sets what the node is waiting for. NATS requests are answered only if no other server could (`isAlone`). */
   readonly setReason: (reason: string, isAlone?: boolean) => void;
-  /** Hands the address to the real server and returns its URL. */
   handOver(transport: HttpTransport): Promise<string>;
   close(): Promise<void>;
 }

@@ -87,7 +87,6 @@ async function remove({ ask }: Session, job: Document): Promise<CodedError | und
   try {
     await ask({ operation: 'delete', name: cellText(job['name']), ifMatch: `"${job['modified_index']}"` });
   } catch (error) {
-    // Already deleted.
     if (error instanceof CodedError && error.code === 'not-found') return undefined;
     if (error instanceof CodedError && isRequestError(error)) return error;
     throw error;

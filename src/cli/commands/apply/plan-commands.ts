@@ -168,7 +168,6 @@ function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan,
     );
 }
 
-/** Throws unless the user confirms. */
 async function confirmRemoval(count: number): Promise<void> {
   const jobs = count === 1 ? '1 job' : `${count} jobs`;
   if (!process.stdin.isTTY || !process.stderr.isTTY)

@@ -1,3 +1,4 @@
+/** Formats a plan (the jobs that `carillon apply` would add, change and remove) as text or JSON. */
 import type { PlannedJob } from '../../../api/job-schemas.ts';
 import { formatTime, oneLine } from '../common/output.ts';
 import { cellText, type Document } from '../common/session.ts';
@@ -23,7 +24,6 @@ export function planText(plan: JobPlan): string {
   return `${parts.join('\n')}\n${sums.join(', ')}\n`;
 }
 
-/** Unchanged jobs are counted but not listed. */
 export function planJson({ puts, removals, unchanged }: JobPlan): string {
   const jobs = puts.map(({ found: { file }, planned: { modified_index: _version, parents: _parents, ...job } }) => ({
     ...job,

@@ -73,7 +73,6 @@ async function finalState(session: Session, id: string): Promise<string> {
 }
 
 export const TIMES_MAX = 10_000;
-/** Page size for schedule previews. */
 const PREVIEW_MAX = 100;
 const TIMES_PAGE_MAX = 1_000;
 

@@ -141,7 +141,6 @@ function readTime(flag: string, text: string): (clock: WallClock) => number {
   );
 }
 
-/** Returns the missed times from the job's history, oldest first. */
 async function missingTimes(
   session: Session,
   name: string,

@@ -1,3 +1,4 @@
+/** The `carillon cluster`, `node` and `limit` command groups. */
 import type { Command } from 'commander';
 import { type Client, type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
 import { table } from '../common/output.ts';

@@ -1,3 +1,4 @@
+/** Formats tables, times, durations and job output for the terminal. */
 import { stripVTControlCharacters } from 'node:util';
 import type { FieldChange } from '../../../api/common-schemas.ts';
 import { shorten } from '../../../api/json.ts';
@@ -51,7 +52,6 @@ export function duration(ms: number): string {
     .join(' ');
 }
 
-/** Prefixes each line with its node name if there are several nodes. */
 export function outputText(parts: readonly { readonly node: string; readonly output: string }[]): string {
   if (parts.length === 1) return withNewline(parts[0]?.output ?? '');
   const width = Math.max(0, ...parts.map((part) => widthOf(part.node)));

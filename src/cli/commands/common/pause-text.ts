@@ -2,9 +2,7 @@ import { parentsIn } from '../../../jobs/dependencies.ts';
 import { formatTime, relativeTime } from './output.ts';
 import { cellText, type Document } from './session.ts';
 
-/**
- * Describes a job's own pause, or a shared pause (of all jobs or those with a label). `zone` is the job's time zone.
- */
+/** Describes a job's own pause, or a shared pause (of all jobs or those with a label), in the time zone `zone`. */
 export function pauseText(paused: unknown, zone?: unknown): string {
   const nowMs = Date.now();
   const { label, reason, until = null } = (paused ?? {}) as Document;

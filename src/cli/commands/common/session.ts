@@ -69,9 +69,7 @@ const NAMES: OptionNames = {
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
-/**
- * Servers omit fields with default values for clients without a user agent, which is what older CLI versions expect.
- */
+/** Servers omit fields with default values for clients without a user agent, as older CLI versions expect. */
 const USER_AGENT = 'carillon';
 
 /** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
@@ -184,7 +182,6 @@ export function noteMore({ isJson, note }: Session, text: string, limit: string 
   if (!isJson || limit === undefined) note(text);
 }
 
-/** Drops undefined values, to build a query from optional flags. */
 export function definedFields(fields: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(fields).filter((field): field is [string, string] => field[1] !== undefined),

@@ -1,3 +1,4 @@
+/** Adds "did you mean" and similar hints to errors about unknown names. */
 import { CodedError, noSuch } from '../../../base/errors.ts';
 import { nearestName } from '../../../base/text/nearest-name.ts';
 import type { Client } from '../../../client/client.ts';

@@ -1,3 +1,4 @@
+/** Runs `carillon import`: reads the source, converts and validates its jobs, and writes them out. */
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { readJobDocument } from '../../../api/jobs/job-document.ts';
@@ -42,7 +43,6 @@ interface KubernetesFlags extends SourceFlags {
 const SOURCES = { crontab: fromCrontab, dkron: fromDkron, kubernetes: fromKubernetes };
 export type Source = keyof typeof SOURCES;
 
-/** Returns the exit code. */
 export async function importFrom(source: Source, file: string, flags: SourceFlags): Promise<number> {
   const zones = createIntlZones();
   const { timezone } = flags;

@@ -1,3 +1,4 @@
+/** `carillon job executions` lists a job's attempts; `job fires` lists its scheduled times and their outcomes. */
 import { type Command, Option } from 'commander';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
@@ -8,9 +9,7 @@ import { formatOutput } from '../run/finished-run.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
-/**
- * How many runs to fetch in order to count the pending ones, which are listed first. This many fit in a NATS message.
- */
+/** How many runs to fetch to count the pending ones, which are listed first. This many fit in a NATS message. */
 const RUNS_MAX = 1_000;
 
 export function addHistoryCommands(job: Command): void {

@@ -1,3 +1,4 @@
+/** `carillon job list` and `carillon job get`. */
 import { type Command, Option } from 'commander';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';

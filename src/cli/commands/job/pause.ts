@@ -1,3 +1,4 @@
+/** `carillon job pause`, `resume`, `enable`, `disable`, `toggle` and `unquarantine`. */
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';

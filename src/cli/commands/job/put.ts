@@ -1,3 +1,4 @@
+/** Saves jobs in batches for `carillon job put` and `restore --jobs-only`, and reports each job's outcome. */
 import { unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../../api/json.ts';
 import { CodedError } from '../../../base/errors.ts';

@@ -1,3 +1,4 @@
+/** `carillon job run`: starts a manual run and, by default, waits for it and prints its output. */
 import { type Command, Option } from 'commander';
 import { RawJson, writeJson } from '../../../api/json.ts';
 import { CodedError } from '../../../base/errors.ts';

@@ -14,7 +14,6 @@ export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Documen
   }
 }
 
-/** Keyed by name. */
 export type StoredJobs = ReadonlyMap<unknown, Document>;
 
 /** Above this many jobs, listing all is cheaper than individual lookups. */

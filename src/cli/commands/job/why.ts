@@ -1,3 +1,4 @@
+/** `carillon job why`: explains what happened to a job at one of its scheduled times. */
 import type { Command } from 'commander';
 import type { Run } from '../../../api/runs/schemas.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
@@ -68,7 +69,6 @@ async function runAt(session: Session, name: string, time: string): Promise<Run 
   );
 }
 
-/** `aside` is inserted after the time. */
 function answerText(name: string, { time, zone = 'UTC', answer, steps, run }: Why, aside = ''): string {
   const about = time === null ? '' : formatTime(Date.parse(time), zone);
   const lines = steps.map(({ at, text }) => `  ${stepTime(Date.parse(at), zone, about)}  ${text}`);

@@ -1,3 +1,4 @@
+/** Fetches the jobs, nodes, limits and run durations that `carillon rehearse` needs to simulate the cluster. */
 import type { CalendarAnswer } from '../../../api/calendars/schemas.ts';
 import type { Limit, Member } from '../../../api/cluster/schemas.ts';
 import { readCheckedJob } from '../../../api/jobs/job-document.ts';
@@ -47,7 +48,6 @@ function readLimit({ name, units, rate: written = '' }: Limit): Cluster['limits'
   return { name, units, ...(rate === undefined ? {} : { rate }) };
 }
 
-/** Returns the cluster's jobs with the plan, if any, applied. */
 export function jobsOf({ jobs, zones, settings }: Cluster, nowMs: number, plan?: JobPlan): readonly ScenarioJob[] {
   const documents = new Map(jobs.map((job) => [job['name'], job]));
   for (const { name } of plan?.removals ?? []) documents.delete(name);
@@ -81,7 +81,6 @@ export const DEFAULT_DURATION_MS = 60_000;
 
 export interface History {
   readonly tookMs: Scenario['tookMs'];
-  /** Whether the history has a duration for the job. */
   knows(job: Job): boolean;
 }
 

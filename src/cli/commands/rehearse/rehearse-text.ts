@@ -1,3 +1,4 @@
+/** Formats the results of `carillon rehearse`, a simulation of the schedule, as text or JSON. */
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { compare, type Difference, FINDING_KINDS, type Finding } from '../../rehearse/findings.ts';
 import type { Rehearsed } from '../../rehearse/rehearsal.ts';

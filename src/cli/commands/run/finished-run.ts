@@ -1,3 +1,4 @@
+/** Prints the output, result and outcome of a finished run. */
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/output-text.ts';
 import { type EndedExecution, lastAttempts } from '../../exit-codes.ts';
@@ -5,7 +6,6 @@ import { outputText } from '../common/output.ts';
 import { cellText, type Session } from '../common/session.ts';
 
 export interface RunResponse extends RunEnd {
-  /** Set for delayed runs. */
   readonly begins_at?: string;
   readonly executions?: readonly RunExecution[];
 }

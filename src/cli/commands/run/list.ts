@@ -67,7 +67,6 @@ export function addRunList(run: Command): void {
   });
 }
 
-/** Returns '' if the node exists or the lookup fails. */
 async function unknownNodeText(ask: Session['ask'], node: string): Promise<string> {
   const reply = await ask({ operation: 'members' }).catch(() => undefined);
   if (reply === undefined) return '';

@@ -1,3 +1,4 @@
+/** `carillon run logs` and `job logs`: print or stream a run's output. */
 import type { Command } from 'commander';
 import type { LogEvent } from '../../../api/request.ts';
 import { gapText, OutputLines } from '../../../api/runs/output-text.ts';
@@ -88,7 +89,6 @@ export interface Printed {
 const NOTHING: Printed = { output: '', note: '' };
 
 class LogPrinter {
-  /** Whether any output or outcome has been printed. */
   hasPrinted = false;
   readonly #isFollowing: boolean;
   #lines = new OutputLines(false);

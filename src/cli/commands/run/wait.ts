@@ -1,3 +1,4 @@
+/** `carillon run wait`, and helpers with which other commands wait for a run or cancel it on Ctrl-C. */
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
@@ -69,7 +70,6 @@ export async function waitForRun(session: Session, id: string, timeout: string):
   return exitCodeOfRun(run.state, run.executions ?? []);
 }
 
-/** Throws if the run has not finished within the timeout. */
 export async function waitUntilFinished(
   session: Session,
   id: string,

@@ -1,3 +1,4 @@
+/** Notes on stderr that tell a waiting user why a run has not started or prints nothing. */
 import { parseItems, parseReply } from '../../../client/client.ts';
 import type { OutputHolder } from '../../../executors/executor.ts';
 import { type Blocker, describeOutputHolder } from '../../../jobs/runs/describe-outcome.ts';
@@ -33,7 +34,6 @@ const COMMANDS: Readonly<Partial<Record<Blocker, string>>> = {
 
 const UNKNOWN: WaitContext = { lack: undefined, tags: null, nodes: null };
 
-/** Returns undefined unless the run is waiting for a retry. */
 export function nextTryText({ next_try_at: next }: Document, nowMs: number): string | undefined {
   if (typeof next !== 'string') return undefined;
   const waitMs = Date.parse(next) - nowMs;

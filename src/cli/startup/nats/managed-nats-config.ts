@@ -21,7 +21,6 @@ export type PeerSettings = Pick<
   'natsPeers' | 'natsPublishers' | 'nodeName' | 'cluster' | 'natsTlsCa' | 'natsTlsCert' | 'natsTlsKey'
 >;
 
-/** Returns the addresses and credentials with which a node connects. */
 export function peerEndpoint(peers: readonly string[], clusterKey: Uint8Array): NatsEndpoint {
   return { servers: peers, ...account('node', clusterKey) };
 }
@@ -56,7 +55,6 @@ export function natsConfig(
     }),
   );
   const authorization = account('route', clusterKey);
-  // NATS accepts JSON as configuration.
   return JSON.stringify({
     // Keep the name unique: NATS servers with the same name do not connect, which would hide a duplicate node name.
     server_name: `${nodeName}.${instanceId}`,
@@ -81,7 +79,6 @@ const NODE_TOKENS: Readonly<Record<Channel | 'unheard', true>> = {
   ...{ leader: true, forward: true, report: true, unheard: true },
 };
 const NODE_SUBJECTS = Object.keys(NODE_TOKENS).flatMap((token) => [`carillon.*.${token}`, `carillon.*.${token}.>`]);
-/** Inboxes and NATS system subjects. */
 const NATS_SUBJECTS = ['_INBOX.>', '_R_.>', '$SYS.>', '$JS.>'];
 
 /**

@@ -56,9 +56,7 @@ export function openPeers({ dataDir, natsPeers }: Pick<NodeSettings, 'dataDir' |
   return natsPeers.length === 0 ? null : new NatsPeers(dataDir, natsPeers);
 }
 
-/**
- * Adds the peers' addresses. A server's own `nats-server` is first, so a remote failure cannot cost it the leadership.
- */
+/** A server lists its own `nats-server` first, so that a broken remote link cannot cost it the leadership. */
 export function withPeerAddresses(endpoint: NatsEndpoint, peers: NatsPeers | null, ownPort?: number): NatsEndpoint {
   if (peers === null) return endpoint;
   const own = ownPort === undefined ? [] : [`127.0.0.1:${ownPort}`];
