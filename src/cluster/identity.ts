@@ -7,14 +7,14 @@ export interface Identity {
   readonly nodeId: string;
   /** Null until the node belongs to a cluster. */
   readonly clusterUuid: string | null;
-  /** Agents only: the clusters that this one was recovered from, newest first, at most `FORMER_MAX`. */
+  /** Agents only: the earlier uuids of a cluster that went through disaster recovery, newest first. */
   readonly formerUuids?: readonly string[];
   /**
    * The voters' node IDs, or null if unknown. A server keeps the list from when it joined, which includes the server
    * itself only if it is a founder.
    */
   readonly voters: readonly string[] | null;
-  /** The bootstrap promise of a server without a cluster; null once it has joined one. */
+  /** The cluster that this server has committed to founding. Null if there is none, or once it has joined one. */
   readonly promise: GenesisPromise | null;
   /** True once this server has a Raft log. From then on, a missing log means that votes and entries were lost. */
   readonly hasLog: boolean;
@@ -22,7 +22,7 @@ export interface Identity {
   readonly hadJobs?: boolean;
   readonly clusterName: string;
   readonly nodeName: string;
-  /** Counts starts, from 1. Persisted before it is announced, so no two incarnations of a node share a value. */
+  /** The boot number: counts this node's process starts, from 1. Persisted before use, so it is never reused. */
   readonly boot: number;
 }
 
@@ -31,7 +31,7 @@ export interface GenesisPromise {
   readonly clusterUuid: string;
   /** Node IDs, ascending. */
   readonly voters: readonly string[];
-  /** The first of the voters. */
+  /** The server that proposed the cluster, which is the first of the voters. */
   readonly proposer: string;
 }
 
@@ -100,7 +100,8 @@ export function savePromise(files: IdentityFiles, identity: Identity, promise: G
   assert(isPromise(promise), `not a promise: ${JSON.stringify(promise)}`);
   assert(identity.clusterUuid === null, `node ${identity.nodeId} already belongs to cluster ${identity.clusterUuid}`);
   const { promise: current } = identity;
-  // Promises only move to lower proposers, which is why stale announcements are safe (`formation-rules.ts`).
+  // A promise may only change to a proposer with a lower ID, which makes stale announcements safe
+  // (`formation-rules.ts`).
   assert(current === null || promise.proposer <= current.proposer, `node ${identity.nodeId} promised to a lower one`);
   return saveIdentity(files, { ...identity, promise });
 }

@@ -1,6 +1,6 @@
 /**
- * Who sent a request, as far as the transport can tell. The caller is logged with the command, stored with the rows
- * that the request changed, and shown to users as `by`.
+ * Who sent a request, as far as the transport (`door`) can tell. The caller is written to the Raft log with the
+ * command, stored with the rows that the request changed, and shown to users as `by`.
  */
 export interface Caller {
   readonly door: 'http' | 'nats';
@@ -17,7 +17,7 @@ export interface Caller {
   readonly behind?: string;
 }
 
-/** A row that records who changed it. `by` is absent for changes by the cluster itself, and below feature level 7. */
+/** A row that records who changed it. `by` is absent if the cluster itself did, or an old version wrote the row. */
 export interface Attributed {
   readonly by?: Caller;
 }

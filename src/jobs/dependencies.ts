@@ -1,4 +1,4 @@
-/** Reads, describes and sorts by the dependencies in job documents, which need not have been validated yet. */
+/** Reads, describes and sorts by job dependencies. It works on job documents: JSON that may not be validated yet. */
 import { after } from './fields/after.ts';
 import { type JobTriggers, triggersOf } from './triggers.ts';
 import type { Json } from './values/field-types.ts';

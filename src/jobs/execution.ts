@@ -19,14 +19,12 @@ export const BLACKOUT = 'blackout';
 /** Limit for a failure reason supplied by user code. */
 export const REASON_CHARACTERS_MAX = 200;
 
-/** Whether the attempt may have had side effects. A refused attempt never started, so it is safe to place again. */
+/** Whether the attempt may have had side effects. A refused attempt never started, so it can safely be reassigned. */
 export function mayHaveStarted(outcome: ExecutionOutcome): boolean {
   return outcome !== 'refused';
 }
 
-/**
- * The minimum retry delay in ms that user code asked for; null means do not retry. If absent, the job's policy applies.
- */
+/** The minimum retry delay in ms that user code asked for, or null for no retry. Absent: the job's policy applies. */
 export type RetryHint = number | null;
 
 /** The result of an execution, as written to the Raft log. */
@@ -40,12 +38,12 @@ export interface Finish {
   readonly exitCode: number | null;
   readonly signal: string | null;
   readonly result: string | null;
-  /** Since feature level 9. */
+  /** What the job's code asked for about a retry. Older servers (below feature level 9) do not know this field. */
   readonly retryInMs?: RetryHint;
   /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
   readonly outputTail: string;
   readonly outputBytes: number;
-  /** The number of trailing bytes sent to the output store; 0 if `outputTail` is the whole output. */
+  /** How many bytes from the end of the output were stored separately; 0 if `outputTail` is the whole output. */
   readonly storedBytes: number;
 }
 
@@ -62,7 +60,7 @@ export const UNKNOWN_FINISH = {
 
 /**
  * Why an attempt never started (cancellation is a separate outcome). `node-gone` means that the node had left, or that
- * the order had no subscriber.
+ * no NATS subscriber received the message that dispatched the attempt.
  */
 export type RefusalReason =
   | 'session'

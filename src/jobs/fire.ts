@@ -1,4 +1,4 @@
-/** The recorded outcome of a scheduled time (a fire). It is `open` until its run is known to have started. */
+/** A fire is the record of what became of one scheduled time. It is `open` until its run is known to have started. */
 export type FireOutcome = 'open' | 'ran' | 'skipped' | 'missed';
 
 export const SKIP_REASONS = ['overlap', 'stopped', 'paused', 'disabled', 'not-yet', 'calendar', 'expired'] as const;
@@ -18,8 +18,8 @@ export type MissReason = (typeof MISS_REASONS)[number];
 export type FireReason = '' | SkipReason | MissReason;
 
 /**
- * Scheduled times without a run that count as missed only on request: those skipped by a pause, those skipped for
- * another reason, and those between a backup and its restore, which may have run.
+ * Scheduled times that have no run, but are treated as missed only if the caller asks for it: those skipped by a pause,
+ * those skipped for another reason, and those between a backup and its restore, which may in fact have run.
  */
 export const MISSED_KINDS = ['paused', 'skipped', 'restored'] as const;
 export type MissedKind = (typeof MISSED_KINDS)[number];

@@ -1,3 +1,5 @@
+/** The event types ("happenings") that a notification can report, each with its description for the manual. */
+
 export const HAPPENINGS = {
   started: 'a run started',
   succeeded: 'a run succeeded',

@@ -1,5 +1,5 @@
 /**
- * Formats and parses ids. Parsing is strict: only the canonical form is accepted.
+ * Formats and parses the ids of jobs (uids), runs and executions. Parsing accepts only the canonical form.
  *
  *   uid         <position>-<index>           the job's position in the log entry that created it, and the entry's
  *                                            index; both in lower-case base 36
@@ -71,9 +71,7 @@ export function uidFromKey(key: string): string | undefined {
   return place <= POSITION_MAX && index <= INDEX_MAX ? uidOf(place, index) : undefined;
 }
 
-/**
- * For a scheduled run (`s`) the key is the scheduled time in ms. For other runs it is a text of any length, which is hashed.
- */
+/** The key of a scheduled run is its scheduled time in ms. The key of any other run is a text, which is hashed. */
 export function runIdOf(uid: string, cause: typeof CAUSE.schedule, nominalMs: number): string;
 export function runIdOf(uid: string, cause: Exclude<Cause, typeof CAUSE.schedule>, key: string): string;
 export function runIdOf(uid: string, cause: Cause, key: number | string): string {

@@ -45,7 +45,7 @@ export interface LiveNode extends HasExecutors {
 
 export interface JobCheck {
   readonly faults: readonly ValidationError[];
-  /** Sent in `Carillon-Warning`. Empty if there are errors. */
+  /** Sent to the client in the `Carillon-Warning` header. Empty if there are validation errors (`faults`). */
   readonly warnings: readonly string[];
   /** Null if the schedule is invalid, or if the job is triggered only by its parents. */
   readonly schedule: Schedule | null;
@@ -149,7 +149,7 @@ function checkPolicies(job: Job): ValidationError[] {
       ),
     );
   }
-  // A policy with the default outcomes is assumed not to have set `retry.on`.
+  // Defaults are already filled in, so assume that the user set `retry.on` only if it differs from the default.
   const setsOutcomes = retry !== null && retry.on.join() !== DEFAULT_RETRY.on.join();
   if (onLost === 'retry' && setsOutcomes && !retry.on.includes('lost')) {
     faults.push(
@@ -199,9 +199,7 @@ function placementWarnings(
   return [`no tags: runs on all ${nodes.length} nodes${known}; set targets to 1 for one of them`];
 }
 
-/**
- * Describes what the scheduler does without a node: it rejects manual runs, and other runs wait until their deadline.
- */
+/** Describes what happens while no node can run the job: manual runs are rejected, and other runs wait. */
 function describeWithoutNode(job: Job, schedule: Schedule | null): string {
   const hasNextTime = schedule?.type === 'cron' || schedule?.type === 'every';
   const wait = `wait until one comes${hasNextTime ? ', but a scheduled run is missed at the next scheduled time' : ''}`;

@@ -30,14 +30,14 @@ export function forbidsOverlap(job: ConcurrencyFields): boolean {
 }
 
 /**
- * Whether all of the job's runs are queued and run serially (`serial-queues.ts`). Events are not resent, so none may be
- * skipped.
+ * Whether all of the job's runs are queued and run one at a time (`serial-queues.ts`). This includes `queue` on a job
+ * that events trigger: events are not resent, so none of them may be skipped.
  */
 export function queuesAllRuns(job: ConcurrencyFields): boolean {
   return job.concurrency === 'queue-all' || (job.concurrency === 'queue' && hasEventTriggers(job));
 }
 
-/** A job as sent and stored, with default values omitted. A full `Job` is also valid here. */
+/** The compact form in which a job is sent and stored: fields with default values may be omitted. */
 export type ShortJob = Partial<Job> & Pick<Job, 'name'>;
 
 export function shortJob(job: Job): ShortJob {
@@ -49,15 +49,13 @@ export function fullJob(job: ShortJob): Job {
   return withDefaults(job, JOB_DEFAULTS);
 }
 
-/** Drops the fields and values that servers at this feature level do not know. */
+/** Drops the fields and values that servers at this feature level (the cluster's format version) do not know. */
 export function jobAtLevel(job: ShortJob, featureLevel: number): ShortJob {
   const isKnown = ([key, value]: [string, unknown]) => levelOf(key, value) <= featureLevel;
   return Object.fromEntries(Object.entries(job).filter(isKnown)) as ShortJob;
 }
 
-/**
- * Omits fields added after feature level 1 if they have their default, so that servers of all levels write the same.
- */
+/** Omits newer fields that have their default value, so that old and new servers store identical bytes. */
 export function jobOfAllLevels(job: Job): Job {
   const isWritten = ([key, value]: [string, unknown]) => levelOf(key) === 1 || value !== JOB_DEFAULTS[key as keyof Job];
   return Object.fromEntries(Object.entries(job).filter(isWritten)) as unknown as Job;
@@ -65,7 +63,7 @@ export function jobOfAllLevels(job: Job): Job {
 
 function levelOf(key: string, value?: unknown): number {
   const { level = 1, valueLevels = {} } = (JOB_FIELDS as Readonly<Record<string, Levels>>)[key] ?? {};
-  // The value is user input and could be `constructor`.
+  // Use `hasOwn`, because the value is user input and could be an inherited name such as `constructor`.
   const ofValue = typeof value === 'string' && Object.hasOwn(valueLevels, value) ? valueLevels[value] : undefined;
   return Math.max(level, ofValue ?? 1);
 }

@@ -6,9 +6,7 @@ export interface MachineStart {
   readonly isNew: boolean;
 }
 
-/**
- * Whether `@reboot` jobs should run now. `known` is the cluster's last record, which is dropped for long-gone nodes.
- */
+/** Whether `@reboot` jobs should run. `known` is the last boot that the cluster recorded, if it still has one. */
 export function hasMachineStarted(now: MachineStart | undefined, known: MachineStart | undefined): boolean {
   if (now === undefined) return false;
   return known === undefined ? now.isNew : known.boot !== now.boot;

@@ -1,7 +1,7 @@
 /**
  * The characters allowed in names. Job names may use lower-case letters and scripts without case, as of Unicode 17. The
- * list is embedded because `\p{…}` depends on the Node version, and servers must agree on whether a logged name is
- * valid.
+ * list is embedded because `\p{…}` depends on the Node version, and all servers must agree on whether a name in the
+ * Raft log is valid.
  */
 
 /** Whether the text consists only of those letters, ASCII digits, `_` and `-`. */

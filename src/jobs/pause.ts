@@ -37,8 +37,8 @@ export function hasPauseEnded({ untilMs }: Pause, nowMs: number): boolean {
 }
 
 /**
- * Returns the last paused millisecond, or -Infinity without a pause. A pause that has ended still counts, so that its
- * undecided scheduled times are skipped.
+ * Returns the last paused millisecond, or -Infinity without a pause. A pause that has ended still counts, because the
+ * scheduled times within it that have no outcome yet must still be skipped.
  */
 export function pausedThroughMs(pauses: readonly Pause[]): number {
   return Math.max(
@@ -55,9 +55,7 @@ export function readUntil(text: string, nowMs: number, zone: ZoneTable): number 
   return untilMs !== undefined && untilMs > nowMs ? untilMs : undefined;
 }
 
-/**
- * Parses a time, which may be past, or returns undefined. A time of day means its next occurrence in the clock's zone.
- */
+/** Parses a time, which may be past, or returns undefined. A time of day means its next occurrence. */
 export function readEndTime(text: string, clock: WallClock): number | undefined {
   const { nowMs, zone } = clock;
   return (

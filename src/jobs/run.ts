@@ -1,3 +1,4 @@
+/** A run is one invocation of a job. This file defines its causes, its states and what a caller can override. */
 import type { Job } from './job-fields.ts';
 import type { InputValues } from './values/inputs.ts';
 import { joinVariables, writeVariables } from './values/variables.ts';
@@ -8,19 +9,19 @@ export interface RunOverrides extends Partial<Pick<Job, 'executor' | 'executorCo
   readonly node?: string;
 }
 
-/** The overrides as the API creates them and the state machine stores them. */
+/** The overrides together with a note of what the caller supplied. This is the form that is stored with a run. */
 export interface SuppliedOverrides extends RunOverrides {
-  /** Since feature level 10. */
+  /** Older servers (below feature level 10) do not know this field. */
   readonly supplied?: Supplied;
 }
 
-/** Where a run's options came from. Needed for permission checks and for updates by deduplication key. */
+/** What the caller supplied. Needed to check permissions, and to merge a later request into a waiting run. */
 export interface Supplied {
   /** The input values given for a function. They are also merged into `input`. */
   readonly inputs?: InputValues;
-  /** No payload was given: the other fields of `input` are a copy of the job's. */
+  /** The caller gave no payload, so apart from `inputs`, the option `input` is a copy of the job's. */
   readonly isJobInput?: true;
-  /** Identifies the limits of the token that gave the command or variables. Absent: the caller had no limits. */
+  /** Identifies the restrictions of the token that gave the command or variables. Absent if it was unrestricted. */
   readonly scope?: string;
 }
 
@@ -51,9 +52,7 @@ export function withRunOverrides(job: Job, change: RunOverrides | undefined): Jo
   return { ...job, ...change, env: null, executorConfig: { ...own, ...given, env } };
 }
 
-/**
- * What triggered a run: the schedule, a request, a parent, a backfill or an event. The letter is part of the run id.
- */
+/** What triggered a run; `hand` is a manual or enqueued run. The letter is part of the run id. */
 export const CAUSE = { schedule: 's', hand: 'h', parent: 'p', backfill: 'b', event: 'e' } as const;
 export type Cause = (typeof CAUSE)[CauseName];
 export type CauseName = keyof typeof CAUSE;
@@ -69,6 +68,8 @@ export function nameOfCause(cause: Cause): CauseName {
 }
 
 /**
+ * The states of a run:
+ *
  *   delayed ──► pending ──► running ──► succeeded · partially-failed · failed · cancelled
  *      └───────────┴──────► cancelled · missed
  */
@@ -107,7 +108,7 @@ export interface SkippedNodes {
   readonly count: number;
 }
 
-/** Why a run could not be placed: counts of the live nodes that matched the job's tags. */
+/** Why no node could take a run: how many live nodes matched the job's tags, and why they were unavailable. */
 export interface NodeShortage {
   readonly matching: number;
   /** Nodes without a free slot, or low on disk space. */

@@ -21,7 +21,7 @@ export function stalenessWarning(staleness: Staleness): string {
   return stalenessText(staleness, writeAsOf);
 }
 
-/** Whole seconds: it is a lower bound, and people read it. */
+/** Rounds down to whole seconds, which is easier to read and keeps the time a valid lower bound. */
 function writeAsOf(asOfMs: number): string {
   return writeInstant(Math.floor(asOfMs / 1_000) * 1_000);
 }
@@ -34,7 +34,7 @@ export function readStaleness(header: (name: string) => string | null | undefine
   return { reason: reason === 'no-leader' ? reason : 'lagging', asOfMs };
 }
 
-/** A warning for people, who see times as `formatTime` writes them. */
+/** Returns a human-readable warning that the data may be stale. `formatTime` formats the time in it. */
 export function stalenessText({ reason, asOfMs }: Staleness, formatTime: (atMs: number) => string): string {
   const cause = reason === 'no-leader' ? 'this server has no leader' : 'this server lags behind the leader';
   if (asOfMs === null) return `${cause}: its data may be out of date`;

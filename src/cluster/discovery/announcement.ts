@@ -1,3 +1,4 @@
+/** Announcements are the messages in which nodes describe themselves, to find each other and detect conflicts. */
 import { sha256Hex } from '../../base/hash.ts';
 import { areVoters, type GenesisPromise, type Identity, isPromise } from '../identity.ts';
 import { isId } from '../transport/envelope.ts';
@@ -9,9 +10,9 @@ import { decodeFrame, encodeFrame } from '../transport/json-frame.ts';
  */
 export type Stage = 'starting' | 'forming' | 'running';
 
-/** The body of every discovery message: a node's description of itself. Its ID and boot are in the envelope. */
+/** A node's description of itself. Its ID and boot number (its count of process starts) are in the envelope. */
 export interface Announcement {
-  /** Random ID of this incarnation. It distinguishes a node from a copy of its directory with the same boot. */
+  /** A random ID of this process. It tells apart two nodes that were started from copies of one data directory. */
   readonly life: string;
   readonly name: string;
   readonly isServer: boolean;
@@ -46,11 +47,11 @@ export interface Answer {
   readonly nodeId: string;
   /** The incarnation that asked. An answer proves to it that the sender was alive after it started. */
   readonly life: string;
-  /** The highest boot of the asking node that the sender has seen past the starting stage; 0 if none. */
+  /** The highest boot number of the asking node that the sender has seen past the starting stage; 0 if none. */
   readonly known: number;
 }
 
-/** Further nodes ask again and are answered in a later announcement. */
+/** The most answers in one announcement. Nodes that get none ask again. */
 export const ANSWERS_MAX = 64;
 
 export function encodeAnnouncement(announcement: Announcement): Uint8Array {

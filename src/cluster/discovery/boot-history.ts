@@ -1,6 +1,7 @@
 /**
- * Persists the highest boot seen of each other server in the cluster. Even after a restart, this server can then detect
- * a peer whose directory was restored from an old copy and lacks entries that it has acknowledged.
+ * Persists the highest boot number (count of process starts) seen from each other server. Even after a restart, this
+ * server can then detect a peer whose directory was restored from an old copy and lacks entries that it has
+ * acknowledged.
  */
 
 import type { IdentityFiles } from '../identity.ts';
@@ -23,7 +24,6 @@ export class BootHistory {
     this.#onFailed = onFailed;
   }
 
-  /** Returns 0 for an unknown node. */
   of(nodeId: string): number {
     return this.#boots.get(nodeId) ?? 0;
   }

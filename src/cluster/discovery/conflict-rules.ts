@@ -1,6 +1,7 @@
 /**
- * Pure rules that resolve conflicts between nodes: duplicate IDs, duplicate names, and two clusters with one name. A
- * starting incarnation yields to an established one. A running incarnation yields only to a newer running one.
+ * Pure rules that resolve conflicts between nodes: duplicate IDs, duplicate names, and two clusters with one name. An
+ * incarnation is one process of a node; it has a random ID (`life`) and a boot number, which counts the node's starts.
+ * A starting incarnation yields (exits) to an established one. A running one yields only to a newer running one.
  */
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Identity } from '../identity.ts';
@@ -98,7 +99,7 @@ function describeSelf({ nodeName, nodeId }: Identity): string {
   return `node ${describeNode(nodeName, nodeId)}`;
 }
 
-/** The same boot number always means a copied directory, even if the peer is unproven: each boot is used once. */
+/** A peer with the same boot number must be a copy, even if it is not proven to be alive: no number is reused. */
 function isDuplicate({ identity, life }: LocalIncarnation, peer: Peer): boolean {
   if (peer.nodeId !== identity.nodeId || peer.here.life === life) return false;
   return peer.isProven || peer.boot === identity.boot;
@@ -135,7 +136,7 @@ function yieldsTo(self: LocalIncarnation, { nodeId, boot, here }: Peer): boolean
   return boot === identity.boot ? self.life > here.life : identity.boot < boot;
 }
 
-/** Frames from an old boot are rejected, so this node and that server cannot communicate. */
+/** Describes a server that runs with an outdated boot number. This node rejects its frames for that reason. */
 function wasRestored({ isServer }: LocalIncarnation, { nodeId, boot, here }: Peer, laterBoot: number): string {
   const remedy = isServer
     ? 'it must not vote: stop it, and start it with its newest directory or with an empty one'

@@ -43,7 +43,7 @@ export interface LocalParticipant extends Participant {
   readonly boot: number;
   /** The cluster key. If empty, only unsigned messages are accepted. */
   readonly key: Uint8Array;
-  /** See `Addressee`. */
+  /** A second key that is accepted during key rotation. */
   readonly otherKey?: Uint8Array;
 }
 
@@ -68,9 +68,9 @@ export function encodeDiscoveryMessage(
 }
 
 /**
- * Accepts messages from earlier boots and does not check for replays. A cloned or rolled-back directory reuses boot and
- * sequence numbers, and must be heard to be detected. Listeners allow for stale messages (`conflict-rules.ts`,
- * `formation-rules.ts`).
+ * Accepts messages from a node's earlier processes, and does not check for replays: a cloned or rolled-back directory
+ * reuses boot and sequence numbers, and must be heard to be detected. Listeners must allow for stale messages
+ * (`conflict-rules.ts`, `formation-rules.ts`).
  */
 export function decodeDiscoveryMessage(speaker: LocalParticipant, frame: Uint8Array): DecodedDiscoveryMessage {
   const decoded = decodeEnvelope(frame, 'alive', { ...speaker, cluster: NULL_ID });

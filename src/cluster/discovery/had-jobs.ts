@@ -1,6 +1,6 @@
 /**
- * Tracks whether a server's cluster has ever had jobs. The state knows, but it opens only after discovery has decided
- * which nodes may run. So `node.json` caches the last answer, and the next boot announces it from the start.
+ * Tracks whether a server's cluster has ever had jobs. The replicated state has the answer, but is opened only after
+ * discovery has decided which nodes may run. So `node.json` caches the answer for the next start.
  *
  * The cached value may wrongly be false: after a crash just after the first job, after a recovery, or if `carillon dev`
  * used the directory. Another cluster with the same name can then start before the state is open. Both keep running and
@@ -27,13 +27,13 @@ export function watchJobs({ presence, files, log, look }: JobsWatch): () => Prom
   let known = presence.identity.hadJobs;
   let saved = Promise.resolve();
   const currentValue = (): boolean | undefined => {
-    // True is permanent, because after a crash the state may be back before the first job.
+    // Never go back to false: after a crash, the state may briefly be at a point before the first job.
     const found = known === true ? known : look();
     if (found === undefined || found === known) return known;
     known = found;
     saved = saved
       .then(() => saveHadJobs(files, found))
-      // The next boot tries again.
+      // The next start tries again.
       .catch((error: unknown) => log.warn(`cannot note whether the cluster has had jobs: ${messageOf(error)}`));
     return known;
   };

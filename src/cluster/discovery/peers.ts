@@ -1,12 +1,13 @@
+/** Tracks the other nodes. An incarnation is one process of a node; its boot number counts the node's starts. */
 import { lruSet } from '../../base/lru-map.ts';
 import type { Announcement } from './announcement.ts';
 
-/** The latest announcement from another incarnation. */
+/** Another incarnation and its latest announcement (`here`). */
 export interface Peer {
   readonly nodeId: string;
   readonly boot: number;
   readonly here: Announcement;
-  /** Monotonic. */
+  /** When the announcement arrived, by the monotonic clock. */
   readonly heardMs: number;
   /** The peer has answered this incarnation, which proves that it was alive after this process started. */
   readonly isProven: boolean;
@@ -26,9 +27,7 @@ const GONE_MS = 16_000;
  * separately, because they may be rejected and must not hide the running one.
  */
 export class Peers {
-  /** By node ID. Both maps are ordered least recently heard first. */
   readonly #established = new Map<string, Peer>();
-  /** By incarnation. */
   readonly #starting = new Map<string, Peer>();
 
   /** Records an announcement and returns the updated peer. */

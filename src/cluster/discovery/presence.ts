@@ -32,15 +32,15 @@ export interface PresenceOptions {
   readonly isServer: boolean;
   readonly knownLevel: number;
   readonly expect: number | null;
-  /** See `Announcement`. */
+  /** `host:port` of this node's embedded `nats-server`. */
   readonly natsPeer?: string;
   readonly clock: Clock;
   readonly log: Log;
-  /** The unique ID of this incarnation: 32 random hex characters. */
+  /** A random ID of this incarnation (this process of the node): 32 hex characters. */
   readonly life: string;
   /** Called once if this incarnation has been replaced and must stop. */
   readonly onMustStop: (error: CodedError) => void;
-  /** Servers only. Without it, peers' boots are forgotten at a restart. */
+  /** Servers only. Persists the peers' boot numbers (their counts of process starts) across restarts. */
   readonly bootHistory?: BootHistory;
   /**
    * Called when a peer is heard past the starting stage, so that frames can be addressed to that boot. A starting peer
@@ -60,11 +60,11 @@ export interface ServerList {
 const ASK_MS = 250;
 const SERVER_HEARTBEAT_MS = 2_000;
 const AGENT_HEARTBEAT_MS = 5_000;
-/** Lets the heartbeat share a wake-up with the leader's beacon. */
+/** How early or late a heartbeat may be, so that it can share a wake-up with the leader's periodic broadcast. */
 const HEARTBEAT_LOOSE_MS = 200;
 /** Answers are batched for this long, so that a burst of starting nodes needs few announcements. */
 const ANSWER_PAUSE_MS = 50;
-/** Covers two server heartbeats. */
+/** A server counts as recently heard for this long, which covers two of its heartbeats. */
 const PEER_SERVER_MS = 5_000;
 /** A peer that has been silent this long no longer counts as a conflict. */
 const SERVER_SILENT_MS = 3_500;
@@ -174,8 +174,8 @@ export class Presence {
   }
 
   /**
-   * A forming agent asks only while a running server is still unproven. Every agent receives every answer, so a
-   * thousand agents that asked constantly would flood the network.
+   * An agent that waits for its cluster asks only while some running server has not answered it yet. Every agent
+   * receives every answer, so a thousand agents that asked constantly would flood the network.
    */
   #mustAsk(): boolean {
     const { isServer, clock } = this.#options;
@@ -256,7 +256,7 @@ export class Presence {
   }
 
   #answerSoon({ nodeId, here }: Peer, nowMs: number): void {
-    // A node that does not fit will ask again.
+    // If the announcement has no space for this answer, the node will ask again.
     if (this.#askers.size >= ANSWERS_MAX && !this.#askers.has(here.life)) return;
     this.#askers.set(here.life, { nodeId, life: here.life, known: this.#bootOf(nodeId) });
     if (this.#answerTimer !== undefined) return;

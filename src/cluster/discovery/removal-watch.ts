@@ -7,6 +7,7 @@ export interface RemovalWatchOptions {
   readonly clock: Clock;
   /** Returns the index of the newest configuration in this server's log. */
   readonly ownIndex: () => number;
+  /** Returns whether that configuration includes this server. */
   readonly isNamed: () => boolean;
   /** Called once. */
   readonly onRemoved: (error: CodedError) => void;

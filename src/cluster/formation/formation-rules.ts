@@ -1,7 +1,7 @@
 /**
- * Cluster bootstrap (genesis) as pure rules: they decide the next step of a server without a cluster from the
+ * The pure rules for bootstrapping a cluster: they decide the next step of a server without a cluster from the
  * announcements it has received. Announcements are repeated and carry the sender's whole state, so loss, delay and
- * duplication are harmless.
+ * duplication are harmless. A promise is a server's durable commitment to found one particular cluster.
  *
  *     lowest ID of exactly `expect` servers   persists its own promise, which proposes {uuid, voters}
  *     the other voters                        persist the same promise and announce it
@@ -9,10 +9,10 @@
  *     the other voters                        learn that it exists, and join
  *
  * No two clusters can share a server. A cluster exists only if all its voters have promised, and only its proposer can
- * found it. A voter switches only to a lower proposer, and only after its current proposer has itself promised to a
- * lower one. A server that has abandoned its proposal never proposes again, so that evidence stays valid however late
- * it arrives. A proposer may propose again under a new uuid (if a voter lost its disk); promises for the old uuid do
- * not count.
+ * found it. A voter switches only to a proposer with a lower ID, and only after its current proposer has itself
+ * promised to a lower one. A server that has abandoned its proposal never proposes again, so that evidence stays valid
+ * however late it arrives. A proposer may propose again under a new uuid (if a voter lost its disk); promises for the
+ * old uuid do not count.
  */
 
 import { describeNode, type StartRejection } from '../discovery/conflict-rules.ts';
@@ -58,7 +58,7 @@ export type Decision =
   | { readonly type: 'refuse'; readonly refusal: StartRejection }
   | { readonly type: 'wait'; readonly message: string; readonly needsHelp: boolean };
 
-/** Four announcement intervals during bootstrap. */
+/** A peer counts as present for this long after it was heard: four announcement intervals during bootstrap. */
 export const RECENT_PEER_MS = 1_000;
 export const SETTLE_MS = 500;
 /** A lone server waits this long, so that servers that know it from an earlier cluster can find it. */
@@ -82,7 +82,7 @@ export function decideAgent(
   clusterName: string,
   clusterUuid: string | null,
 ): Exclude<Decision, { readonly type: 'propose' | 'promise' | 'refuse' }> {
-  // An unproven announcement may be a delayed one from a cluster that no longer exists.
+  // Trust only peers that have answered us (`isProven`): other announcements may be from a cluster that is gone.
   const clusters = new Map(
     clustersAmong(peers)
       .filter(({ peer, ...cluster }) => peer.isProven && (clusterUuid ?? cluster.clusterUuid) === cluster.clusterUuid)

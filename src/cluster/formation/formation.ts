@@ -34,9 +34,9 @@ export interface Formation {
 }
 
 export interface FormationOptions {
-  /** Used only by this boot of this node. The caller closes it. */
+  /** Used only by this process. The caller closes it. */
   readonly discovery: Discovery;
-  /** Freshly opened, so its boot counter is new. */
+  /** Freshly opened, so its boot number (the count of this node's process starts) is new. */
   readonly identity: Identity;
   readonly files: IdentityFiles;
   readonly isServer: boolean;
@@ -48,9 +48,9 @@ export interface FormationOptions {
   readonly natsProblem?: () => string | undefined;
   /** The number of founding servers; null if this node does not bootstrap. Ignored once it belongs to a cluster. */
   readonly expect: number | null;
-  /** See `Announcement`. */
+  /** `host:port` of this node's embedded `nats-server`. */
   readonly natsPeer?: string;
-  /** Returns the current result; see `FormationView`. */
+  /** Returns which servers currently answer at the configured join addresses. */
   readonly meeting?: () => JoinProbe;
   readonly clock: Clock;
   readonly log: Log;
@@ -59,9 +59,9 @@ export interface FormationOptions {
   /** Called repeatedly with what the node is waiting for. `isAlone`: no member of a cluster is reachable. */
   readonly onWaiting?: (reason: string, isAlone: boolean) => void;
   readonly signal: AbortSignal;
-  /** Called once if the process must stop after start-up, because a newer incarnation runs or the disk failed. */
+  /** Called once if the process must stop after start-up, because a newer one replaced it or the disk failed. */
   readonly onMustStop: (error: unknown) => void;
-  /** See `PresenceOptions`. Active from the first announcement. */
+  /** Called with a peer's boot number from its first announcement after the starting stage on. */
   readonly onPeerBoot?: (nodeId: string, boot: number) => void;
 }
 
@@ -80,7 +80,8 @@ export async function formOrJoin(options: FormationOptions): Promise<Formed> {
   const onMustStop = once(options.onMustStop);
   const remembered = isServer ? { bootHistory: await openBootHistory(files, onMustStop) } : {};
   const presence = new Presence({ ...options, ...remembered, life: options.mint(), onMustStop });
-  // A new cluster must announce from the start that it has no jobs, or a starting server with jobs would yield to it.
+  // Announce at once that a new cluster has no jobs. Otherwise a starting server that has jobs would exit in its
+  // favour.
   if (options.identity.clusterUuid === null) presence.hadJobs = () => false;
   try {
     await listen(options, presence).catch((error: unknown) => undoBoot(options, presence, error));
@@ -97,7 +98,7 @@ export async function formOrJoin(options: FormationOptions): Promise<Formed> {
 const POLL_MS = 50;
 const LISTEN_MS = 300;
 const CONNECT_MS = 1_000;
-/** How often the waiting reason is logged, if it is unchanged and if it has changed. */
+/** The waiting reason is logged every `LOG_REPEAT_MS`, or after `LOG_CHANGED_MS` if it has changed. */
 const LOG_REPEAT_MS = 5_000;
 const LOG_CHANGED_MS = 1_000;
 

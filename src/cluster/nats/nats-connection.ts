@@ -59,7 +59,7 @@ export class NatsConnection {
   #closeReason = '';
   #problem: string | null = null;
   #retry: Timer | undefined;
-  /** Set while `tryOther` reconnects. That disconnection is our own, and an outage only if this timer fires. */
+  /** Set while `tryOther` reconnects. That deliberate disconnection counts as an outage only if this timer fires. */
   #switchTimer: Timer | undefined;
 
   constructor(options: NatsConnectionOptions) {

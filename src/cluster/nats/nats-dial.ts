@@ -46,7 +46,7 @@ export async function dialNats(
   await protocol.dialLoop().finally(() => signal?.removeEventListener('abort', giveUp));
   protocol.hasConnected = true;
   // The library permanently drops servers that failed before the first successful dial, so add them back. If NATS has
-  // gossiped one since, mark it as configured, or it would be dropped again when the gossip changes.
+  // advertised one of them since, mark it as configured, or it would be dropped once NATS stops advertising it.
   const pool = protocol.servers.getServers();
   for (const server of endpoint.servers) {
     const known = pool.find(({ src }) => src === server);
@@ -157,8 +157,8 @@ class PatchedProtocol extends ProtocolHandler {
         nowMs - startedMs >= SLOW_MS && this.transport instanceof PatchedTransport && this.transport.isAnswered;
       if (isBusy) this.busy?.failed(this.servers.getCurrentServer().listen, nowMs);
       const { tls } = this.options;
-      // Stop on bad credentials. All servers have the same users and gossip each other before rejecting, so the library
-      // would cycle through them forever.
+      // Give up on bad credentials. Every server would reject them, but each first advertises the other servers, so the
+      // library would keep cycling through them forever.
       if (!this.hasConnected && error instanceof AuthorizationError) this.abortReconnect = true;
       if (!tls || tls.handshakeFirst === false || !isLateGreeting(error)) {
         const explained = this.transport instanceof PatchedTransport ? this.transport.explain(error) : error;
@@ -205,7 +205,7 @@ class PatchedProtocol extends ProtocolHandler {
   }
 }
 
-/** Most NATS servers send INFO immediately. Rejects if the connection breaks. */
+/** Whether the server sends nothing at first, as one that expects TLS first does. Rejects if the connection breaks. */
 async function isSilent(socket: Socket): Promise<boolean> {
   const signal = AbortSignal.timeout(SILENT_MS);
   try {
@@ -219,12 +219,12 @@ async function isSilent(socket: Socket): Promise<boolean> {
 
 const SILENT_MS = 500;
 
-/** The server was slow rather than TLS-first: its INFO arrived in place of the handshake reply. */
+/** Whether TLS failed because the server was only slow to greet: its INFO arrived instead of the handshake reply. */
 function isLateGreeting(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
 }
 
-/** Shorter than the NATS authentication timeout. */
+/** A dial that fails after this long suggests an overloaded server. Shorter than the NATS authentication timeout. */
 const SLOW_MS = 1_000;
 
 class PatchedTransport extends NodeTransport {

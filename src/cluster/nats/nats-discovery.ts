@@ -1,3 +1,4 @@
+/** Implements discovery, the broadcast channel on which nodes announce themselves, over NATS. */
 import { strict as assert } from 'node:assert';
 import {
   type Discovery,
@@ -13,7 +14,7 @@ import { Subjects } from './nats-transport.ts';
 export interface NatsDiscoveryOptions extends RejectedFramesOptions {
   readonly speaker: LocalParticipant;
   readonly clusterName: string;
-  /** The caller closes it. */
+  /** The caller must close the connection. */
   readonly connection: NatsConnection;
 }
 

@@ -74,9 +74,9 @@ function bytesOf(text: string | undefined): Uint8Array | undefined {
 }
 
 /**
- * Returns the wall time of the last dial. A time in the future (the clock was set back) counts as never. A gossiped
- * server that never connected may be unreachable, for example inside a container network, so it is tried only when all
- * others have just been dialled.
+ * Returns the wall time of the last dial. A time in the future (the clock was set back) counts as never. A server that
+ * NATS advertised but that never connected may be unreachable, for example inside a container network, so it is tried
+ * only when all others have just been dialled.
  */
 function lastDialMs({ lastConnect, gossiped, didConnect }: Server): number {
   const now = Date.now();
@@ -86,7 +86,7 @@ function lastDialMs({ lastConnect, gossiped, didConnect }: Server): number {
 
 /**
  * When dialling an IP address, the client passes no server name, so Node checks the certificate against the address (up
- * to Node 24, against `localhost`). The address may have been gossiped, so accept a certificate for any configured
+ * to Node 24, against `localhost`). NATS may have advertised that address, so accept a certificate for any configured
  * server.
  */
 function tlsOptions(

@@ -13,7 +13,7 @@ import type { Arrival, Channel, Transport } from '../transport/transport.ts';
 import type { NatsConnection } from './nats-connection.ts';
 
 export interface NatsTransportOptions extends RejectedFramesOptions {
-  /** This node's ID and boot, and the cluster's uuid and key. */
+  /** This node's ID and boot number (its count of process starts), and the cluster's uuid and key. */
   readonly self: Addressee;
   readonly clusterName: string;
   /** There is one transport per thread. Default: `main`. */
@@ -22,7 +22,7 @@ export interface NatsTransportOptions extends RejectedFramesOptions {
   readonly hears: readonly Exclude<Channel, 'alive'>[];
   /** Returns the connection that carries a channel in both directions. The caller closes the connections. */
   readonly connectionOf: (channel: Channel) => NatsConnection;
-  /** May be shared with other receivers on this thread. */
+  /** The peers' latest boot numbers. May be shared with other receivers on this thread. */
   readonly boots?: PeerBoots;
 }
 
@@ -110,7 +110,7 @@ class NatsTransport implements Transport {
   }
 }
 
-/** "No responders" arrives within milliseconds, in which far fewer frames than this are sent. */
+/** The most frames that are watched. A "no responders" reply takes milliseconds, in which far fewer are sent. */
 const WATCHED_MAX = 10_000;
 
 /**

@@ -1,3 +1,5 @@
+/** Decides how long to wait before dialling a NATS server again. */
+
 /** Base of the backoff range, which quadruples with each failure: abandoned handshakes still cost NATS time. */
 const BACKOFF_BASE_MS = 1_000;
 /** About the time that NATS needs to check the passwords of a thousand nodes, at 0.1 s each. */
@@ -19,7 +21,6 @@ export class BusyServers {
     this.#failures.set(server, { count, untilMs: nowMs + (nowMs % 1) * rangeMs });
   }
 
-  /** Called after a successful dial. */
   clear(): void {
     this.#failures.clear();
   }

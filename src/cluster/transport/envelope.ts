@@ -19,13 +19,13 @@ export interface Envelope {
   readonly thread: Thread;
   /** Raft group, 0 to 65,535. */
   readonly group: number;
-  /** Cluster uuid; `NULL_ID` before genesis. */
+  /** The cluster's uuid, or `NULL_ID` in discovery messages, which are sent before it is known. */
   readonly cluster: string;
   readonly from: string;
   readonly fromBoot: number;
   /** nodeId, or `NULL_ID` for every node. */
   readonly to: string;
-  /** The receiver's boot counter, or 0 for any boot. */
+  /** The receiver's boot number (its count of process starts), or 0 if any of its processes may accept the frame. */
   readonly toBoot: number;
   /** Sequence number, from 1. Always 0 in discovery messages. */
   readonly count: number;

@@ -34,7 +34,7 @@ export class FrameCodec {
     this.#options = options;
   }
 
-  /** Addresses the frame to the peer's last known boot. `NULL_ID` addresses every node. */
+  /** Wraps `body` in an envelope for the peer's last known process (boot). `NULL_ID` addresses every node. */
   seal(channel: Channel, to: string, body: Uint8Array): Uint8Array {
     const { self, thread, boots } = this.#options;
     const { cluster, nodeId: from, boot: fromBoot, key } = self;
@@ -78,7 +78,7 @@ export function createRejectionReporter({ clock, log, metrics, onRefused }: Reje
   for (const reason of ENVELOPE_REJECTIONS) metrics.count('carillon_invalid_frames_total', { reason }, 0);
   return (reason: EnvelopeRejection, channel: Channel): void => {
     metrics.count('carillon_invalid_frames_total', { reason });
-    // Frames for an earlier boot are normal after a restart.
+    // Frames to or from a node's previous process are normal after a restart.
     if (reason === 'boot') return;
     const hint = HINTS[reason];
     limitedLog.warn('rejected a frame from another node', { reason, channel, hint });

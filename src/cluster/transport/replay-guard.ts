@@ -15,7 +15,7 @@ export class ReplayGuard {
   /** By node ID, least recently heard first. */
   readonly #senders = new Map<string, Sender>();
 
-  /** Returns true if the frame is new. Call only for authenticated envelopes addressed to this boot. */
+  /** Returns true if the frame is new. Call only for authenticated envelopes addressed to this process. */
   take({ from, fromBoot, thread, channel, count }: Envelope, nowMs: number): boolean {
     let sender = this.#senders.get(from);
     if (sender === undefined || sender.boot < fromBoot) {
@@ -32,7 +32,7 @@ export class ReplayGuard {
     return counts.take(channel, count, nowMs);
   }
 
-  /** Refreshing the eviction order occasionally is enough. An evicted sender's frames could be replayed. */
+  /** Marks the sender as recently heard, because the frames of an evicted sender could be replayed. */
   #moveLast(from: string, sender: Sender, nowMs: number): void {
     sender.movedMs = nowMs;
     lruSet(this.#senders, from, sender, SENDERS_MAX);
@@ -50,11 +50,11 @@ interface Sender {
   movedMs: number;
 }
 
-/** The sequence numbers received from one thread in one boot of a sender. */
+/** The sequence numbers received from one thread of one process of a sender. */
 class ThreadCounts {
   readonly #windows = new Map<Channel, ReplayWindow>();
   #highest = 0;
-  /** The highest number at `#markMs`. It becomes the next `#late` threshold. */
+  /** The highest number seen at `#markMs`. It later becomes `#late`, up to which all numbers are rejected. */
   #mark = 0;
   #markMs: number;
   #late = 0;
@@ -122,8 +122,8 @@ const BLOCKS = 128;
 export const REPLAY_WINDOW = (BLOCKS - 1) * BLOCK_BITS;
 
 /**
- * The highest boot seen of each peer, kept in memory. A frame addressed to one boot must not reach the next, and frames
- * from an earlier boot are ignored. All receivers on one thread may share an instance.
+ * The highest boot number (count of process starts) seen from each peer, kept in memory. It is used to address frames
+ * to the peer's current process, and to ignore frames from earlier ones. Receivers on one thread may share an instance.
  */
 export class PeerBoots {
   readonly #boots = new Map<string, number>();

@@ -1,12 +1,13 @@
 /**
- * The transport port: frames between nodes, which may be lost, delayed or reordered. Senders retry what must arrive, so
- * listeners must tolerate duplicate bodies. Each frame (`envelope.ts`) is delivered at most once, and only to the boot
- * that it is addressed to. It is dropped if about 4,000 later frames on its channel have overtaken it, or any later
- * frame did a minute ago. Implementations: `memory-transport.ts`, `nats-transport.ts`.
+ * The interface for sending frames between nodes. Frames may be lost, delayed or reordered. Senders retry what must
+ * arrive, so listeners must tolerate duplicate bodies. Each frame (`envelope.ts`) is delivered at most once, and only
+ * to the process that it is addressed to, which a boot number identifies. It is dropped if about 4,000 later frames on
+ * its channel have overtaken it, or any later frame did a minute ago. See `memory-transport.ts` and
+ * `nats-transport.ts`.
  *
  * Channels: `raft` consensus · `bulk` snapshots · `exec` commands to a node's executor, and output chunks to a server ·
- * `report` node reports to the leader · `forward` requests between servers · `leader` the beacon · `alive` see
- * `discovery.ts`.
+ * `report` node reports to the leader · `forward` requests between servers · `leader` the leader's periodic broadcast ·
+ * `alive` see `discovery.ts`.
  */
 
 export type Channel = 'raft' | 'bulk' | 'exec' | 'alive' | 'leader' | 'forward' | 'report';
@@ -22,7 +23,8 @@ export interface Arrival {
 export interface Transport {
   /**
    * Sends to one node ID. The frame is dropped while the transport is down. `onUnheard` is called at most once, if
-   * there was no subscriber, which proves that the frame will never be delivered. No call does not prove delivery.
+   * there was no subscriber and the frame will thus never be delivered. If it is not called, the frame may still be
+   * lost.
    */
   send(to: string, channel: Channel, body: Uint8Array, onUnheard?: () => void): void;
   /** Records a boot learned elsewhere, so that frames to the node are not addressed to an earlier one. */

@@ -1,3 +1,4 @@
+/** The options of the `container` executor, and the option parsers that the `kubernetes` executor shares. */
 import { choice, duration, type OptionDocs, parsed, requiredOption, size, text } from '../options/option.ts';
 import { splitWords } from '../options/split-words.ts';
 import { readVariables, type Variables } from '../values/variables.ts';

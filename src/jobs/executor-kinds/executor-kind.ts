@@ -44,9 +44,7 @@ export function executorKind<Table extends OptionTable>(
   return kind;
 }
 
-/**
- * The `timeout` option for remote calls, in ms. Accepts seconds (as in Dkron) or a duration; 0 means the timer maximum.
- */
+/** The `timeout` option of remote calls, parsed to ms from seconds or a duration. 0 means the longest possible. */
 export const REQUEST_TIMEOUT = parsed(
   { meaning: 'time limit for each attempt; a number without a unit means seconds', standard: '`30s`' },
   {

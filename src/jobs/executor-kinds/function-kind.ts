@@ -1,3 +1,4 @@
+/** Describes the `function` executor and its options, for the reference and the web UI. */
 import { duration, requiredOption, size, text } from '../options/option.ts';
 import { executorKind } from './executor-kind.ts';
 

@@ -1,3 +1,4 @@
+/** Describes the `gcppubsub` executor (Google Cloud Pub/Sub), and validates its options. */
 import { base64, type OptionValues, requiredOption, text, texts } from '../options/option.ts';
 import type { OptionReader } from '../options/option-reader.ts';
 import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';

@@ -1,3 +1,4 @@
+/** Describes the `grpc` executor, and parses its options. */
 import { type Headers, parseHeaders } from '../options/http-options.ts';
 import { parsed, requiredOption, text } from '../options/option.ts';
 import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';

@@ -1,3 +1,4 @@
+/** Describes the `http` executor and its options, for the reference and the web UI. */
 import { booleanOption, requiredOption, text } from '../options/option.ts';
 import { executorKind } from './executor-kind.ts';
 

@@ -1,6 +1,4 @@
-/**
- * Merges the job fields `timeout` and `memory` into the executor options. If both set a limit, the smaller one wins.
- */
+/** Merges the job fields `timeout` and `memory` into the executor options. Of two limits, the smaller one wins. */
 import type { Job } from '../job.ts';
 import { TIMEOUT_MS_MAX } from '../options/http-options.ts';
 import { type ExecutorConfig, secondsOrDuration } from '../options/option-reader.ts';

@@ -1,3 +1,4 @@
+/** Describes the `kafka` executor, and parses its options. */
 import { booleanOption, type OptionValues, parsed, requiredOption, text } from '../options/option.ts';
 import type { OptionReader } from '../options/option-reader.ts';
 import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';

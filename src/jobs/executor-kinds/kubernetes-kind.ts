@@ -1,3 +1,4 @@
+/** Describes the `kubernetes` executor, and validates its options. */
 import { duration, type OptionValues, size, text } from '../options/option.ts';
 import type { OptionReader } from '../options/option-reader.ts';
 import { environment, words } from './container-kind.ts';

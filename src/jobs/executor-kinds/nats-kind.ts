@@ -1,3 +1,4 @@
+/** Describes the `nats` executor, and parses its options. */
 import { type NatsUrl, parseNatsUrl } from '../../base/net/nats-url.ts';
 import { choice, parsed, requiredOption, text } from '../options/option.ts';
 import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';

@@ -1,3 +1,4 @@
+/** Describes the `rabbitmq` executor, and validates its options. */
 import { base64, booleanOption, count, type OptionValues, parsed, requiredOption, text } from '../options/option.ts';
 import type { OptionReader } from '../options/option-reader.ts';
 import { executorKind, REQUEST_TIMEOUT } from './executor-kind.ts';

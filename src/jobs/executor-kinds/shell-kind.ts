@@ -1,3 +1,4 @@
+/** Describes the `shell` executor and its options, for the reference and the web UI. */
 import { base64, booleanOption, duration, requiredOption, size, text, texts } from '../options/option.ts';
 import { executorKind } from './executor-kind.ts';
 

@@ -1,3 +1,4 @@
+/** Describes the `worker` executor and its options, for the reference and the web UI. */
 import { duration, text } from '../options/option.ts';
 import { executorKind } from './executor-kind.ts';
 

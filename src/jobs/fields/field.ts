@@ -1,3 +1,4 @@
+/** The definition of one job field. `kind` is its value type, and `standard` is its default value. */
 import type { FieldType } from '../values/field-types.ts';
 
 export interface Field<Value, Default = Value, Name extends string = string, Written = unknown> {
@@ -9,7 +10,7 @@ export interface Field<Value, Default = Value, Name extends string = string, Wri
   readonly standardText?: string;
   /** The description in the manual and in `--help`. */
   readonly meaning: string;
-  /** The feature level that introduced the field. Default: 1. */
+  /** The feature level (the version of the cluster's data format) that introduced the field. Default: 1. */
   readonly level?: number;
   /** Feature levels of values that were added later. Below a value's level, the field falls back to its default. */
   readonly valueLevels?: Readonly<Record<string, number>>;

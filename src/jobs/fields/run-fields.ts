@@ -52,11 +52,11 @@ export function dailyCronAt(timeOfDay: string): string {
 const TARGETS_MAX = 1_000;
 const KEEP_RUNS_MAX = 100_000;
 export const KEEP_OUTPUT_MAX = 64_000_000;
-/** A graceful shutdown may have to wait this long. */
+/** The longest `grace` that a job may set. A graceful shutdown of a node may have to wait this long. */
 const GRACE_MS_MAX = 3_600_000;
 /**
- * A child run or a retry is placed by a separate log entry and must not expire before that. Smaller values stored by
- * earlier versions are raised to this one.
+ * The smallest `start_within`. A child run or a retry gets its node in a later log entry, and must not expire before
+ * then. Smaller values stored by earlier versions are raised to this one.
  */
 export const START_WITHIN_MS_MIN = 1_000;
 const FAILURES_MAX = 1_000;

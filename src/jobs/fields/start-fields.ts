@@ -1,6 +1,4 @@
-/**
- * Carillon's own job fields that trigger, delay or block runs: dependencies, events, calendars and enqueue defaults.
- */
+/** Carillon's own job fields that trigger, delay or block runs: dependencies, events, calendars, enqueue defaults. */
 
 import { ENQUEUE_DELAY_MS_MAX, PRIORITY_MAX, RUN_KEY_BYTES_MAX } from '../runs/enqueue-options.ts';
 import {

@@ -14,9 +14,7 @@ export type PatternRead =
   | { readonly type: 'fault'; readonly message: string };
 
 const CHARACTERS_MAX = 1_000;
-/**
- * As in Go, nested counts are multiplied. Repeats are expanded at compile time, where no timeout can interrupt them.
- */
+/** Nested repeat counts multiply, as in Go. They are expanded at compile time, which no timeout can interrupt. */
 const REPEATS_MAX = 1_000;
 
 export const PATTERN_SYNTAX =

@@ -133,7 +133,6 @@ const PLACEHOLDER_URL = new URL('http://localhost/');
 const TOKEN = /^[A-Za-z0-9!#$%&'*+.^_`|~-]+$/;
 const METHOD_CHARACTERS_MAX = 20;
 const HEADER_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
-/** An invalid header line, used to make validation fail. */
 const INVALID_HEADER = ':';
 export const HEADERS_SYNTAX = 'lines of "Name: value", or a JSON list of them, such as ["Accept: text/plain"]';
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';

@@ -9,9 +9,7 @@ import type { Json } from '../values/field-types.ts';
 
 export type ExecutorConfig = Readonly<Record<string, Json>>;
 
-/**
- * `keys` are the unknown options. `unused` are the known options that the job does not set, for spelling suggestions.
- */
+/** `keys` are the unknown options. `unused` are the known but unset ones, used to suggest a correct spelling. */
 export interface IgnoredOptions {
   readonly keys: readonly string[];
   readonly unused: readonly string[];
@@ -26,7 +24,7 @@ export type OptionsRead<Options> =
     }
   | { readonly type: 'faults'; readonly faults: readonly ValidationError[] };
 
-/** The owner's name for error messages, and the path of the field that contains the options. */
+/** What the options belong to, such as an executor: its name for error messages, and the field that holds them. */
 export interface OptionOwner {
   readonly name: string;
   readonly field: string;
@@ -42,7 +40,6 @@ export class OptionReader {
   readonly #errors: ValidationError[] = [];
   readonly #warnings: string[] = [];
 
-  /** `owner` is an executor name, or describes another kind of owner. */
   constructor(owner: string | OptionOwner, config: ExecutorConfig) {
     this.#owner = typeof owner === 'string' ? { name: `${owner} executor`, field: 'executor_config' } : owner;
     this.#config = config;

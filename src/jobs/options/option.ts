@@ -15,7 +15,7 @@ import {
 export interface OptionDocs {
   /** The description in the reference. */
   readonly meaning: string;
-  /** The default shown in the reference, if there is one. */
+  /** The default value as the reference shows it, if there is one. */
   readonly standard?: string;
   /** The input in the web UI. If absent, the option is only shown for jobs that set it. */
   readonly form?: OptionForm;

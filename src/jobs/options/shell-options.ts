@@ -25,7 +25,7 @@ export interface ShellOptions {
   /** Empty for the node's working directory. */
   readonly directory: string;
   readonly timeoutMs: number | null;
-  /** For all its processes together. */
+  /** The memory limit for all of the command's processes together. */
   readonly memoryBytesMax: number | null;
   readonly processesMax: number;
   /** `user`, `user:group` or ''. */
@@ -135,7 +135,6 @@ function parseUser(text: string): string | undefined {
   return /^[^:\s\0]+(:[^:\s\0]*)?$/.test(text) ? text : undefined;
 }
 
-/** Ignores whitespace. */
 function parseBase64(text: string): Uint8Array | undefined {
   const digits = base64Digits(text);
   return digits === undefined ? undefined : Buffer.from(digits, 'base64');

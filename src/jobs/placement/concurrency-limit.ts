@@ -1,6 +1,4 @@
-/**
- * A cluster-wide concurrency limit, such as for database connections. Each run holds some units while it is running.
- */
+/** A cluster-wide concurrency limit, such as for database connections. Each running run holds some of its units. */
 import type { Job } from '../job.ts';
 import { freeAtMs, type Rate, rateAllows, type StartCounts, withStarts, writeRate } from './rate-limit.ts';
 
@@ -26,7 +24,7 @@ export interface LimitChange {
 
 export type Units = NonNullable<Job['limits']>;
 
-/** Deleted limits block nothing. `attempts` is the number of nodes that the run starts on, or 0 if not known yet. */
+/** Whether the limits let a run start. `attempts` is the number of nodes it starts on, or 0 if that is unknown. */
 export function hasUnits(limits: readonly SharedLimit[], wanted: Units | null, nowMs: number, attempts = 1): boolean {
   return wanted === null || (hasFreeUnits(limits, wanted) && ratesAllow(limits, wanted, nowMs, attempts));
 }

@@ -2,7 +2,7 @@ import type { Job } from '../job.ts';
 
 /** Each node advertises its executors, and is only assigned work for those. */
 export interface HasExecutors {
-  /** Absent for nodes below feature level 7. */
+  /** Absent for older nodes (below feature level 7), which have only the baseline executors. */
   readonly executors?: readonly string[];
 }
 
@@ -18,7 +18,7 @@ export function selectableExecutors(node: HasExecutors): readonly string[] {
   return executorsOf(node).filter((executor) => !executor.startsWith(workerExecutorName('')));
 }
 
-/** Empty if the node is not a worker. */
+/** Returns the names of the jobs that a worker has registered for, or an empty list if the node is not a worker. */
 export function jobsOfWorker(node: HasExecutors): readonly string[] {
   const prefix = workerExecutorName('');
   return executorsOf(node).flatMap((executor) => (executor.startsWith(prefix) ? [executor.slice(prefix.length)] : []));

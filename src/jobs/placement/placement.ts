@@ -1,4 +1,4 @@
-/** Selects the nodes for a run, based on the job's tags, their counts and `targets`. */
+/** Placement selects the nodes for a run, from the job's `targets` and tags. In the tag `web:2`, 2 is the count. */
 import type { ValidationError } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
 import type { Job } from '../job.ts';
@@ -22,7 +22,7 @@ export interface PlacementNode {
   readonly slots: number;
   readonly freeSlots: number;
   readonly isLive: boolean;
-  /** A new leader has not heard from the node yet, but may at any moment. */
+  /** True if a new leader has not heard from the node yet, but expects to at any moment. */
   readonly isAwaited: boolean;
 }
 
@@ -74,8 +74,9 @@ function hasTags(tags: Tags, wanted: readonly (readonly [string, string])[], has
 }
 
 /**
- * Whether a run on all nodes would include this node, given that it is live and has a free slot. Pass the feature
- * `level` when different versions must agree: `a|b` and `!a` need level 4, and the executor check needs level 7.
+ * Whether a run on all nodes would include this node if it were live and had a free slot. Pass the cluster's feature
+ * `level` when old and new servers must agree: the selectors `a|b` and `!a` apply from level 4, the executor check from
+ * level 7.
  */
 export function isCandidate(
   node: Parameters<typeof tagsOfNode>[0] & Pick<PlacementNode, 'slots'> & HasExecutors,

@@ -37,7 +37,7 @@ export const WAIT_DESCRIPTIONS = {
   quarantined: 'until its job is released from quarantine',
 } as const;
 
-/** Suffixes for "after each success of <parent>" that explain, by the parent's status, why it triggers no child. */
+/** Explains why a parent job triggers no runs, by its status. Each text is appended to "after each success of X". */
 export const PARENT_STATUS_SUFFIXES: Readonly<Record<string, string>> = {
   missing: ', and there is no such job',
   disabled: ', which is disabled',
@@ -88,7 +88,7 @@ export function describeEnding({ outcome, exit_code: code, signal, reason }: Att
   }
 }
 
-/** Remote work can be lost while its node is alive. The executor then gives a reason that starts with "its". */
+/** Whether an attempt was lost because its node died. If only remote work was lost, the reason starts with "its". */
 export function hasLostNode(reason: string): boolean {
   return !reason.startsWith('its ');
 }
@@ -111,7 +111,7 @@ export function describeSkippedNodes({
   return `skipped on nodes where an earlier run was still active: ${nodes.join(', ')}${others}`;
 }
 
-/** Describes the reason of a run or a fire. A reason that is not a known code is already a sentence. */
+/** Describes why a run or a scheduled time did not succeed. A reason that is not a known code is returned as is. */
 export function describeReason(reason: string): string {
   return Object.hasOwn(FIRE_WORDS, reason) ? FIRE_WORDS[reason as FireReason] : reason;
 }

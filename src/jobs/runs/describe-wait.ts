@@ -4,7 +4,7 @@ import { matchesTags, parseTags, type Tags } from '../placement/placement.ts';
 import type { NodeShortage } from '../run.ts';
 import { type Blocker, describeReason, WAIT_DESCRIPTIONS } from './describe-outcome.ts';
 
-/** What the leader recorded when it could not place the run, plus the context needed to explain it. */
+/** What the leader recorded when no node could take the run (`lack`), plus the context needed to explain it. */
 export interface WaitContext {
   readonly lack: NodeShortage | undefined;
   /** The job's tags, including their counts. */

@@ -1,4 +1,4 @@
-/** Merges an `on_same_key: update` or `postpone` request into the overrides of the waiting run. */
+/** Merges a request with `on_same_key: update` or `postpone` into the waiting run that has its deduplication key. */
 
 import { kindOf, takesJson } from '../executor-kinds/executor-kinds.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
@@ -8,12 +8,13 @@ import { withRunInputs } from '../values/inputs.ts';
 import { WRITTEN_INPUT } from '../values/raw-input.ts';
 import { joinVariables, readVariables, writeVariables } from '../values/variables.ts';
 
-/** The scope of a run whose command and variables come from tokens with different limits. It equals no token's scope. */
+/** A scope identifies a token's restrictions. This value marks overrides from two scopes, and matches no token. */
 const MIXED = 'mixed';
 
 /**
- * Changes only what `update` supplies: the command, the payload, the tags, the node, and variables and inputs by name. Values are
- * never concatenated, so each one refers to the same secrets as before. Returns a string if the merge is refused, with the reason.
+ * Changes only what `update` supplies: the command, the payload, the tags, the node, and individual variables and
+ * inputs. Values are never concatenated, so each one refers to the same secrets as before. If the merge is refused,
+ * returns the reason as a string.
  */
 export function mergeRunOverrides(waiting: SuppliedOverrides, update: SuppliedOverrides): SuppliedOverrides | string {
   if (exposes(waiting, update) || exposes(update, waiting))
@@ -43,7 +44,7 @@ interface Merged {
   readonly supplied: Supplied | undefined;
 }
 
-/** Whether the command of `code` would get secrets or nodes that only the caller of `other` may use. */
+/** Whether a restricted token's command (in `code`) would gain secrets or nodes that another caller supplied. */
 function exposes(code: SuppliedOverrides, other: SuppliedOverrides): boolean {
   const scope = code.supplied?.scope;
   if (scope === undefined || scope === other.supplied?.scope) return false;
@@ -53,7 +54,7 @@ function exposes(code: SuppliedOverrides, other: SuppliedOverrides): boolean {
 function mergeOptions(waiting: SuppliedOverrides, update: SuppliedOverrides): Merged {
   const merged = { ...waiting.executorConfig, ...update.executorConfig };
   const texts = [waiting, update].map(({ executorConfig }) => String(executorConfig?.['env'] ?? ''));
-  // Parsed and written again, so that repeated updates of one variable do not grow the text.
+  // Parse the variables and write them again, so that repeated updates of one variable do not grow the text.
   const variables = readVariables(joinVariables(...texts));
   const hasVariables = 'env' in merged && typeof variables !== 'string';
   const scopes = new Set([waiting, update].flatMap(({ supplied }) => supplied?.scope ?? []));

@@ -1,7 +1,7 @@
-/** Keeps the deduplication keys of `run again` apart from those of callers. */
+/** `run again` replays a run under a generated deduplication key. This file keeps callers' keys from colliding. */
 import { parseRunId } from '../ids.ts';
 
-/** The key that lets `run again` repeat a run only once. */
+/** Returns the deduplication key for the replay of `run`, which prevents a duplicate replay. */
 export function repeatKey(run: string): string {
   return `again ${run}`;
 }

@@ -7,12 +7,10 @@ import { choice, decimal, duration, type FieldType, objectOf, orNumericString, w
 type RetryDecision =
   | { readonly type: 'none' }
   | { readonly type: 'retry'; readonly delayMs: number; readonly node: RetryPolicy['node'] }
-  /**
-   * The attempt never started, so it uses up no retry. Place it again on any matching node until the run's deadline.
-   */
+  /** The attempt never started, so it uses up no retry. It may go to any matching node until the run's deadline. */
   | { readonly type: 'place-again' };
 
-/** Each attempt is a row, and a run's rows are read at once. With the default backoff, this many take eight hours. */
+/** The cap on retries, because all attempts of a run are read at once. With default backoff they take eight hours. */
 export const RETRIES_MADE_MAX = 1_000;
 
 /** Returns the backoff after `attempt` (one-based). Uses only multiplication, which is identical on every machine. */
@@ -66,7 +64,7 @@ export function decideRetry(
       // A lost attempt may have completed. Only the job can say whether running twice is better than not at all.
       const isWanted = policy.on.includes(outcome) || (isLost && onLost === 'retry');
       if (!isWanted || attempt > retries || retryInMs === null) return { type: 'none' };
-      // The same node is no longer available.
+      // A lost attempt's node is gone, so `same` falls back to any node.
       const node = isLost && policy.node === 'same' ? 'any' : policy.node;
       return { type: 'retry', delayMs: Math.max(retryInMs ?? 0, retryDelayMs(policy, attempt)), node };
     }

@@ -1,10 +1,10 @@
-/** Evaluates a job's calendars: when they are closed, and to which business day a scheduled time moves. */
+/** Evaluates a job's calendars: when they are closed (the job must not run), and where a scheduled time moves to. */
 import { type Calendar, closedHoursOn, type Hours, isOpenOn } from './calendar.ts';
 import type { MonthDays } from './cron/cron.ts';
 import { DAY_SECONDS, dateOf, dayNumberOf, daysInMonth } from './time/civil-date.ts';
 import { offsetPeriodAt, periodEndMs, periodOffsetMs, type ZoneTable } from './time/zone.ts';
 
-/** Returns whether a local second is closed, and the local second (at most the next midnight) at which that changes. */
+/** Returns whether a calendar is closed at a local time (in seconds), and until when, at most the next midnight. */
 function localClosureAt(calendars: readonly Calendar[], second: number) {
   const day = Math.floor(second / DAY_SECONDS);
   const time = second - day * DAY_SECONDS;
@@ -49,7 +49,7 @@ export const MOVED_DAYS_MAX = 31;
 /** Cache size. Covers the 100 years that are searched for an expression that never fires. */
 const CACHED_MONTHS_MAX = 1_300;
 
-/** The single-day version of `movedDays`. */
+/** Returns the nearest business day from `day` on in `direction`, or `day` itself if none is near enough. */
 export function movedDay(day: number, calendars: readonly Calendar[], direction: 1 | -1): number {
   for (let distance = 0; distance <= MOVED_DAYS_MAX; distance += 1)
     if (!isClosedDay(calendars, day + distance * direction)) return day + distance * direction;

@@ -18,7 +18,7 @@ import { parseInstant } from './time/instant.ts';
 export const CLOSURES_MAX = 2_000;
 /** Kept small because a calendar is stored together with its earlier versions. */
 export const CALENDAR_BYTES_MAX = 64 * 1024;
-/** Per closure. */
+/** The most days that one closure may span. */
 const DAYS_MAX = 3_660;
 const LENGTH_MAX = 200;
 /** Across all closures, counting repeats. Parsing a calendar blocks the server, so its cost must be bounded. */

@@ -1,7 +1,7 @@
 /**
  * The misfire policy: plans an outcome for every scheduled time that is due, whether one or a million after an outage.
- * Each time between the committed cursor and now is in exactly one item of the plan, and the items are in order. Times
- * that the job's timeline excludes are skipped with that reason. For the rest:
+ * The cursor is the last scheduled time that already has an outcome. Each time between it and now is in exactly one
+ * item of the plan, in order. Times when the job may not run (paused, disabled, expired) are skipped. For the rest:
  *
  *        older than the window   │  in the window
  *        missed: window-passed   │   a run each
@@ -43,7 +43,7 @@ export interface ScheduleInContext {
 
 /** Everything needed to compute a job's next scheduled times. */
 export interface FireSource extends ScheduleInContext, Timeline {
-  /** The last scheduled time that has an outcome, or the start of this generation. */
+  /** The last scheduled time that has an outcome or, if none has, when this version of the schedule took effect. */
   readonly cursorMs: number;
 }
 
@@ -100,8 +100,9 @@ export function planFires(request: PlanRequest): readonly PlannedFire[] {
 }
 
 /**
- * Merges equal neighbours. Otherwise a job whose every time falls in a closure would exceed `ITEMS_MAX` without ever being due, and no
- * edit could close its chain.
+ * Merges adjacent items with the same plan and reason. Otherwise a job whose calendar excludes all its times would
+ * exceed `ITEMS_MAX` without ever being due, and an edit of the job could not record the outcomes of all its past
+ * times.
  */
 function append(items: PlannedFire[], [added]: readonly PlannedFire[]): void {
   if (added === undefined) return;
@@ -147,9 +148,9 @@ function allFromMs(
 }
 
 /**
- * Returns the next scheduled time that will run. Skipped times before it are recorded together with it. If there is
- * none, skipped times alone trigger no planning: they are recorded as one range when the generation is closed, so an
- * expired job costs nothing.
+ * Returns the next scheduled time that will run, or null. Skipped times before it are recorded together with it. If no
+ * time will run, the skipped times are recorded later as one range, when this version of the schedule ends. An expired
+ * job therefore costs nothing.
  */
 export function nextDue(source: FireSource): number | null {
   const { schedule, context, cursorMs, pausedUntilMs } = source;
@@ -189,7 +190,7 @@ function planRange(
  *   03:00 local:   16:00Z (old data) ran      17:00Z (new data) counts as done      17:00Z next day runs
  */
 export function decidedUntilMs({ schedule, context, cursorMs }: FireSource, openedMs: number): number {
-  // A generation's initial cursor is not a scheduled time.
+  // At first the cursor is the time when the schedule took effect, which is not a scheduled time.
   if (schedule.type !== 'cron' || cursorMs === openedMs) return cursorMs;
   const beforeMs = previousInstant(schedule, context, cursorMs);
   if (beforeMs === cursorMs) return cursorMs;
@@ -205,7 +206,7 @@ interface RemainingRuns {
   readonly runs: number;
 }
 
-/** Returns the time (at most `toMs`) at which `max_runs` ends the schedule. Bisects, so it counts about 40 times. */
+/** Returns the time (at most `toMs`) at which `max_runs` ends the schedule, by a binary search of about 40 steps. */
 export function lastRunMs(source: FireSource, { fromMs, toMs, runs }: RemainingRuns): number {
   const isEnough = (untilMs: number) => countRuns(source, fromMs, untilMs) <= runs;
   if (runs === Number.POSITIVE_INFINITY || toMs <= fromMs || isEnough(toMs)) return toMs;

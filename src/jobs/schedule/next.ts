@@ -77,9 +77,7 @@ export function previousInstant(schedule: Schedule, context: ScheduleContext, un
   }
 }
 
-/**
- * Counts the scheduled times in (from, to]. Takes one step per month and offset change, however many times there are.
- */
+/** Counts the scheduled times in (from, to]. The cost is one step per month and per change of the UTC offset. */
 export function countInstants(
   schedule: Schedule,
   context: ScheduleContext,

@@ -1,6 +1,7 @@
 /**
- * A change of a job's calendars or of `on_closed` must not move a scheduled day into the past or out of it: its times would get no
- * outcome, or two. Such days are pinned to where they were before the change, and the job's next generation stores the pins.
+ * Calendars can move a scheduled day to another day, its run day. If a change of the calendars or of `on_closed` moved
+ * a run day into or out of the past, its times would get no outcome, or two. To prevent that, a pin fixes the run day
+ * that applied before the change. The pins are stored with the new version of the schedule.
  *
  * Days are day numbers since 1970 in the job's time zone.
  */
@@ -16,7 +17,7 @@ export type Pin = readonly [scheduledDay: number, runDay: number];
 /** Everything that decides on which day a scheduled day runs. */
 export interface DayMoves {
   readonly calendars: readonly Calendar[];
-  /** Null: closed days do not move. */
+  /** Whether a closed day moves to the next (1) or previous (-1) business day. Null if it does not move. */
   readonly direction: 1 | -1 | null;
   readonly pins: readonly Pin[];
 }

@@ -4,16 +4,16 @@ import type { DstRule } from './next.ts';
 import type { Pin } from './pinned-days.ts';
 
 /**
- * The settings that determine how a job's schedule is interpreted. They are stored with each generation, so that past
- * times are always computed as they were originally. Rows, commands and the API treat them as opaque; only the leader's
- * `schedules.ts` interprets them.
+ * The settings that determine how a job's schedule is interpreted. They are stored with each version of the schedule (a
+ * generation), so that past times are always computed as they were originally. Only the leader's `schedules.ts`
+ * interprets them; rows, commands and the API treat them as opaque.
  */
 export interface ScheduleSettings {
   readonly zone: string;
   readonly zoneVersion: string;
   /** The origin of `@every` intervals. */
   readonly anchorMs: number;
-  /** Since feature level 9. */
+  /** Calendar and DST settings. Older servers (below feature level 9) do not know this field. */
   readonly exceptions?: ScheduleExceptions;
 }
 
@@ -24,7 +24,7 @@ export interface ScheduleExceptions {
   readonly movesTo?: 'next' | 'previous';
   /** If absent, the default DST rule applies. */
   readonly clockChange?: DstRule;
-  /** Scheduled days whose run day was fixed by an earlier generation. Since feature level 10. */
+  /** Days that keep running when they did before a calendar change (`pinned-days.ts`). Since feature level 10. */
   readonly pins?: readonly Pin[];
 }
 

@@ -21,7 +21,6 @@ const PARTS: readonly Part[] = [
   { name: 'weekdays', low: 0, high: 6, unit: null },
 ];
 
-/** `text` is the source text of `schedule`. */
 export function scheduleWarnings(text: string, schedule: Schedule): readonly string[] {
   if (schedule.type !== 'cron') return [];
   const { lines } = schedule;
@@ -49,10 +48,7 @@ const STAR = /^[*?](?:\/1)?$/;
 /** A range of hours or days suggests that the whole period is intended. */
 const SPAN = /^[^/]*-[^/]*$/;
 
-/**
- * Detects `* 3 * * *`, which fires 60 times from 03:00, and `* *\/15 * * * *`, which fires every second of those
- * minutes.
- */
+/** Detects a `*` that was probably meant as 0, as in `* 3 * * *`, which fires 60 times from 03:00. */
 function tooOften(fields: readonly string[]): string | undefined {
   const short = fields.slice(-5);
   const meantShort = withZeros(short);
@@ -93,9 +89,7 @@ function withZeros(fields: readonly string[]): readonly string[] {
   return fields.map((field, index) => (index < Math.min(open, 2) ? '0' : field));
 }
 
-/**
- * Detects steps that do not act as intervals: `*\/90` matches only the first value, and `*\/45` leaves a 15-minute gap.
- */
+/** Detects steps that are not intervals: `0/90` matches only the first value, and `*\/45` leaves a 15-minute gap. */
 function misleadingStep(item: string, { name, low, high, unit }: Part): string | undefined {
   const [, span = '', firstText, lastText, stepText] = /^([*?]|(\d+)(?:-(\d+))?)\/(\d+)$/.exec(item) ?? [];
   const step = Number(stepText ?? 1);

@@ -13,9 +13,7 @@ export type Schedule =
   /** Counted from the anchor stored with the job. The interval is a whole number of seconds, at least one. */
   | { readonly type: 'every'; readonly intervalMs: number }
   | { readonly type: 'at'; readonly atMs: number }
-  /**
-   * `zone` is the `TZ=` or `CRON_TZ=` prefix as written, or null. Descriptors such as `@hourly` also have this type.
-   */
+  /** A cron expression, or a descriptor such as `@hourly`. `zone` is from the `TZ=` or `CRON_TZ=` prefix, or null. */
   | { readonly type: 'cron'; readonly lines: CronList; readonly zone: string | null };
 
 export type ParsedSchedule =
@@ -32,7 +30,6 @@ export function parseSchedule(text: string, name = ''): ParsedSchedule {
   const known = parsedTexts.get(key);
   if (known !== undefined) return known;
   const parsed = withCrontabAdvice(text, parseText(text, name));
-  // Do not cache oversized input.
   if (text.length > SCHEDULE_LENGTH_MAX) return parsed;
   if (parsedTexts.size >= PARSED_TEXTS_MAX) parsedTexts.clear();
   parsedTexts.set(key, parsed);
@@ -44,7 +41,7 @@ export function dependsOnName(text: string): boolean {
   return /~|(?<![a-z\d])H(?![a-z])/i.test(text);
 }
 
-/** Servers below feature level 9 cannot read these texts, and would never fire the job. */
+/** Whether the text uses syntax that older servers (below feature level 9) cannot parse, and so would never fire. */
 export function needsLevel9(text: string): boolean {
   if (withoutComments(text) !== text) return true;
   const line = text.trim().replace(/^(?:CRON_)?TZ=\S+\s+/i, '');

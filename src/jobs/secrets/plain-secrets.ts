@@ -130,18 +130,14 @@ const ASSIGNED = new RegExp(`((?:^|[\\s;&|("'])-{0,2}([A-Za-z_][\\w.-]*)=)${VALU
 const FLAG = new RegExp(`(\\s--?([A-Za-z][\\w-]*)\\s+)(?!-)${VALUE}`, 'g');
 const HEADER_FLAG = /((?:-H|--header)[\s=]*["']?([\w-]+)\s*:\s*)([^"'\n]+)/g;
 
-/**
- * Program-specific password flags. The lookup distance is bounded, as a line may repeat the program name many times.
- */
+/** Password flags of specific programs. The search distance is bounded, as a line may repeat the program name. */
 const PROGRAMS: readonly RegExp[] = [
   /(\bcurl\b[^\n;|&]{0,500}?\s(?:-u|--user)[\s=]*["']?[^\s:"'$]+:)([^\s"']+)/g,
   new RegExp(`(\\b(?:mysql|mariadb)[\\w-]*\\b[^\\n;|&]{0,500}?\\s-p)${VALUE}`, 'g'),
   new RegExp(`(\\bsshpass\\s+-p\\s*)${VALUE}`, 'g'),
 ];
 
-/**
- * Matches `API_KEY`, `DBPASS`, `saslPassword` and `X-Auth-Token`, but not `key`, `passwordFile`, `PWD` or `COMPASS`.
- */
+/** Matches `API_KEY`, `DBPASS`, `saslPassword` and `X-Auth-Token`, but not `key`, `passwordFile` or `COMPASS`. */
 export function isSecretName(name: string): boolean {
   const words =
     name

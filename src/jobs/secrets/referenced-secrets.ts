@@ -6,7 +6,7 @@ import type { SuppliedOverrides } from '../run.ts';
 import { defaultInputs, type InputValues } from '../values/inputs.ts';
 import { secretNames, secretNamesIn } from './references.ts';
 
-/** Includes references that another field overrides in the job as stored: a run's payload can bring an input's default back. */
+/** Includes references in fields that another field overrides, because a run can make them take effect again. */
 export function secretsOfJob(job: Job): readonly string[] {
   const { executor, executorConfig, env, inputs, webhookSecret } = job;
   return [
@@ -18,7 +18,7 @@ export function secretsOfJob(job: Job): readonly string[] {
   ];
 }
 
-/** References in what the caller supplied, without those that were copied from the job. */
+/** Returns the secrets that the caller's own values refer to, ignoring values that were copied from the job. */
 export function secretsOfCaller({ executor = '', executorConfig, supplied }: SuppliedOverrides): readonly string[] {
   const options = supplied?.isJobInput === true ? [] : secretNames(executor, executorConfig ?? {});
   return [...options, ...secretsOfValues(supplied?.inputs ?? {})];

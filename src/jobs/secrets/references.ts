@@ -13,7 +13,7 @@ import type { ExecutorConfig } from '../options/option-reader.ts';
 import type { Json } from '../values/field-types.ts';
 import { isObjectText, readVariables, writeVariables } from '../values/variables.ts';
 
-/** Per job. This many secrets of maximum size still fit into the message that dispatches an attempt. */
+/** The most secrets per job. This many of maximum size still fit into the message that dispatches an attempt. */
 export const SECRETS_MAX = 32;
 
 export type SecretResolver = (name: string) => string;
@@ -87,7 +87,8 @@ function fillVariables(text: string, fill: SecretResolver): string | undefined {
   const variables = readVariables(text);
   if (typeof variables === 'string') {
     if (isObjectText(text)) return undefined;
-    // A secret holds whole pairs, as in `${secret:variables},A=1`. The other values are still resolved one by one.
+    // The text does not parse as pairs, as when a secret holds whole pairs (`${secret:variables},A=1`). Resolve each
+    // part.
     return text.replace(PAIR, (_all, name: string = '', value: string) => name + fillText(value, fill));
   }
   return writeVariables(
@@ -106,7 +107,7 @@ export function fillText(text: string, fill: SecretResolver): string {
   if (only !== undefined) return dollars === '' ? fill(only) : text.replace('$', '');
   if (isJsonText(text)) {
     return text.replace(JSON_STRING, (token) => {
-      // As in `mentionsSecrets`: `\u0073ecret:NAME` is text, whatever else the option contains.
+      // Test the raw text, as `mentionsSecrets` does, so that the escaped `\u0073ecret:NAME` is never a reference.
       if (!token.includes('secret:')) return token;
       const own = JSON.parse(token) as string;
       const filled = fillText(own, fill);

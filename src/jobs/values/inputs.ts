@@ -58,9 +58,7 @@ const input: Pick<FieldType<Input, Input>, 'read' | 'write' | 'shape'> = {
   write: (value) => value as unknown as Json,
 };
 
-/**
- * Expands shorthands: `Rome` is a default, `Rome|Paris` lists the allowed values (default first), '' has no default.
- */
+/** Expands shorthands: `Rome` is a default, `Rome|Paris` lists allowed values (default first), '' has no default. */
 function expandShorthand(given: Json): JsonMap {
   if (isJsonMap(given)) return given;
   if (typeof given !== 'string') return { default: given };

@@ -58,9 +58,7 @@ const COMMAND_SHOWN_MAX = 100;
 const SIX_FIELDS = /^((?:(?:CRON_)?TZ=\S+\s+)?(?:\S+\s+){5}\S+)\s+(\S.*)$/i;
 const FIVE_FIELDS = /^((?:(?:CRON_)?TZ=\S+\s+)?(?:\S+\s+){4}\S+)\s+(\S.*)$/i;
 const DESCRIPTOR = /^((?:(?:CRON_)?TZ=\S+\s+)?@[a-z]+)\s+(\S.*)$/i;
-/**
- * Lines in `/etc/crontab` have a user before the command. From a single line, only well-known users can be detected.
- */
+/** Splits off the first word, which in `/etc/crontab` is the user. Only well-known users are recognised as such. */
 const USER = /^(\S+)\s+(\S.*)$/;
 /** Common user names that are not also program names. */
 const USERS =

@@ -203,7 +203,7 @@ export function distinctDays(days: readonly RelativeDay[]): readonly RelativeDay
 // Values derived from the job name keep jobs with the same schedule from all starting at once. These hashes must never
 // change: the times of stored jobs depend on them.
 
-/** For Jenkins' `H` and cron's `0~59` (random in cron). Returns 0 to `count` - 1. The seconds field has index 0. */
+/** Returns a value from 0 to `count` - 1, for Jenkins' `H` and cron's `0~59`. The seconds field has index 0. */
 export function hashedValue(name: string, fieldIndex: number, count: number): number {
   return mix32(crc32Of(`${fieldIndex} ${name}`)) % count;
 }

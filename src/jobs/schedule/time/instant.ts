@@ -15,7 +15,7 @@ export function readInstantIn(text: string, zone: ZoneTable): number | null | un
   return offsetMs === undefined ? localToInstant(localMs, zone) : localMs - offsetMs;
 }
 
-/** Also returns true if the text is not a timestamp. */
+/** Returns false only for a valid timestamp that has no UTC offset. */
 export function hasOffset(text: string): boolean {
   const written = parseTimestamp(text.trim());
   return written === undefined || written.offsetMs !== undefined;
@@ -43,9 +43,7 @@ export interface WallClock {
   readonly zone: ZoneTable;
 }
 
-/**
- * Parses `yesterday`, `today` or `tomorrow` with an optional time, such as `tomorrow 12:00`. The default is midnight.
- */
+/** Parses `yesterday`, `today` or `tomorrow` with an optional time (default: midnight), as in `tomorrow 12:00`. */
 export function readRelativeDate(text: string): ((clock: WallClock) => number) | undefined {
   const [, word = '', time = '00:00'] = /^(yesterday|today|tomorrow)(?:\s+(\d{1,2}:\d\d))?$/i.exec(text.trim()) ?? [];
   const timeMs = word === '' ? undefined : readInstant(`1970-01-01 ${time.padStart(5, '0')}`);

@@ -20,7 +20,6 @@ export function cachedTables(
   nameOf: (zone: string) => string | undefined,
   build: (name: string) => ZoneTable | undefined,
 ): Zones['table'] {
-  // Bounded: when the cache is full, the oldest entry is evicted.
   const tables = new Map<string, ZoneTable>();
   return (zone) => {
     const known = tables.get(zone);
