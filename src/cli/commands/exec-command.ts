@@ -14,7 +14,11 @@ export function execCommand(): Command {
     .exitOverride(exitOnUsageError)
     .usage('[options] -- <command...>')
     .argument('<command...>', 'a shell command as one argument, or a program and its arguments')
-    .option('--tag <name=value>', 'run on a node with this tag; value:3 runs on three such nodes (repeatable)', collect)
+    .option(
+      '--tag <name=value>',
+      'run on a node with this tag; name=value:3 runs on three such nodes (repeatable)',
+      collect,
+    )
     .option('--node <name>', 'run on this node')
     .option('--env <name=value>', 'set an environment variable (repeatable)', collect)
     .option('--payload <text>', 'standard input for the command')

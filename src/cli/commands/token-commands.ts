@@ -35,8 +35,16 @@ export function tokenCommands(): Command {
     .option('--jobs <pattern>', 'restrict to jobs whose names match, such as "backup-*" (repeatable)', collect)
     .option('--label <name=value>', 'restrict to jobs with this label (repeatable)', collect)
     .option('--nodes <tag=value>', 'restrict to nodes with this tag and to jobs that target them (repeatable)', collect)
-    .option('--su <user>', 'allow its jobs to run as this user with su (repeatable)', collect)
-    .option('--secrets <pattern>', 'allow its jobs to use matching secrets, such as "db-*" (repeatable)', collect)
+    .option(
+      '--su <user>',
+      'allow jobs saved with this token to run as this system user, through the su option (repeatable)',
+      collect,
+    )
+    .option(
+      '--secrets <pattern>',
+      'allow jobs saved with this token to use secrets whose names match, such as "db-*" (repeatable)',
+      collect,
+    )
     .option('--expires <time>', 'expiry, such as 90d, 12h or 2027-12-24T18:00:00Z (default: never)')
     .addHelpText(
       'after',

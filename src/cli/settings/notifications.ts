@@ -58,12 +58,12 @@ export const NOTIFICATION_SETTINGS = {
   }),
   'webhook-payload': reloadable('webhookPayload', 'TEMPLATE', {
     allowed: 'a template',
-    help: 'body template for that webhook, with variables such as {{.JobName}}; defaults to JSON',
+    help: 'body template for --webhook-endpoint, with variables such as {{.JobName}}; defaults to JSON',
   }),
   'webhook-headers': {
     ...reloadable('webhookHeaders', 'HEADER', {
       allowed: '"Name: value", any number of times',
-      help: 'HTTP header for that webhook (repeatable)',
+      help: 'HTTP header for --webhook-endpoint (repeatable)',
     }),
     isRepeatable: true,
   },
@@ -73,12 +73,12 @@ export const NOTIFICATION_SETTINGS = {
   }),
   'pre-webhook-payload': reloadable('preWebhookPayload', 'TEMPLATE', {
     allowed: 'a template',
-    help: 'body template for that webhook, with variables such as {{.JobName}}; defaults to JSON',
+    help: 'body template for --pre-webhook-endpoint, with variables such as {{.JobName}}; defaults to JSON',
   }),
   'pre-webhook-headers': {
     ...reloadable('preWebhookHeaders', 'HEADER', {
       allowed: '"Name: value", any number of times',
-      help: 'HTTP header for that webhook (repeatable)',
+      help: 'HTTP header for --pre-webhook-endpoint (repeatable)',
     }),
     isRepeatable: true,
   },

@@ -152,7 +152,7 @@ export const SETTINGS = {
     placeholder: 'DURATION',
     standards: forClusterNodes('5s'),
     allowed: 'a duration such as 5s, 2s to 10m, the same on all nodes',
-    help: 'a node starts jobs only if it has heard from the leader within this time',
+    help: 'how long a node may keep starting jobs after its last contact with the leader',
     read: duration(2_000, 600_000),
   },
   'lease-margin': {

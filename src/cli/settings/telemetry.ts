@@ -8,7 +8,7 @@ export const TELEMETRY_SETTINGS = {
     placeholder: 'N',
     standards: forServers('0'),
     allowed: '0 to 10000',
-    help: 'maximum number of jobs with per-job metrics, in name order; each adds three Prometheus series',
+    help: 'export per-job metrics for at most this many jobs, chosen in name order; each job adds three Prometheus series',
     read: integer(0, 10_000),
   },
   'statsd-addr': {

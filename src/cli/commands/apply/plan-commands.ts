@@ -26,7 +26,7 @@ interface ApplyFlags extends PlanFlags {
 export function planCommand(): Command {
   const plan = filesCommand(
     'plan',
-    'show what applying job files would change; exits with 0 if nothing, 1 if there are changes',
+    'show what applying job files would change; exits with 0 if there are no changes, 1 if there are',
   );
   plan
     .option('--out <file>', 'save the plan for carillon apply --plan')

@@ -55,9 +55,12 @@ export function addBackfill(job: Command): void {
     .option('--to <time>', 'end of the period, inclusive (default: now)')
     .option(
       '--parallel <n>',
-      `number of concurrent runs, 1 to ${PARALLEL_MAX} (default: 1 for a single job; otherwise 10 jobs with one run each)`,
+      `number of concurrent runs, 1 to ${PARALLEL_MAX} (default: 1; with --all or --label: 10, each of a different job)`,
     )
-    .option('--missing', 'only the times that job missed lists: missed, or lost with their node');
+    .option(
+      '--missing',
+      'backfill only scheduled times that were missed or lost in a node failure, as listed by carillon job missed',
+    );
   addMissedOptions(backfill)
     .option('--dry-run', 'show what would run without running it')
     .addHelpText(

@@ -31,8 +31,11 @@ export interface MissedQuery extends MissedFlags {
 export function addMissedOptions(command: Command): Command {
   return command
     .option('--paused', 'include times skipped by a pause')
-    .option('--restored', 'include times between a backup and its restore, which may have run')
-    .option('--skipped', 'include all times skipped on purpose: both of the above, overlapping runs and disabled jobs');
+    .option('--restored', 'include times between a backup and its restore, although the old cluster may have run them')
+    .option(
+      '--skipped',
+      'include all times skipped on purpose: those of --paused and --restored, and those skipped because a run overlapped or the job was disabled',
+    );
 }
 
 /** Initial page size; halved whenever a response is too large for NATS. */

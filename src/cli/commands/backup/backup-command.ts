@@ -31,7 +31,7 @@ export function backupCommand(): Command {
     .option('--jobs-only', 'include only jobs, calendars, settings, limits and pauses')
     .option(
       '--outputs',
-      'include full job output, for reading from the file; a restore keeps only the last 4 KiB of each',
+      'include the full output of runs; it can be read from the backup file, but a restore keeps only the last 4 KiB of each output',
     )
     .option('--force', 'overwrite an existing file')
     .exitOverride(exitOnUsageError)

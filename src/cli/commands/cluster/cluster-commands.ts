@@ -83,10 +83,13 @@ export function limitCommands(): Command {
       .command('set')
       .description('create or update a limit; jobs refer to it with --limit')
       .argument('<name>', 'limit name, such as db-prod')
-      .argument('[units]', 'total units that running jobs may hold at once; 0 blocks them all')
+      .argument(
+        '[units]',
+        'capacity: how many units running jobs may hold at once; 0 keeps all jobs with this limit from starting',
+      )
       .option(
         '--rate <count/time>',
-        'rate limit on the units that attempts acquire: 100/minute, 5/second, 10/30s, or none',
+        'maximum number of units that starting attempts may take per period: 100/minute, 5/second, 10/30s, or none',
       ),
     ({ rate }: ClientFlags & { readonly rate?: string }, name, units) => ({
       operation: 'limit-set',

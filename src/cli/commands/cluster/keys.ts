@@ -26,7 +26,7 @@ export function addKeyCommands(cluster: Command): void {
     .command('publisher')
     .description('print a NATS login that can only publish messages for jobs, for a cluster started with --join')
     .argument('<file>', 'cluster key file')
-    .argument('[name]', "a name from the servers' --nats-publishers", DEFAULT_PUBLISHER)
+    .argument('[name]', "publisher name, which must be listed in the servers' --nats-publishers", DEFAULT_PUBLISHER)
     .addHelpText('after', '\nExample:\n  carillon cluster publisher carillon.key >publisher.env')
     .action((file: string, name: string) => printResult(() => publisherVariables(name, readKeyFile(file))));
 }

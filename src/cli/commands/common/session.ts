@@ -41,7 +41,7 @@ export function withClientFlags(command: Command): Command {
     .option('--url <url>', `http:// or nats:// address of a server (CARILLON_URL; default ${URL_DEFAULT})`)
     .option(
       '--cluster <name>',
-      'cluster name, for nats:// (CARILLON_CLUSTER; default: the only cluster found when reading or running jobs, dev for changes)',
+      'cluster name, for nats:// (CARILLON_CLUSTER; default: dev, but commands that only read or run jobs use the only cluster on NATS if there is just one)',
     )
     .option('--nats-creds <file>', 'NATS credentials file, for nats:// (CARILLON_NATS_CREDS)')
     .option('--token-file <file>', 'file containing the API token (or set CARILLON_TOKEN to the token)')

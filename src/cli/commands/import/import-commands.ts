@@ -26,7 +26,10 @@ function addCrontab(group: Command): void {
     .option('--no-user-column', 'entries have no user column')
     .option('--user <name>', 'run the commands as this user; the nodes must run as root')
     .option('--home <dir>', "the user's home directory, in which cron starts commands")
-    .option('--host <name>', 'host that the crontab comes from; used as a job name prefix to keep hosts apart')
+    .option(
+      '--host <name>',
+      'host that the crontab comes from; used as a job name prefix, so that names from different hosts do not collide',
+    )
     .option('--prune', 'delete files in --out whose entries were removed from the crontab')
     .addHelpText(
       'after',

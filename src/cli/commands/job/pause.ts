@@ -36,7 +36,9 @@ export function addPauseCommands(job: Command): void {
     );
   const resume = job
     .command('resume')
-    .description('resume paused jobs; use job backfill --missing --paused to run the skipped times');
+    .description(
+      'resume paused jobs; to run the times skipped during the pause: carillon job backfill --missing --paused',
+    );
   for (const command of [pause, resume]) {
     command
       .argument('[name...]', 'job names')

@@ -18,7 +18,10 @@ export function addRunMany(job: Command): void {
       'JSON objects such as {"payload": "a", "delay": "10m"}, one per line or as an array (default: standard input)',
     )
     .option('--wait', 'wait for all runs to finish; exit with status 1 unless all succeed')
-    .option('--request-id <id>', 'idempotency key: a repeat within at least ten minutes starts no new runs')
+    .option(
+      '--request-id <id>',
+      'idempotency key: repeating the command with this ID starts no new runs; the ID is kept for at least ten minutes',
+    )
     .addHelpText('after', '\nExample:\n  carillon job run-many remind customers.jsonl --wait');
   sessionAction<ManyFlags>(many, (session, flags, name, file = '-') => runMany(session, flags, { name, file }));
 }

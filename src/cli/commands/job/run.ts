@@ -62,7 +62,7 @@ export function addRunCommand(job: Command): void {
     .option('--payload <text>', 'payload for the run: standard input, function input or request body')
     .option('--input <name=value>', "set one of the job's inputs (repeatable)", collect)
     .option('--tag <name=value>', "override the job's node tags (repeatable)", collect)
-    .option('--node <name>', 'run on this node, which must match the tags')
+    .option('--node <name>', 'run on this node, which must have the required node tags')
     .option(
       '--at <time>',
       'start the run at this time, without waiting for it: 18:00, "Monday 06:00" or 2027-01-31T09:30:00Z',
@@ -71,16 +71,19 @@ export function addRunCommand(job: Command): void {
     .option('--key <text>', 'deduplication key: start no new run while the job has an active run with this key')
     .option(
       '--on-same-key <what>',
-      'what to do with an active run that has the key: keep (default), update (its payload, while delayed), postpone (its time too) or replace',
+      'what to do if an active run already has this key: keep it (default), update its payload if it is still delayed, postpone it (updates payload and start time), or replace it',
       (what) => what.toLowerCase(),
     )
     .option('--key-for <duration>', 'keep the key reserved for this long, even after the run has finished')
     .option('--concurrency-key <text>', "run in order (FIFO) with the job's other runs that have this key")
-    .option('--priority <0-9>', "priority among the job's waiting runs; each level is worth one minute of waiting")
+    .option(
+      '--priority <0-9>',
+      "priority among the job's waiting runs; higher starts sooner, and each level counts as one extra minute already waited",
+    )
     .option('--timeout <duration>', 'how long to wait for the run; it continues after the timeout', RUN_TIMEOUT)
     .option(
       '--request-id <id>',
-      'idempotency key: a repeat starts no new run until ten minutes after the first has finished',
+      'idempotency key: repeating the command with this ID starts no new run; the ID is kept until ten minutes after the run finishes',
     )
     .option('--again', 'with --request-id: run again if the earlier run failed or was cancelled')
     .addHelpText(

@@ -43,7 +43,7 @@ export function rehearseCommand(): Command {
     .option('--until <time>', 'end of the period, in the past: 18:00, yesterday 18:00 (cluster time zone) or RFC 3339')
     .option(
       '--without <node>',
-      'simulate without this node, from the start or from a time, as in a1@12:00 (repeatable)',
+      'simulate that this node is down for the whole period, or from a given time on, as in a1@12:00 (repeatable)',
       collect,
     )
     .addHelpText(

@@ -19,7 +19,7 @@ export function addRunFailures(run: Command): void {
   const failures = run
     .command('failures')
     .description(
-      'list jobs with failed or missed runs and the reasons; jobs that are still failing come first, then infrequent ones',
+      'list jobs with failed or missed runs and the reasons; jobs that are still failing come first, and in each group those that run least often',
     )
     .option('--since <time>', 'start of the period: 24h, 18:00 (cluster time zone) or RFC 3339', '24h')
     .option('--label <name=value>', 'filter by label (repeatable)', collect)

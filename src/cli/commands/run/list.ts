@@ -47,7 +47,7 @@ export function addRunList(run: Command): void {
     .option('--failed', 'show only runs that were missed or failed on at least one node')
     .option(
       '--since <time>',
-      'only runs that are active or finished since: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
+      'only runs that are still active or finished after this time: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
     )
     .option('--job <name>', 'filter by job')
     .option('--node <name>', 'filter by node')

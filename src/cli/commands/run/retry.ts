@@ -9,10 +9,12 @@ export function addRunRetry(run: Command): void {
   const again = run
     .command('again')
     .alias('retry')
-    .description('retry failed or missed runs with their original input; each is retried only once')
+    .description(
+      'retry failed or missed runs with their original input; runs that this command has already retried are not retried again',
+    )
     .option(
       '--since <time>',
-      'only runs that finished since: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
+      'only runs that finished after this time: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
     )
     .option('--job <name>', 'filter by job')
     .option('--node <name>', 'filter by node')
