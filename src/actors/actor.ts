@@ -58,7 +58,7 @@ export interface ActorContext<Message, Answer = never> {
   readonly random: Random;
   readonly log: Log;
   readonly metrics: Metrics;
-  /** Sends `message` to this actor after `delayMs`; `looseMs` as in `Clock.after`. */
+  /** Sends `message` to this actor after `delayMs`, or up to `looseMs` earlier or later to share a wake-up. */
   after(delayMs: number, message: Message, looseMs?: number): Timer;
   /** Asks another actor, and delivers the outcome to this actor as `toMessage(outcome)`. */
   ask<OtherMessage, OtherAnswer>(

@@ -1,3 +1,4 @@
+/** Tracks asks. An ask is a request to an actor that expects one response before a deadline. */
 import type { Clock, Timer } from '../base/clock.ts';
 import { CodedError, stackOf } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -34,7 +35,7 @@ export class AskTable {
   #pendingCount = 0;
   #nextId = 1;
 
-  /** `wake` is called when `handOver` has work. */
+  /** `wake` is called when an ask has settled, so that the actor system calls `handOver`. */
   constructor(options: {
     readonly clock: Clock;
     readonly log: Log;

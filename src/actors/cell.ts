@@ -1,3 +1,4 @@
+/** A cell is the runtime's container for one actor: its mailbox, its timers and its pending requests (asks). */
 import type { Clock, Timer } from '../base/clock.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
@@ -11,7 +12,7 @@ export interface CellHost extends ActorServices {
   readonly thread: string;
   readonly asks: AskTable;
   readonly deadLetters: DeadLetters;
-  /** The monotonic time for a new message. Within a turn it may lag by one burst. */
+  /** The monotonic timestamp for a new message. It is cached during delivery, so it may lag slightly. */
   stampMs(): number;
   wake(cell: Cell): void;
   forget(cell: Cell): void;
@@ -32,7 +33,7 @@ export class Cell implements ActorRef<unknown, unknown> {
   readonly #host: CellHost;
   readonly #mailbox = new Ring<Envelope>();
   readonly #capacity: number;
-  /** The actor's timer messages and ask outcomes, which go before the mailbox. Only the actor itself limits them. */
+  /** The actor's timer messages and ask outcomes. They are handled before the mailbox, and have no capacity limit. */
   readonly #ownMessages = new Ring<OwnMessage>();
   readonly #asks: AskGroup = new Map();
   readonly #context: CellContext;

@@ -1,3 +1,5 @@
+/** A first-in, first-out queue in a ring buffer that grows as needed. */
+
 /** Must be a power of two. */
 const INITIAL_CAPACITY = 16;
 

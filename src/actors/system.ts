@@ -1,3 +1,4 @@
+/** Runs the actors of one thread. It delivers their messages in turns, each of which lasts a few milliseconds. */
 import assert from 'node:assert/strict';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
@@ -162,10 +163,7 @@ export class ActorSystem {
   }
 }
 
-/**
- * Schedules an actor system's turns, in each of which it delivers messages for a few milliseconds. Production uses
- * `system-turns.ts`; tests and the simulator use `virtual-turns.ts`.
- */
+/** Schedules turns. Production uses `system-turns.ts`; tests and the simulator use `virtual-turns.ts`. */
 export interface Turns {
   /** Calls `run` once, soon, and never synchronously. */
   schedule(run: () => void): void;

@@ -1,3 +1,4 @@
+/** Sets up the inside of a worker thread: its actor system, and its link to the parent thread. */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { CodedError } from '../base/errors.ts';
 import { SystemClock } from '../base/system-clock.ts';
@@ -54,8 +55,8 @@ export function serveThread<Config>(handlers: ThreadHandlers<Config>): void {
         code,
         message: describeError(error),
       } satisfies StopProcessNotice);
-      // The parent ends the process. This thread stays, halted, because the parent may be using resources opened here.
-      // The timer is a fallback.
+      // The parent ends the process. This thread stays alive until then, because the parent may be using resources
+      // opened here. The timer is a fallback.
       setTimeout(() => process.exit(1), LINGER_MS);
     },
   });

@@ -1,3 +1,4 @@
+/** Carries actor messages between two threads: sends (one-way), asks (requests) and their responses. */
 import { unreachable } from '../base/errors.ts';
 import type { ActorRef, AskOutcome } from './actor.ts';
 import { type AskGroup, describeError, failAll } from './ask.ts';
@@ -7,7 +8,7 @@ import type { ActorSystem } from './system.ts';
 /** The maximum number of sends and asks in transit to the other thread. */
 const CREDIT_MAX = 10_000;
 
-/** The asking side assigns the IDs. */
+/** A message on the link. The `id` of an ask is assigned by the asking thread, and repeated in the answer. */
 export type LinkMessage =
   | { readonly type: 'send'; readonly to: string; readonly message: unknown }
   | {
@@ -37,7 +38,7 @@ export interface ThreadLinkOptions {
   readonly peer: string;
   /** Buffers posted messages until the peer listens. */
   readonly port: LinkPort;
-  /** Without credit, a send becomes a dead letter and an ask fails with `mailbox-full`. Default 10,000. */
+  /** The most messages in transit. Beyond it, sends are dropped and asks fail with `mailbox-full`. Default 10,000. */
   readonly creditMax?: number;
 }
 

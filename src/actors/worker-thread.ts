@@ -1,3 +1,4 @@
+/** Starts, supervises and stops a worker thread that runs its own actor system. */
 import { setFlagsFromString } from 'node:v8';
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads';
 import { CodedError } from '../base/errors.ts';
@@ -11,7 +12,7 @@ const START_DEADLINE_MS = 30_000;
 const STOP_DEADLINE_MS = 30_000;
 /** A thread that has not exited this long after stopping its actors is terminated. */
 const EXIT_GRACE_MS = 5_000;
-/** Node 24 would otherwise let more than 130 MB of short-lived garbage accumulate. */
+/** Limits V8's young generation. Node 24 would otherwise let more than 130 MB of short-lived garbage accumulate. */
 const YOUNG_GENERATION_MIB = 8;
 /** Collect the old generation when it has doubled. V8 would otherwise let it grow fourfold. */
 const OLD_GENERATION_GROWTH_PERCENT = 100;

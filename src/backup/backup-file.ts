@@ -15,7 +15,7 @@ export interface Backup {
   readonly end: BackupEnd;
   /** Each call reads again from the first row. */
   rows(): AsyncIterable<readonly BackupRow[]>;
-  /** The outputs that are longer than the tail stored in their execution's row. */
+  /** The full outputs of those executions whose row holds only the end of the output. */
   outputs(): AsyncIterable<readonly BackupOutput[]>;
 }
 

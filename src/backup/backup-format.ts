@@ -16,14 +16,14 @@ export interface BackupHead {
   readonly uuid: string;
   /** The last log entry applied to the rows. */
   readonly index: number;
-  /** The cluster time at that entry; no row was written later. */
+  /** The leader's timestamp on that entry; no row was written later. */
   readonly loggedMs: number;
   /** The hash of all rows in that state; see `hashRow`. */
   readonly rowHash: number;
   readonly featureLevel: number;
   /** The version of the build that wrote the file. */
   readonly version: string;
-  /** Only the `JOBS_ONLY` rows: jobs and their pauses, calendars, and cluster settings, limits and pauses. */
+  /** The backup has only jobs and their pauses, calendars, and cluster settings, limits and pauses. */
   readonly isJobsOnly: boolean;
   readonly hasOutputs: boolean;
 }

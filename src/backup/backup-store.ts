@@ -1,4 +1,4 @@
-/** The destination of scheduled backups: a directory (`system-folder-store.ts`) or S3 (`system-s3-store.ts`). */
+/** Where scheduled backups go: a directory or S3. `place` is its path or URL, for messages. */
 import { parseInstant, writeInstant } from '../jobs/schedule/time/instant.ts';
 
 export interface BackupStore {

@@ -13,7 +13,7 @@ import { type BackupStore, backupName, readBackupName } from './backup-store.ts'
 
 export interface ScheduleOptions {
   readonly cluster: string;
-  /** Aligned to the Unix epoch, so 24 hours means every midnight UTC, on any leader. */
+  /** The interval between backups. It is aligned to the Unix epoch, so 24 hours means every midnight UTC. */
   readonly everyMs: number;
   readonly keep: number;
   readonly store: BackupStore;

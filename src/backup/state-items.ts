@@ -37,7 +37,7 @@ const ALL_ROWS = [''];
 const JOBS_ONLY = ['calendar/', 'job/', keys.meta, 'status/'];
 const ROWS_PER_PAGE = 200;
 const OUTPUT_CONCURRENCY = 8;
-/** At this rate a 1 GB backup takes about a minute and a quarter of a core. */
+/** The throttle's rate. A 1 GB backup then takes about a minute, and uses a quarter of a CPU core. */
 const BYTES_PER_MS = 16 * 1024;
 
 export async function* stateItems(source: StateSource): AsyncGenerator<readonly BackupItem[]> {
@@ -94,7 +94,7 @@ function damaged({ index }: BackupHead): CodedError {
   );
 }
 
-/** Reads the outputs that are longer than the tail in their row, a few at a time. */
+/** Reads the full output of each execution whose row holds only the end of it, a few at a time. */
 async function* readOutputs(source: StateSource, rows: readonly Row[]): AsyncGenerator<readonly BackupOutput[]> {
   const executions = rows
     .map(({ value }) => decodeRow<ExecutionRow>(value))
@@ -139,7 +139,7 @@ class Throttle {
     this.#clock = clock;
   }
 
-  /** Sleeps as long as `bytes` may take at the rate limit. */
+  /** Sleeps for the time that `bytes` take at the rate limit. */
   async rest(bytes: number): Promise<void> {
     const nowMs = this.#clock.monotonic();
     this.#dueMs = Math.max(nowMs, this.#dueMs) + bytes / BYTES_PER_MS;

@@ -1,3 +1,4 @@
+/** Sends signed HTTP requests to S3 or a compatible object store. */
 import { createHash, getFips } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';

@@ -1,3 +1,4 @@
+/** Stores and reads backups in S3 or a compatible object store. Large files use multipart uploads. */
 import { CodedError } from '../base/errors.ts';
 import type { BackupStore, StoredFile } from './backup-store.ts';
 import { elementsOf, requestS3, type S3Account } from './system-s3-request.ts';

@@ -1,9 +1,10 @@
 /**
- * The actor that drives the core. It turns ticks, frames and completed writes into calls, and carries out `Raft.ready`.
+ * The actor that drives the I/O-free Raft core. It passes timer ticks, network frames and completed writes to the core,
+ * and carries out the work that `Raft.ready` returns.
  *
  * One write is in flight at a time. Proposals and appends that arrive meanwhile form the next write, so batches grow
- * with load. The actor sends itself `flush`, which queues behind waiting messages, so these share a batch even if the
- * disk is idle.
+ * with load. To start a write, the actor sends itself `flush`. That queues behind the messages already in the mailbox,
+ * so they share a batch even if the disk is idle.
  */
 import type { Actor, ActorContext, Reply } from '../actors/actor.ts';
 import { CodedError, unreachable } from '../base/errors.ts';
@@ -241,7 +242,7 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
     });
   }
 
-  /** Persists that the data directory is an old copy. The mark survives restarts until the log has recovered. */
+  /** Persists that the data directory is an old copy that lacks entries. The flag stays until they are recovered. */
   #markRolledBack({ from, heard, last }: Rollback): void {
     const { log, logStore, nameOf } = this.options;
     const text = `raft log: it ends at entry ${last}, and server ${nameOf(from)} knows that it had entry ${heard}: the data directory is an old copy`;

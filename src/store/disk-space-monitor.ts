@@ -15,7 +15,7 @@ export class DiskSpaceMonitor {
   readonly #options: DiskSpaceMonitorOptions;
   #shortage: Shortage | null = null;
   #isMeasuring = false;
-  /** Polls to skip, because there is too much free space to run out meanwhile. */
+  /** The number of polls to skip, set when there is so much free space that it cannot run out in the meantime. */
   #pollsToSkip = 0;
 
   constructor(options: DiskSpaceMonitorOptions) {

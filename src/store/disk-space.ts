@@ -1,3 +1,5 @@
+/** Decides whether free disk space is a shortage, which means that it is below the configured minimum. */
+
 export interface DiskSpace {
   readonly freeBytes: number;
   /** The disk's total size, if known. */
@@ -7,9 +9,9 @@ export interface DiskSpace {
 }
 
 export interface Shortage extends DiskSpace {
-  /** If inodes run out first, their equivalent at `FILE_BYTES` each. */
+  /** The free bytes or, if inodes will run out first, the free inodes converted to bytes. */
   readonly freeBytes: number;
-  /** Below half the threshold, where the results of new work might not fit. */
+  /** True if free space is below half the minimum. No new work starts then, because its results might not fit. */
   readonly isScarce: boolean;
 }
 

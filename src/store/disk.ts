@@ -14,7 +14,7 @@ export interface Disk {
    * sizes both the write buffer and the read cache; default 8 MiB.
    */
   openStorage(name: string, memoryBytes?: number): Promise<Storage>;
-  /** Opens or creates a journal, which must not be open already. It is listed and removed like a store. */
+  /** Opens or creates a journal (an append-only store), which must not be open. It is listed and removed as a store. */
   openJournal(name: string): Promise<Journal>;
   storageNames(): Promise<readonly string[]>;
   /** Deletes a closed store. Does nothing if it is missing. */

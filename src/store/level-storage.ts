@@ -1,3 +1,4 @@
+/** Implements the `Storage` interface, an ordered key-value store, on LevelDB. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ClassicLevel, type Snapshot } from 'classic-level';
 import { CodedError, messageOf } from '../base/errors.ts';

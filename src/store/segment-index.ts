@@ -1,4 +1,4 @@
-/** The journal's in-memory index, which maps each key to its value's location in a segment. */
+/** The journal's in-memory index: it maps each key to the location of its value in a segment (one journal file). */
 import { crc32 } from 'node:zlib';
 import { RECORD_HEADER_BYTES, type SegmentOperation, sizeOf } from './segment-record.ts';
 
@@ -22,7 +22,6 @@ export class SegmentIndex {
     return this.#locations.get(key);
   }
 
-  /** Sorted. */
   keys(prefix: string): string[] {
     return [...this.#locations.keys()].filter((key) => key.startsWith(prefix)).sort();
   }
@@ -54,8 +53,8 @@ export class SegmentIndex {
   }
 
   /**
-   * Live rows were rewritten before the drop. Any row still indexed there was deleted in a segment that is already
-   * gone, and must not reappear.
+   * Forgets the segments below `segment`. Their live rows were copied before, so a row that is still indexed there was
+   * deleted by a record whose own segment is already gone. It must not reappear.
    */
   #dropBelow(segment: number): void {
     for (const number of this.#rows.keys()) {

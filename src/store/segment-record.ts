@@ -1,16 +1,16 @@
 /**
- * The segment file format: a header, then one record per synced write. A record's header has its own checksum, to
- * detect a corrupt length. Its last byte is never zero, to tell a torn write from later corruption. Numbers are
- * big-endian.
+ * The format of a segment, one file of the append-only journal: a header, then one record per synced write. A record's
+ * header has its own checksum, to detect a corrupt length. A record's last byte is never zero, to tell a torn write
+ * from later corruption. Numbers are big-endian.
  *
  *   segment  u32 magic │ u32 version │ u32 number │ u32 CRC32 of all before it
  *   record   u32 magic │ u32 body length │ u48 sequence │ u32 previous record's header CRC │ u32 CRC32 of body
  *            u32 CRC32 of all before it │ body │ u32 end mark
  *   body     u8 0 │ u16 key length │ u32 value length │ key │ value      put
  *            u8 1 │ u16 key length │ key                                 delete
- *            u8 2 │ u32 number      drops all segments below this number, with their remaining rows
- *            u8 3                   ends this segment; another follows
- *            u8 4                   acknowledges all damage before this record
+ *            u8 2 │ u32 number      `first`: drops all segments below this number, with their remaining rows
+ *            u8 3                   `end`: ends this segment; another follows
+ *            u8 4                   `seen`: all damage before this record is handled, and is not reported again
  */
 import { strict as assert } from 'node:assert';
 import { crc32 } from 'node:zlib';

@@ -53,12 +53,12 @@ export class SegmentReplay {
     return this.#torn;
   }
 
-  /** Skips a number if an unknown number of records was lost at the end. */
+  /** The sequence number for the next record. It leaves a gap if records were lost at the end of the journal. */
   get nextSequence(): number {
     return (this.#sequence ?? 0) + (this.isEndLost ? 2 : 1);
   }
 
-  /** The next record's `previous`. */
+  /** The last valid record's header CRC, which the next record must store as `previous`. */
   get headerCrc(): number {
     return this.#headerCrc ?? 0;
   }
@@ -68,7 +68,7 @@ export class SegmentReplay {
     return this.#losses.some(({ to }) => to === null);
   }
 
-  /** True if the second-to-last segment announces its successor. */
+  /** True if the second-to-last segment has an `end` operation, which says that another segment follows. */
   get isFollowed(): boolean {
     return this.#endedIn === this.#last - 1;
   }

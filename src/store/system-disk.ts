@@ -1,3 +1,4 @@
+/** Implements `Disk`, a node's data directory, on the real file system. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
@@ -61,7 +62,6 @@ class SystemDisk implements Disk {
   readonly label: string;
   readonly #lock: SystemLock | undefined;
   readonly #space: SystemDiskSpace;
-  /** Closed by `close`; closing a store twice is harmless. */
   readonly #opened: Pick<Storage, 'close'>[] = [];
   /** Serialises file replacements, so that the last call wins. */
   #replacing: Promise<void> = Promise.resolve();
@@ -135,7 +135,7 @@ class SystemDisk implements Disk {
   async replaceFile(name: string, content: Uint8Array): Promise<void> {
     const path = this.#path(name);
     const replaced = this.#replacing.then(() => this.#replace(path, content));
-    // The caller sees any failure; the next replacement only waits.
+    // Ignore the error here: the caller receives it below, and the next replacement only needs to wait.
     this.#replacing = replaced.catch(() => {});
     await replaced;
   }

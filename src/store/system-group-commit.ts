@@ -12,7 +12,6 @@ interface WaitingBatch {
  * next. The first error is final, because a disk cannot be trusted after a failed write.
  */
 export abstract class GroupCommit {
-  /** The location, for error messages. */
   protected readonly label: string;
   #waiting: WaitingBatch[] = [];
   #waitingBytes = 0;

@@ -1,7 +1,8 @@
 /**
- * A journal stored in segment files, with an in-memory index. Each write appends one synced record to the newest
- * segment. The oldest segment is deleted once it has no live rows, or its live rows are rewritten once more than half
- * of all bytes are dead. Disk use is therefore at most twice the live data, plus two segments and one batch.
+ * A journal is an append-only key-value store. This one uses numbered files (segments) and an in-memory index. Each
+ * write appends one synced record to the newest segment. The oldest segment is deleted once it has no live rows, or
+ * after its live rows were copied because more than half of all bytes are dead. Disk use is therefore at most twice the
+ * live data, plus two segments and one batch.
  */
 import { mkdir, readFile, unlink } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
@@ -43,7 +44,7 @@ export async function openSystemJournal(directory: string, options: SystemJourna
   }
 }
 
-/** Replays all segments and returns their sizes, excluding a torn tail. */
+/** Replays all segments and returns their sizes, not counting an incomplete last write. */
 async function readSegments(directory: string, replay: SegmentReplay): Promise<Map<number, number>> {
   const sizes = new Map<number, number>();
   for (const number of await segmentNumbers(directory)) {
@@ -73,12 +74,12 @@ async function openSegments(
 ): Promise<SystemSegment[]> {
   const sizeOf = (number: number): number => sizes.get(number) ?? 0;
   const numbers = [...sizes.keys()].filter((number) => number >= replay.first);
-  // Created just before a crash and never announced by its predecessor, so its loss would go undetected.
+  // Drop an empty last segment that its predecessor does not mention (after a crash): its loss could not be detected.
   const isUnannounced = numbers.length > 1 && sizeOf(numbers.at(-1) ?? 0) <= SEGMENT_HEADER_BYTES && !replay.isFollowed;
   if (isUnannounced) numbers.pop();
   for (const number of sizes.keys()) if (!numbers.includes(number)) await unlink(segmentPath(directory, number));
   const last = numbers.at(-1) ?? 0;
-  // Its creation was interrupted, so it has no records.
+  // A segment without a complete header was being created during a crash, and has no records.
   const isIncomplete = last > 0 && sizeOf(last) < SEGMENT_HEADER_BYTES && !replay.isEndLost;
   if (isIncomplete) numbers.pop();
   const segments: SystemSegment[] = [];

@@ -1,3 +1,4 @@
+/** Reads and appends to a segment, which is one numbered file of the append-only journal. */
 import { constants, readSync, write } from 'node:fs';
 import { type FileHandle, open, readdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';

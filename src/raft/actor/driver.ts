@@ -66,7 +66,7 @@ export class RaftDriver {
     this.context.self.send({ type: 'flush' });
   }
 
-  /** Runs an I/O callback while the actor handles a message. An exception there fails the actor. */
+  /** Queues an I/O callback to run inside the actor's message handler, where an exception fails the actor. */
   later(run: () => void): void {
     if (this.#isStopped) return;
     this.#callbacks.push(run);

@@ -1,10 +1,10 @@
+/** Sends and decodes Raft messages, and sends probes: periodic messages that change no term or role. */
 import type { Message } from '../model/types.ts';
 import type { RaftDriver } from './driver.ts';
 import { decodeMessage, encodeMessage } from './wire.ts';
 
 export class PeerChannel {
   readonly #driver: RaftDriver;
-  /** In ticks. */
   #ticksUntilProbe = 0;
   #probeRounds = 0;
   /** Whether clients are, or may be, waiting on this server. */
@@ -55,8 +55,8 @@ export class PeerChannel {
   }
 
   /**
-   * Followers send each other nothing else, but must know each other's current incarnation before an election: the
-   * transport drops frames from an unknown incarnation and frames addressed to an old one.
+   * Probes all peers. Followers send each other nothing else, but must learn of each other's restarts before an
+   * election: the transport drops frames from an unknown process, and frames addressed to a peer's previous one.
    */
   #probePeers(): void {
     this.#probeRounds += 1;
@@ -68,7 +68,7 @@ export class PeerChannel {
 }
 
 const STARTUP_PROBE_TICKS = 10;
-/** Probe often after a start, while peers may not know this incarnation. Later probes only make up for lost ones. */
+/** Probe often after a start, while peers may not know of the restart. Later probes only replace lost ones. */
 const STARTUP_PROBES = 10;
 const STEADY_PROBE_TICKS = 50;
 /** Ticks without clients before a server reports itself idle. Shorter gaps cost no extra message. */

@@ -26,7 +26,7 @@ export class PendingProposals {
   readonly #raft: Raft;
   readonly #limits: RaftLimits;
   readonly #metrics: Metrics;
-  /** Counts against the same quota as uncommitted entries. */
+  /** These proposals count against the same quota as uncommitted entries. */
   #waiting: QueuedProposal[] = [];
   #waitingBytes = 0;
 

@@ -1,7 +1,7 @@
 /**
- * Derives ticks from the monotonic clock. On a follower, each heartbeat delivers the tick that is due at about that
- * time, and the timer fires only after two and a half ticks of silence. It waits two heartbeats rather than one because
- * Node also wakes up for the next cancelled timer, which would cancel out the saving.
+ * Derives Raft's ticks from the monotonic clock. To save wake-ups, a follower ticks when a heartbeat arrives, and its
+ * timer fires only after two and a half ticks of silence. With a shorter delay, Node would still wake up for each
+ * cancelled timer, and nothing would be saved.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
 
@@ -23,7 +23,7 @@ export class TickTimer {
     this.#arm();
   }
 
-  /** True if a heartbeat is late or the timer's message has not been delivered. */
+  /** True if a tick is overdue, because a heartbeat is late or the timer's message has not been delivered. */
   get isLate(): boolean {
     return this.#clock.monotonic() - this.#lastMs >= this.tickMs + (this.#slackMs || this.tickMs);
   }

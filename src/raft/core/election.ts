@@ -50,7 +50,7 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
     (message.isPreVote && message.term > state.term);
   const isRolledBack = message.last.index < (state.peerIndexes.get(message.from) ?? 0);
   if (isRolledBack) state.send(probeTo(state, message.from));
-  // A server that has lost entries cannot tell whether the candidate's log is up to date (decision 0016).
+  // A server that has lost entries (`isWounded`) cannot tell whether the candidate's log is up to date.
   const isGranted = canVote && !state.isWounded && !isRolledBack && state.log.isUpToDate(message.last);
   if (isGranted && !message.isPreVote) {
     state.electionElapsed = 0;

@@ -20,9 +20,9 @@ export function handleAppend(state: RaftState, message: Append): void {
     reject(state, message.from, previous.index, hint);
     return;
   }
-  // The same index and term imply the same prefix (invariant I3). On a mismatch safety is already violated, so stop.
+  // The same index and term imply the same earlier entries. If the chain hashes (running checksums) still differ, stop.
   const chain = log.point(previous.index).chain;
-  // After a log loss the chain hash at the base may be unknown. Adopt the leader's.
+  // After a log loss, the hash of the last compacted entry may be unknown. Adopt the leader's.
   if (chain === UNKNOWN_CHAIN) log.restore(previous, log.configurations.at(previous.index));
   assert(
     chain === previous.chain || chain === UNKNOWN_CHAIN,
@@ -45,7 +45,7 @@ export function handleHeartbeat(state: RaftState, message: Heartbeat): void {
 
 /**
  * Called once a snapshot has moved the state machine to `point`. Keeps the log if it contains that point, and otherwise
- * resets it there: a conflicting tail would cause an endless loop of snapshots.
+ * resets it there, because leftover conflicting entries would cause an endless loop of snapshots.
  */
 export function restore(state: RaftState, point: LogPoint, configuration: IndexedConfiguration): void {
   assert(point.index > state.log.delivered, `raft: snapshot ${point.index} is older than what was handed on`);

@@ -2,7 +2,7 @@ import { strict as assert } from 'node:assert';
 import { VOTERS_MAX } from '../model/membership.ts';
 import type { RaftState } from './state.ts';
 
-/** Checks I8 (index order) and I11 (follower progress) after every step. A violation stops a production server too. */
+/** Checks the log indexes, the role and follower progress after each step. A violation stops the server. */
 export function checkInvariants(state: RaftState): void {
   const { log } = state;
   assert(log.applied <= log.delivered, 'raft: applied beyond what was handed on');

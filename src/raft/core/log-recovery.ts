@@ -39,7 +39,7 @@ export function requestRecoveryIndex(state: RaftState): void {
   state.send(state.flagIfRecovering({ type: 'read-request', from, to, term, id: state.wound.readId }));
 }
 
-/** Returns true if the response belongs to the recovery. Its index is committed, so it holds under later leaders. */
+/** Returns true if the response answers the recovery request. Its index stays valid even if the leader changes. */
 export function acceptRecoveryIndex(state: RaftState, id: number, index: number): boolean {
   if (state.wound?.readId !== id) return false;
   if (state.wound.index === null) state.wound = { ...state.wound, index };
@@ -51,7 +51,7 @@ export function acceptRecoveryIndex(state: RaftState, id: number, index: number)
 export function checkRecovered(state: RaftState): void {
   const { wound } = state;
   if (wound === null || wound.index === null || wound.isHealed || state.log.deliverableEnd <= wound.index) return;
-  // Wait until the leader has supplied the chain hash at the base.
+  // Wait until the leader has supplied the chain hash (running checksum) of the last compacted entry.
   if (state.log.base.chain === UNKNOWN_CHAIN) return;
   state.wound = { ...wound, isHealed: true };
   state.hasHealed = true;

@@ -3,7 +3,8 @@ import { Configurations, type IndexedConfiguration } from '../model/configuratio
 import { type EntryId, entryBytes, type LogEntry, type LogPoint, type StableLog } from '../model/types.ts';
 
 /**
- * The core's view of the whole log: the durable part (`StableLog`) and the tail that is not yet durable.
+ * The core's view of the whole log: the durable part (`StableLog`) and the newest entries, which are not yet durable.
+ * `base` is the last compacted entry.
  *
  *   base < first … delivered … committed … last      applied <= delivered <= committed <= last
  */
@@ -216,7 +217,7 @@ export class Unstable {
   /** Drops entries that are now durable. The caller must check that the receipt is from the current term. */
   stableTo(id: EntryId): void {
     const entry = this.entry(id.index);
-    // Already dropped, or overwritten, in which case the newer write's receipt covers it.
+    // The entry was already dropped, or it was overwritten and the newer write will report its own completion.
     if (entry === undefined || entry.term !== id.term) return;
     const count = id.index + 1 - this.offset;
     this.entries = count === this.entries.length ? [] : this.entries.slice(count);

@@ -20,17 +20,17 @@ export class Progress {
   isRecentlyActive = false;
   /** The same for the previous period, so that the reported status does not flicker. */
   wasRecentlyActive = false;
-  /** Set by a periodic heartbeat, whose response restarts stalled replication. Read heartbeats come too often. */
+  /** Set by a periodic heartbeat, so that only its response restarts stalled replication, and not each read's. */
   isHeartbeatDue = false;
-  /** The latest read round it has acknowledged. */
+  /** The number of the latest round of read confirmations that the follower has acknowledged. */
   readPosition = 0;
-  /** It has lost entries, and counts towards no quorum until it reports that it has recovered (decision 0016). */
+  /** The follower has lost log entries, and counts towards no quorum until it reports that it has recovered them. */
   isWounded = false;
-  /** It has lost its state and requested a snapshot. It cannot take over as leader until it has one. */
+  /** The follower has lost its state and requested a snapshot. It cannot take over as leader until it has one. */
   needsState = false;
-  /** It has no waiting clients, so it can learn of commits with the next append or heartbeat. */
+  /** The follower has no waiting clients, so it can learn of commits with the next append or heartbeat. */
   isIdle = false;
-  /** Ticks for which a removed server is still replicated to, so that it learns of its removal. Null for a member. */
+  /** How many more ticks a removed server gets entries, so that it learns of its removal. Null for a member. */
   ticksToLeave: number | null = null;
   /** No appends are sent until the follower responds to a heartbeat or an append. */
   isPaused = false;

@@ -275,7 +275,7 @@ function tickLeader(state: RaftState): void {
       return;
     }
   }
-  // A leader without a state was elected only for its log. Hand over to a server that has both.
+  // This leader has lost its state machine's data and has only its log. Hand over to a server that has both.
   if (state.needsState) startTransfer(state, null);
   tickTransfer(state);
   tickReconfiguration(state);

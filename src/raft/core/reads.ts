@@ -26,7 +26,7 @@ export function startRead(state: RaftState, id: number = state.nextReadId): Star
   if (leader === null) return { type: 'refused', code: 'no-leader' };
   const isLeader = role === 'leader';
   if (isLeader && !state.readQueue.add({ node: from, id })) return { type: 'refused', code: 'overloaded' };
-  // Client reads are not flagged `isWounded`: the recovery's own read request already tells the leader.
+  // Do not flag client reads `isWounded` (log entries lost): the recovery sends its own request to tell the leader.
   if (!isLeader) state.send({ type: 'read-request', from, to: leader, term, id });
   state.nextReadId = Math.max(state.nextReadId, id + 1);
   return { type: 'asked', id, isForwarded: !isLeader };
@@ -35,7 +35,7 @@ export function startRead(state: RaftState, id: number = state.nextReadId): Star
 /** Leader only. If the queue is full, the request is dropped; the follower retries and eventually times out. */
 export function handleReadRequest(state: RaftState, message: ReadRequest): void {
   const progress = state.progress.get(message.from);
-  // Discard its acknowledgements before choosing the read index: lost entries must not commit above it (decision 0016).
+  // If the sender lost entries, discard its acknowledgements first, or they could commit entries above the read index.
   if (progress !== undefined && message.isWounded === true) restartPeerRecovery(progress);
   state.readQueue.add({ node: message.from, id: message.id });
 }

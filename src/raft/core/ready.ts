@@ -19,7 +19,7 @@ export function takeAppend(state: RaftState): AppendWork | null {
   const hardState = isWrite ? { term, vote, commit: state.log.committed } : null;
   if (hardState !== null) state.issuedHardState = hardState;
   state.isWriting ||= isWrite;
-  // Every receipt covers the whole unstable tail, including entries whose earlier receipt was ignored as stale.
+  // The receipt covers all entries not yet known to be durable, even those whose earlier receipt was ignored as stale.
   const last = unstable.entries.length > 0 ? { index: lastIndex, term: state.log.term(lastIndex) as number } : null;
   unstable.acceptInProgress();
   const answers = state.answers;

@@ -112,7 +112,7 @@ export function handleHeartbeatAnswer(state: RaftState, message: HeartbeatAnswer
   progress.isHeartbeatDue = false;
   // The follower is reachable, so resend what may have been lost. With a full window, an empty append detects the loss.
   progress.isPaused = false;
-  // A recovering follower takes the commit index only from appends, and may be waiting for nothing else.
+  // A follower that lost entries learns the commit index only from appends, and may need just that to recover.
   const isBehind = progress.match < state.log.lastIndex || progress.state === 'probe';
   if (isBehind || progress.isWounded) sendAppend(state, peer, true);
 }

@@ -58,7 +58,7 @@ export interface RaftOptions {
   readonly isWounded?: boolean;
   /** The persisted peer indexes, for rollback detection. Default: none. */
   readonly peerIndexes?: PeerIndexes;
-  /** Random by default, so that a response to an earlier incarnation cannot match a new read. */
+  /** The ID of the first read. Random by default, so that a response from before a restart matches no new read. */
   readonly firstReadId?: number;
 }
 
@@ -114,13 +114,12 @@ export class RaftState {
   uncommittedBytes = 0;
   /** A write is in flight. It blocks proposals even if it has no entries. */
   isWriting = false;
-  /** Ticks for which the log has been waiting for the disk. */
   stalledTicks = 0;
-  /** The same for an incoming snapshot, during which the log has nothing to write. */
+  /** Ticks for which an incoming snapshot has been waiting for the disk; `stalledTicks` counts this for the log. */
   snapshotStalledTicks = 0;
   /** Leader only: the leadership transfer in progress. */
   transfer: Transfer | null = null;
-  /** Leader only: its last index at the previous tick or election. A learner that has it has caught up. */
+  /** Leader only: its last index at the previous tick or election. A learner that has reached it has caught up. */
   lastIndexAtTick = 0;
   /** Leader only: reads waiting for a quorum. */
   readonly readQueue = new ReadQueue();
@@ -152,8 +151,9 @@ export class RaftState {
   /** A snapshot is being installed, so no entries are delivered. */
   isInstalling = false;
   /**
-   * The state is behind the log's base, so no entries are delivered until a snapshot arrives. The log is intact, so
-   * this server still votes and acknowledges. If it wins an election, it transfers leadership to a server with a state.
+   * The state machine lacks entries that are already compacted, so none are delivered until a snapshot arrives. The log
+   * is intact, so this server still votes and acknowledges. If it wins an election, it hands leadership to another
+   * server.
    */
   needsState: boolean;
 

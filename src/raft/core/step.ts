@@ -55,7 +55,7 @@ function handle(state: RaftState, message: Exclude<Message, Probe>): void {
       handleHeartbeat(state, message);
       return;
     case 'append-answer':
-      // The sender was removed and is no longer tracked.
+      // Ignore a sender that the leader does not track, such as a removed server.
       if (!state.progress.has(message.from)) return;
       handleAppendAnswer(state, message);
       continueTransfer(state, message.from);

@@ -17,7 +17,7 @@ export interface Vote {
 }
 
 export interface Ballot extends Vote {
-  /** The log's configurations in index order, starting with the one in effect at its current or an earlier base. */
+  /** The log's configurations in index order. The first was in effect at the last compacted entry, or earlier. */
   readonly configurations: readonly IndexedConfiguration[];
 }
 

@@ -1,4 +1,4 @@
-/** The two small rows stored with the log's records: the head, and the marker of a snapshot installation. */
+/** Encodes the log's head (its term, vote and extent), and the marker that is written before installing a snapshot. */
 import { CodedError } from '../../base/errors.ts';
 import { ByteReader, ByteWriter } from '../model/bytes.ts';
 import {
@@ -22,7 +22,7 @@ export interface LogHead extends HardState {
   readonly durable: LogPoint;
   /** The configuration in effect at `base`. */
   readonly configuration: IndexedConfiguration;
-  /** A description of the lost entries, or null if the log is intact. */
+  /** Describes the acknowledged entries that this log has lost, or is null if the log is intact. */
   readonly wound: string | null;
 }
 
@@ -107,7 +107,7 @@ export function decodeInstallMarker(bytes: Uint8Array): LogReset | undefined {
   return configuration && { point, configuration: { configuration, index } };
 }
 
-/** `u48 index │ u48 term │ u32 chain` */
+/** `u48 index │ u48 term │ u32 chain hash (a running checksum of the log)` */
 export function writeLogPoint(writer: ByteWriter, { index, term, chain }: LogPoint): ByteWriter {
   return writer
     .u48(index)

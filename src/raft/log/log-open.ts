@@ -132,12 +132,12 @@ export async function openLogStore(options: LogStoreOptions): Promise<LogStore> 
   return new LogStore(journal, file, encoder, content);
 }
 
-/** Where a server can rebuild a lost state from: its own log, the leader's snapshot, or nowhere. */
+/** Where a server can rebuild a lost state from: its own log, a snapshot from its peers, or nowhere (`nobody`). */
 export type StateSource = 'log' | 'peers' | 'nobody';
 
 /**
- * Read-only; requires a log or a ballot file. A compacted log that is also damaged is reset and cannot vote until it
- * has recovered, so the other voters must form a quorum without it.
+ * Finds the source without changing anything; requires a log or a ballot file. A compacted log that is also damaged
+ * will be reset, and its server cannot vote until it has recovered, so the other voters must form a quorum without it.
  */
 export async function findStateSource(options: {
   readonly journal: Journal;
@@ -182,7 +182,7 @@ function contentAfter(
   if (reset !== null) return contentAfterReset(found, reset, reader, wound);
   if (wound === null) return { head: found, records, entries, configurations };
   const durable = entries.at(entries.lastIndex);
-  // Surviving entries may predate a conflict that overwrote them. Only applied entries are known to be committed.
+  // A later leader may have overwritten the surviving entries, so only the applied ones are known to be committed.
   return { head: { ...found, commit: state.index, durable, wound }, records, entries, configurations };
 }
 

@@ -1,12 +1,12 @@
 /**
- * The durable Raft log, stored in a journal. Each write is one synced batch with the new entries and the head.
+ * The durable Raft log, stored in a journal. Each write is one synced batch with the new entries and the head row.
  *
- *   head                       term, vote, commit, base, durable point, configuration at the base, lost entries
- *   entries/0000000000000042   a block of entries from 42 on; a later block may overwrite its tail
+ *   head                       term, vote, commit, last compacted entry (base), last durable entry, configuration, loss
+ *   entries/0000000000000042   a block of entries from 42 on; a later block may overwrite its last entries
  *   installing                 see `writeInstallMarker`
  *
- * Every entry's term and chain hash stay in memory, and the newest entries are cached. The term, vote and
- * configurations are also in the ballot file. A log that has lost acknowledged entries opens in recovery (`isWounded`).
+ * Every entry's term and chain hash (a running checksum) stay in memory, and the newest entries are cached. The ballot
+ * file has a second copy of the term, vote and configurations. A log that has lost acknowledged entries is `isWounded`.
  */
 import { strict as assert } from 'node:assert';
 import { CodedError } from '../../base/errors.ts';
@@ -52,7 +52,6 @@ export class LogStore implements StableLog {
   #configurations: readonly IndexedConfiguration[];
   #isWounded: boolean;
 
-  /** Use `openLogStore`. */
   constructor(journal: Journal, ballot: BallotFile, encoder: BlockEncoder, content: LogContent) {
     this.#journal = journal;
     this.#ballot = ballot;
@@ -209,7 +208,7 @@ export class LogStore implements StableLog {
     );
   }
 
-  /** Marks the log as rolled back. Takes effect immediately and survives restarts until `heal`. */
+  /** Marks the log as having lost entries. Takes effect immediately and survives restarts until `heal`. */
   wound(text: string, done: (error: Error | null) => void): void {
     this.#isWounded = true;
     this.#head = { ...this.#head, wound: text };

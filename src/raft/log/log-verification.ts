@@ -1,7 +1,7 @@
 /**
- * Verifies a log when it is opened. Records must be contiguous, by index and by chain hash, up to the head's durable
- * point. Entries missing below that point were acknowledged, so the server must recover them. Entries above it were
- * never acknowledged and are dropped. `assessLog` decides where the log continues.
+ * Verifies a log when it is opened. Records must be contiguous, by index and by chain hash (a running checksum), up to
+ * the last durable entry, which the head row records. Missing entries below it were acknowledged, so the server must
+ * recover them. Entries above it were never acknowledged and are dropped. `assessLog` decides where the log continues.
  */
 import { CodedError } from '../../base/errors.ts';
 import { type IndexedConfiguration, withEntries } from '../model/configuration.ts';
@@ -11,7 +11,7 @@ import { type LogReset, UNKNOWN_CHAIN } from '../model/types.ts';
 import { EMPTY_HEAD, type LogHead } from './log-head.ts';
 import { type LogRecordInfo, RECORD_PREFIX, StableEntries } from './stable-entries.ts';
 
-/** Feed it the records in key order. */
+/** Call `take` with each record, in key order. */
 export class LogVerifier {
   readonly head: LogHead;
   readonly records: LogRecordInfo[] = [];
@@ -72,7 +72,7 @@ export class LogVerifier {
     if (first > lastIndex + 1) return `entry ${lastIndex + 1} is missing`;
     if (block === undefined || block.end !== length) return `entry ${first}: its record is broken`;
     if (block.entries[0]?.index !== first) return `entry ${first}: its record stands in a wrong place`;
-    // A record may start inside the previous one: it then overwrites a conflicting tail.
+    // A record may start inside the previous one, if it overwrote that record's last entries after a conflict.
     if (this.entries.chain(first - 1) !== block.chainBefore) {
       return `entry ${first - 1} is not the one that was written`;
     }
@@ -123,7 +123,7 @@ export function assessLog(reader: LogVerifier, { state, note, lostEnd, configura
   const isVerified = isOnLog && !reader.isHeadLost;
   // If the state is behind the log's base, it needs a snapshot but the log is fine.
   if (problem === null && (isOnLog || state.index < base.index)) return { wound: null, reset: null };
-  // The state contains everything that was acknowledged.
+  // True if a snapshot that brought the state to this index would cover every acknowledged entry.
   const isAhead = state.index >= base.index && (problem === null || (lostEnd === null && state.index > durable.index));
   if (note !== undefined && isAnnounced && isAhead && !reader.isHeadLost) return { wound: null, reset: note };
   const found = problem ?? mismatchText(reader, state);

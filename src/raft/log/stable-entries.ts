@@ -5,7 +5,7 @@ import { limitBytes } from '../core/log.ts';
 import type { BlockEncoder } from '../model/log-record.ts';
 import { entryBytes, type LogEntry, type LogPoint } from '../model/types.ts';
 
-/** Holds every entry's term and chain hash from the base on, and caches the newest entries up to a byte limit. */
+/** Holds the term and chain hash of each entry since the last compacted one (`base`), and caches the newest. */
 export class StableEntries {
   readonly #bytesMax: number;
   #base: LogPoint;
@@ -125,7 +125,6 @@ export interface LogRecordInfo {
 /** Maps entries to journal records, as of the last requested write. Changes return writes for the caller to apply. */
 export class LogRecords {
   readonly #encoder: BlockEncoder;
-  /** In index order. */
   readonly #records: LogRecordInfo[];
   #bytes: number;
 
@@ -135,7 +134,6 @@ export class LogRecords {
     this.#bytes = found.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Approximate size of all records. */
   get bytes(): number {
     return this.#bytes;
   }

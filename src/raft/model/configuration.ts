@@ -18,8 +18,9 @@ export const NO_CONFIGURATION: IndexedConfiguration = {
 };
 
 /**
- * A log's configurations: the one in effect at its base, and all later ones. A configuration takes effect as soon as
- * its entry is appended, committed or not, and is reverted if that entry is truncated (thesis §4.1).
+ * A log's configurations: the one in effect at its last compacted entry (the base), and all later ones. Each takes
+ * effect as soon as its entry is appended, committed or not, and is reverted if that entry is truncated (Raft thesis
+ * §4.1).
  */
 export class Configurations {
   #history: readonly IndexedConfiguration[];
@@ -75,7 +76,7 @@ export class Configurations {
   }
 }
 
-/** Returns the configurations after `entries` extend or overwrite the log's tail; the same array if unchanged. */
+/** Returns the configurations after `entries` extend or overwrite the log's end; the same array if unchanged. */
 export function withEntries(
   indexed: readonly IndexedConfiguration[],
   entries: readonly Entry[],

@@ -12,8 +12,8 @@ import type { LogEntry } from './types.ts';
 
 /**
  * Creates an entry with its chain hash, a CRC32 running over the whole log. Logs with the same hash at an index are
- * identical up to it, so log matching (invariant I3) takes one comparison. It detects bugs and disk corruption, not
- * tampering.
+ * identical up to it, so Raft's Log Matching property can be checked with one comparison. The hash detects bugs and
+ * disk corruption, not tampering.
  */
 export function chainEntry(
   previousChain: number,

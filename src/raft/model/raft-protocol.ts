@@ -62,7 +62,7 @@ export type RaftRequest =
   | { readonly type: 'stored'; readonly index: number }
   | { readonly type: 'applied'; readonly index: number }
   | { readonly type: 'status' }
-  /** Whether clients are waiting here (initially assumed), and so need immediate notice of each commit. */
+  /** Whether clients are waiting on this server, so that it must learn of each commit at once. Initially true. */
   | { readonly type: 'attended'; readonly isAttended: boolean }
   /** The transport's hint that `node` is unreachable. It can speed up an election but never affects safety. */
   | { readonly type: 'unreachable'; readonly node: string }
@@ -150,7 +150,7 @@ export interface RoleStatus {
   readonly term: number;
   readonly leader: string | null;
   readonly isReady: boolean;
-  /** It has lost log entries and does not vote until it has recovered them. */
+  /** This server has lost log entries and does not vote until it has recovered them. */
   readonly isWounded?: true;
   /** A log write is stalled, so this server cannot acknowledge entries. */
   readonly isDiskHanging?: true;

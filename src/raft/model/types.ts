@@ -11,7 +11,7 @@ export interface LogPoint extends EntryId {
   readonly chain: number;
 }
 
-/** The chain hash at the base of a damaged log that was reset to the state's index. The leader's hash replaces it. */
+/** Stands for an unknown chain hash (running checksum) after a damaged log was reset. The leader supplies it later. */
 export const UNKNOWN_CHAIN = -1;
 
 /** The point to which a log is reset, with the configuration in effect there. */
@@ -67,7 +67,7 @@ export interface AppendAnswer extends Addressed {
   readonly isRejected: boolean;
   /** If rejected, the follower's last entry that may still match. */
   readonly hint: EntryId;
-  /** The sender has lost entries, so none of its acknowledgements count (decision 0016). */
+  /** The sender has lost log entries, so the leader must not count its acknowledgements towards a quorum. */
   readonly isWounded?: true;
 }
 
@@ -75,7 +75,7 @@ export interface VoteRequest extends Addressed {
   readonly type: 'vote-request';
   readonly isPreVote: boolean;
   readonly last: EntryId;
-  /** The leader requested this election, so voters ignore its lease. */
+  /** The leader requested this election, so servers vote even if they have just heard from it. */
   readonly isTransfer?: true;
 }
 
@@ -104,7 +104,7 @@ export interface ReadRequest extends Addressed {
   readonly type: 'read-request';
   /** Unique across the sender's restarts, so that a response to an earlier incarnation is ignored. */
   readonly id: number;
-  /** The sender has lost entries and is starting its recovery (decision 0016). */
+  /** The sender has lost log entries, and asks up to which index it must recover them. */
   readonly isWounded?: true;
 }
 
@@ -120,9 +120,9 @@ export interface TimeoutNow extends Addressed {
 }
 
 /**
- * Changes neither term nor role. Sent to a silent leader, so that the transport can tell whether it is reachable. Also
- * sent to all peers, every second after a start and then every five, to announce this incarnation before any election
- * and to detect rollbacks (`rollback-detection.ts`).
+ * A message that changes neither term nor role. A follower sends it to a silent leader, so that the transport can tell
+ * whether the leader is reachable. It also goes to all peers, every second after a start and then every five, so that
+ * they know of this process before any election and can detect rollbacks (`rollback-detection.ts`).
  */
 export interface Probe extends Addressed {
   readonly type: 'probe';
@@ -146,7 +146,7 @@ export type Message =
   | TimeoutNow
   | Probe;
 
-/** Identifies what a write made durable, for `persisted`. The term detects stale receipts (the ABA problem). */
+/** Identifies what a write made durable, for `persisted`. A receipt from an earlier term is stale. */
 export interface Receipt {
   readonly term: number;
   /** The log's last entry when the write was issued, or null if all entries were already durable. */
@@ -156,8 +156,8 @@ export interface Receipt {
 }
 
 /**
- * One atomic write. If `entries` start inside the durable log, they overwrite its tail. Send `answers` only once the
- * write is durable, and pass those addressed to this server to `step`.
+ * One atomic write. If `entries` start inside the durable log, they replace everything from there on. Send `answers`
+ * only once the write is durable, and pass those addressed to this server to `step`.
  */
 export interface AppendWork {
   readonly reset: LogReset | null;

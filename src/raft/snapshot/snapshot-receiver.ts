@@ -1,3 +1,4 @@
+/** The follower's side of a snapshot transfer: writes the leader's chunks to disk and installs the result. */
 import { CodedError } from '../../base/errors.ts';
 import type { RaftDriver } from '../actor/driver.ts';
 import { encodeTransfer, type SnapshotAnswer, type SnapshotChunk } from '../actor/wire.ts';
@@ -6,7 +7,6 @@ import type { LogReset } from '../model/types.ts';
 
 interface Transfer {
   readonly from: string;
-  /** The first chunk. */
   readonly chunk: SnapshotChunk;
   readonly reset: LogReset;
   writer: SnapshotWriter | null;
@@ -81,7 +81,7 @@ export class SnapshotReceiver {
   }
 
   #continue(transfer: Transfer, chunk: SnapshotChunk): void {
-    // A duplicate of the chunk being written; the response will follow.
+    // Ignore a duplicate of the chunk that is being written; it is answered when the write completes.
     if (transfer.isBusy || transfer.writer === null) return;
     if (chunk.offset !== transfer.offset) {
       this.#answer(transfer.from, chunk, transfer.offset, 'next');

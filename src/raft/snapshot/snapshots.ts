@@ -85,7 +85,7 @@ export class Snapshots {
     this.#receiver.close();
   }
 
-  /** Requests a snapshot until it arrives, because the leader sees a complete log and would not send one. */
+  /** A server that lost only its state must ask for a snapshot: the leader sees a complete log and would send none. */
   #requestSnapshot(): void {
     const { needsState, leader, term } = this.#driver.raft.state;
     if (!needsState || leader === null) return;
