@@ -32,6 +32,10 @@ export interface ApplyContext {
     dropped: number;
     /** Runs examined in serial queues to find one that can go first. */
     linedUp: number;
+    /** The job whose active runs were last scanned for long waits. A catch-up has many scheduled times per job. */
+    scannedJob?: string;
+    /** Whether each job had a running run when the first of its waits expired. */
+    runningJobs?: Map<string, boolean>;
   };
 }
 

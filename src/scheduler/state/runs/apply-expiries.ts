@@ -16,7 +16,7 @@ import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
-import { wouldOverlap } from '../queue/long-waits.ts';
+import { isAnyRunning, mustStartAlone } from '../queue/long-waits.ts';
 import { activePauses, deferringPause } from '../queue/pauses.ts';
 import { hasRunsBehind, passTurn } from '../queue/serial-queues.ts';
 import { LONG_WAIT_MS, retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
@@ -45,17 +45,26 @@ export function abandonWait(applying: ApplyContext, waiting: WaitRow, isRestored
   const { state } = applying;
   const row = runRow(state, run);
   const target = ordinal === null ? undefined : ([ordinal, waiting.attempt - 1] as const);
-  if (ordinal === null) endRun(applying, row, 'missed', isRestored ? RESTORED : missReason(state, row));
+  if (ordinal === null) endRun(applying, row, 'missed', isRestored ? RESTORED : missReason(applying, row));
   else if (isRestored) settleTarget(applying, row, 'lost', target);
   else settleTarget(applying, row, isSkippedTarget(applying, waiting) ? 'left-out' : 'failed', target);
 }
 
-function missReason(state: State, run: RunRow): FireReason {
+/** Scans a job's active runs once per entry, since one entry can expire 200 of its waits. */
+function hasRunningRun({ state, work }: ApplyContext, uid: string): boolean {
+  work.runningJobs ??= new Map();
+  const isRunning = work.runningJobs.get(uid) ?? isAnyRunning(state, uid);
+  work.runningJobs.set(uid, isRunning);
+  return isRunning;
+}
+
+function missReason(applying: ApplyContext, run: RunRow): FireReason {
+  const { state } = applying;
   if (isDiskScarce(state)) return 'shed';
   const { id, lack } = run;
   const row = jobRow(state, partsOfRun(id)[0]);
   if (row !== undefined && awaitsParents(state, row, run)) return 'parents';
-  if (wouldOverlap(state, id)) return 'overlap';
+  if (mustStartAlone(state, id) && hasRunningRun(applying, partsOfRun(id)[0])) return 'overlap';
   const limits = row?.job.limits ?? null;
   if (!hasUnits(state.limits, limits, state.meta.loggedMs)) return 'limit';
   // Free units may be reserved for an older run. If a node was free, the run must have been waiting for the limit.

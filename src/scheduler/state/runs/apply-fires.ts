@@ -83,7 +83,9 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
 function expireLongWaits(applying: ApplyContext, row: JobRow): void {
   const { state } = applying;
   if (!isAtLevel(state, 9) || !forbidsOverlap(row.job) || row.job.concurrency === 'replace') return;
-  for (const run of longWaitingRuns(state, row.uid)) {
+  const isScanned = applying.work.scannedJob === row.uid && isAtLevel(state, 10);
+  applying.work.scannedJob = row.uid;
+  for (const run of isScanned ? [] : longWaitingRuns(state, row.uid)) {
     if (isRequestedCause(run.cause)) continue;
     // Dropping the waiting target could make the run succeed, which would delete the job in the middle of this entry.
     if (row.job.ephemeral && run.state === 'running') continue;
