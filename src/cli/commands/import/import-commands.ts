@@ -5,7 +5,7 @@ import { CLIENT_FAILED } from '../../exit-codes.ts';
 import { namesFor } from '../../import/job-names.ts';
 import { TASK_EXECUTORS } from '../../import/kubernetes-task.ts';
 import { clientGroup, collect, fail, sessionAction } from '../common/session.ts';
-import { readDkronJobs, type Source } from './run-import.ts';
+import type { Source } from './run-import.ts';
 
 export function importCommands(): Command {
   const group = clientGroup('import', 'convert jobs from cron, Dkron or Kubernetes to files for carillon apply');
@@ -57,6 +57,7 @@ function addResults(group: Command): void {
     .description('copy counters and last results from Dkron to the imported jobs')
     .argument('<url|file>', 'Dkron server URL, a file, or - for standard input');
   sessionAction(results, async (session, _flags, source) => {
+    const { readDkronJobs } = await import('./run-import.ts');
     const found = [await readDkronJobs(source ?? '')].flat() as readonly Readonly<Record<string, unknown>>[];
     const names = namesFor(found.map(({ name }) => String(name)));
     const jobs = found.map((job) => ({
