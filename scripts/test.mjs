@@ -172,8 +172,8 @@ function groupsOf(sorted) {
   const groups = [];
   const open = new Map();
   for (const name of sorted) {
-    // A test of a broker may build its server first.
-    const isApart = isSlow(name) || name.startsWith('brokers/');
+    // A test of a broker may build its server first, and all browser tests together would exceed the time limit.
+    const isApart = isSlow(name) || /^(brokers|page)\//.test(name);
     const group = isApart ? undefined : open.get(folderOf(name));
     if (group !== undefined && group.length < FILES_PER_PROCESS) {
       group.push(name);
