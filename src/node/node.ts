@@ -62,7 +62,7 @@ export interface RunningNode {
 export interface ServerCode {
   readonly ServerSide: typeof ServerSide;
   /** Omitted if the platform runs the consensus side on its own thread. */
-  readonly startConsensusHere?: typeof startInlineConsensus;
+  readonly startInlineConsensus?: typeof startInlineConsensus;
 }
 
 /** `code` is required for a server. */
@@ -106,7 +106,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
   if (server !== null) {
     server.output = work.output;
     const parts = { ...common, work, backend: server.actor, messenger };
-    const handle = await (consensusStarting ?? code?.startConsensusHere?.(platform, parts));
+    const handle = await (consensusStarting ?? code?.startInlineConsensus?.(platform, parts));
     assert(handle !== undefined, 'a server has a consensus side');
     server.open(handle, work);
   }

@@ -18,7 +18,7 @@ import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { Storage } from '../store/storage.ts';
-import { type NodeConfig, type Platform } from './platform.ts';
+import type { NodeConfig, Platform } from './platform.ts';
 import type { Self, Timing } from './self.ts';
 import { WorkerRegistry, type WorkerRegistryOptions } from './worker-registry.ts';
 

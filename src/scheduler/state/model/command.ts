@@ -15,7 +15,7 @@ import type { NotificationSubscription } from '../../../messages/subscriptions.t
 import { checkVersion } from './feature-level.ts';
 import type { DirectIntent, ManyRuns, RequestKey, VersionCondition } from './intent.ts';
 import type { ClusterShortage } from './meta-fields.ts';
-import { type NodeRow } from './rows.ts';
+import type { NodeRow } from './rows.ts';
 import type { ClusterSettings } from './settings.ts';
 
 /** A node and its session. An assignment for an outdated session is ignored. */
