@@ -102,11 +102,7 @@ async function isReady(node: DevNode): Promise<true | undefined> {
 
 async function findsAll({ content, moving }: Released, door: Door): Promise<void> {
   const today = await readContent(door, Object.keys(content.given ?? {}));
-  // `why` is a sentence for people, which may be reworded.
-  const changed = differences(content, today, moving).filter(
-    (line) => !/^delayed runs\[\d+\]\.why must be .*, and is "waits /.test(line),
-  );
-  assert.deepEqual(changed, []);
+  assert.deepEqual(differences(content, today, moving), []);
   if ('secrets' in content) assert.deepEqual(await adminFaults(content as Content & AdminContent, door), []);
   if ('delayed' in content) assert.deepEqual(await queueFaults(content as Content & QueueContent, door), []);
 }

@@ -26,7 +26,9 @@ export async function queueFaults(released: QueueContent, door: Door): Promise<r
     void faults.push(...valueFaults(today, expected, what));
 
   compare('calendars', (await get('/v1/calendars')).items, released.calendars);
-  compare('delayed runs', await readPages(door, '/v1/runs?state=delayed'), released.delayed);
+  // `why` is a sentence for people, which may be reworded.
+  const delayed = released.delayed.map(({ why: _why, ...run }) => run);
+  compare('delayed runs', await readPages(door, '/v1/runs?state=delayed'), delayed);
   for (const [id, run] of Object.entries(released.whole_runs))
     compare(`run ${id}`, (await get(`/v1/runs/${id}`)).body, run);
   for (const [key, ids] of Object.entries(released.by_key)) {

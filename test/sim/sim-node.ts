@@ -168,7 +168,7 @@ export class SimNode {
     const life = new Life({ clock, turns, isThreaded, skewMs: () => this.skewMs, rate: this.rate });
     this.#life = life;
     this.#systems = [];
-    const code = this.config.isServer ? { ServerSide, startInlineConsensus: startInlineConsensus } : undefined;
+    const code = this.config.isServer ? { ServerSide, startInlineConsensus } : undefined;
     startNode({ ...this.config, knownLevel: this.knownLevel }, this.#platformOf(life, isThreaded), code).then(
       (node) => {
         if (life.isOver) return;
