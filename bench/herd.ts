@@ -83,7 +83,7 @@ async function measureHerd(context: BenchContext, { question, what, jobOf }: Her
     await settle(connections[0], herdJobs, lastMs);
     const found = await readAll(connections, herdJobs, firstMs, lastMs);
     const expected = herdJobs * instants;
-    const note = `${expected} nominal times: ${found.ran} ran, ${found.open} open, ${found.skipped} skipped, ${found.missed} missed, ${expected - found.ran - found.open - found.skipped - found.missed} without an outcome; ${found.failed} runs failed; ${elections} elections meanwhile`;
+    const note = `${expected} scheduled times: ${found.ran} ran, ${found.open} open, ${found.skipped} skipped, ${found.missed} missed, ${expected - found.ran - found.open - found.skipped - found.missed} without an outcome; ${found.failed} runs failed; ${elections} elections meanwhile`;
     const share = { sharePercent: (100 * (found.ran - found.failed)) / expected, count: expected };
     return [
       {

@@ -76,7 +76,7 @@ export function runIdOf(uid: string, cause: typeof CAUSE.schedule, nominalMs: nu
 export function runIdOf(uid: string, cause: Exclude<Cause, typeof CAUSE.schedule>, key: string): string;
 export function runIdOf(uid: string, cause: Cause, key: number | string): string {
   if (typeof key === 'string') return `${uid}-${cause}${hashKey(key)}`;
-  assert(isIndex(key, TIME_MS_MAX), `not a nominal time: ${key}`);
+  assert(isIndex(key, TIME_MS_MAX), `not a scheduled time: ${key}`);
   return `${uid}-${cause}${key}`;
 }
 

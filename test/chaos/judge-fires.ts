@@ -1,4 +1,4 @@
-/** The promise about nominal times: each has exactly one outcome, and nothing was started that no outcome tells of. */
+/** The promise about scheduled times: each has exactly one outcome, and nothing was started that no outcome tells of. */
 import type { Fire } from '../helpers/fires.ts';
 import type { ScheduledJob, Start } from './schedules.ts';
 

@@ -80,7 +80,7 @@ test('the message of times that were missed while nobody led says how many, if t
   const reason = describeMiss('window-passed', { lack: undefined, tags: null, nodes: null });
   for (const [hours, expected] of [
     [2, reason],
-    [3, `2 nominal times: ${reason}`],
+    [3, `2 scheduled times: ${reason}`],
   ] as const) {
     const { server } = setup({ schedule: '@every 1h', notify: { on: ['missed'], to: ['ops@example.org'] } });
     server.role({ role: 'follower' });
@@ -131,7 +131,7 @@ test('a promise that a run without a node breaks is told with the tag that was m
   assert.deepEqual(
     sent(server).map(({ happening, reason }) => [happening, reason]),
     [
-      ['not-started', 'no run had begun 1m after its nominal time: no node matched the tag role=db'],
+      ['not-started', 'no run had started 1m after its scheduled time: no node matched the tag role=db'],
       ['recovered', ''],
     ],
   );

@@ -1,5 +1,5 @@
 /**
- * The offline truth about nominal times: for each job, which instants its generations name, recomputed with
+ * The offline truth about scheduled times: for each job, which instants its generations name, recomputed with
  * `src/jobs/schedule/next.ts` from what was put, and which of them have an outcome. Fed by the events of the committed log, and
  * compared with the rows of the state.
  */

@@ -73,7 +73,7 @@ function firstSteps(settings: Shown, url: string): readonly string[] {
     '  carillon cluster status',
     "  carillon job put --name first --schedule '@every 5s' --command date",
     '',
-    ...(isOnOneMachine(settings) ? [] : ['More machines run jobs after:', `  ${commandFor('agent', settings)}`, '']),
+    ...(isOnOneMachine(settings) ? [] : ['To add a machine that runs jobs:', `  ${commandFor('agent', settings)}`, '']),
   ];
 }
 

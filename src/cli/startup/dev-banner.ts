@@ -36,7 +36,7 @@ export function describeStart(
       ? '  NATS   none: install a nats-server or give --nats-url to use the API over NATS too'
       : `  NATS   ${node.natsUrl}`,
     node.isTemporary
-      ? `  Data   ${node.directory} (temporary: it is removed at the stop; give --data-dir to keep it)`
+      ? `  Data   ${node.directory} (temporary: deleted at shutdown; set --data-dir to keep it)`
       : `  Data   ${node.directory}`,
     '',
     '  Try:',
@@ -46,8 +46,8 @@ export function describeStart(
   if (apiTokenFile !== '') lines.push(`    export CARILLON_TOKEN="$(cat '${apiTokenFile}')"`);
   if (hasSample) {
     lines.push(
-      `    ${command} job executions ${SAMPLE_JOB}      what it did so far`,
-      `    ${command} job fires ${SAMPLE_JOB}           each nominal time with its outcome`,
+      `    ${command} job executions ${SAMPLE_JOB}      its attempts so far`,
+      `    ${command} job fires ${SAMPLE_JOB}           each scheduled time and its outcome`,
       `    curl ${tokenHeader(apiTokenFile)}${node.url}/v1/jobs/${SAMPLE_JOB}/executions`,
     );
   }

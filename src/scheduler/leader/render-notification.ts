@@ -64,7 +64,7 @@ function reasonOf(state: State, event: NotifiedEvent, roster: Roster): string {
     case 'failed':
       return run === null ? '' : describeFailure(state, event.uid, run);
     case 'missed':
-      return `${count > 1 ? `${count} nominal times: ` : ''}${describeMiss(reason, recordedWaitContext(event, roster))}`;
+      return `${count > 1 ? `${count} scheduled times: ` : ''}${describeMiss(reason, recordedWaitContext(event, roster))}`;
     case 'waiting':
       return `it has waited for ${shortDuration(limitMs)} ${describeWait(event.reason, currentWaitContext(state, event, roster))}`;
     case 'recovered':
@@ -72,9 +72,9 @@ function reasonOf(state: State, event: NotifiedEvent, roster: Roster): string {
     case 'slow':
       return `it has been running for more than ${shortDuration(limitMs)}`;
     case 'not-started':
-      return `no run had begun ${shortDuration(limitMs)} after its nominal time${describeNodeShortage(recordedWaitContext(event, roster))}`;
+      return `no run had started ${shortDuration(limitMs)} after its scheduled time${describeNodeShortage(recordedWaitContext(event, roster))}`;
     case 'not-succeeded':
-      return `no run had succeeded ${shortDuration(limitMs)} after its nominal time${describeNodeShortage(recordedWaitContext(event, roster))}`;
+      return `no run had succeeded ${shortDuration(limitMs)} after its scheduled time${describeNodeShortage(recordedWaitContext(event, roster))}`;
     case 'summary':
       return `${summed.replace('-', ' ')} ${heldBack} more times in this hour`;
     default:

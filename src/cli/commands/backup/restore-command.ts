@@ -81,7 +81,7 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   const from = `cluster ${head.cluster} as of ${formatTime(head.loggedMs)}`;
   print(`restored ${pluralize(counts.jobs, 'job')} and ${pluralize(counts.runs, 'run')} of ${from}\n`);
   if (counts.open > 0) print(`open then: ${pluralize(counts.open, 'attempt')}, lost and not tried again\n`);
-  print('nominal times since then are missed: restored\n');
+  print('scheduled times since then are missed: restored\n');
   await warnUndecryptableSecrets(session);
 }
 
