@@ -7,11 +7,12 @@
  *   report:  one request at a time, so a result never overtakes its output ◄──┘
  */
 import { randomBytes } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
 import { format } from 'node:util';
 import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../api/workers/definitions.ts';
+import { type Clock, pauseOn, type Timer } from '../base/clock.ts';
 import { CodedError, messageOf, stackOf } from '../base/errors.ts';
 import { lruSet } from '../base/lru-map.ts';
+import { SystemClock } from '../base/system-clock.ts';
 import { AttemptFailure, type FailOptions, failWork } from '../executors/attempt-failure.ts';
 import { keepResult, NO_RESULT } from '../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../jobs/execution.ts';
@@ -49,6 +50,9 @@ export interface WorkerPort {
   /** Throws a `CodedError`. */
   readonly call: (body: WrittenWorkerCall, timeoutMs: number) => Promise<WrittenWorkerAnswer>;
   readonly note: (text: string) => void;
+  /** The simulator supplies these two. Default: the system clock, and 32 random hex digits. */
+  readonly clock?: Clock;
+  readonly id?: string;
 }
 
 interface Run {
@@ -79,24 +83,27 @@ const OUTPUT_CHARACTERS_MAX = 256_000;
 
 export class Worker {
   readonly #port: WorkerPort;
+  readonly #clock: Clock;
   readonly #work: Work;
   readonly #self: Pick<WrittenWorkerCall, 'worker' | 'jobs' | 'name' | 'slots' | 'tags'>;
   readonly #runs = new Map<string, Run>();
   readonly #started = new Map<string, true>();
   #place: string | null = null;
   #isLeaving = false;
+  #hasEnded = false;
   #reporting: Promise<void> | null = null;
   #hasUpdates = false;
   /** Timer that sends buffered output and progress. */
-  #batchTimer: NodeJS.Timeout | undefined;
-  #leaseTimer: NodeJS.Timeout | undefined;
+  #batchTimer: Timer | undefined;
+  #leaseTimer: Timer | undefined;
   /** Resolves after `close`; rejects if a server permanently rejects the worker. */
   readonly ended: Promise<void>;
 
   constructor(port: WorkerPort, job: string, work: Work, { name = 'worker', slots = 1, tags = {} }: WorkOptions) {
     this.#port = port;
+    this.#clock = port.clock ?? new SystemClock();
     this.#work = work;
-    this.#self = { worker: randomBytes(16).toString('hex'), jobs: [job], name, slots, tags };
+    this.#self = { worker: port.id ?? randomBytes(16).toString('hex'), jobs: [job], name, slots, tags };
     this.ended = this.#poll();
   }
 
@@ -120,8 +127,9 @@ export class Worker {
       await this.#send('0s', []);
     } finally {
       this.#isLeaving = true;
-      clearTimeout(this.#leaseTimer);
-      clearTimeout(this.#batchTimer);
+      this.#hasEnded = true;
+      this.#leaseTimer?.cancel();
+      this.#batchTimer?.cancel();
       for (const { abort } of this.#runs.values()) abort.abort();
     }
   }
@@ -133,14 +141,14 @@ export class Worker {
 
   /** Schedules a report after a short delay, so that output lines are batched. */
   #reportLater({ execution }: Run): void {
-    if (this.#runs.has(execution)) this.#batchTimer ??= setTimeout(() => this.#reportSoon(), BATCH_MS);
+    if (this.#runs.has(execution)) this.#batchTimer ??= this.#clock.after(BATCH_MS, () => this.#reportSoon());
   }
 
   /** Sends pending updates. Errors are ignored here, because the polling loop gets them too. */
   async #report(): Promise<void> {
     while (this.#hasUpdates) {
       this.#hasUpdates = false;
-      clearTimeout(this.#batchTimer);
+      this.#batchTimer?.cancel();
       this.#batchTimer = undefined;
       const budget = { outputBytes: OUTPUT_BYTES_MAX, endBytes: END_BYTES_MAX };
       const runs = [...this.#runs.values()];
@@ -158,7 +166,7 @@ export class Worker {
 
   /** Sends one request. Attempts without an update are listed by id only. */
   async #send(wait: string, updates: readonly RunUpdate[]): Promise<void> {
-    const sentMs = performance.now();
+    const sentMs = this.#clock.monotonic();
     const reports = new Map(updates.map(({ said }) => [said.execution, said]));
     const runs = [...this.#runs.keys()].map((execution) => reports.get(execution) ?? { execution });
     const state = { place: this.#place, runs, leaving: this.#isLeaving };
@@ -173,7 +181,7 @@ export class Worker {
       for (const { undo } of updates) undo();
       if (!(error instanceof CodedError) || isRequestError(error) || error.code === 'unauthorized') throw error;
       this.#port.note(`worker request failed, retrying: ${error.message}`);
-      await pause(RETRY_MS);
+      await pauseOn(this.#clock, RETRY_MS);
       if (updates.length > 0) this.#hasUpdates = true;
     }
   }
@@ -186,10 +194,10 @@ export class Worker {
       // An attempt that has already finished is being reported in a concurrent request.
       if (run?.end === null) run.abort.abort();
     }
-    const leftMs = validUntilMs - performance.now();
-    if (leftMs <= 0) return;
-    clearTimeout(this.#leaseTimer);
-    this.#leaseTimer = setTimeout(() => this.#abortLeased(), leftMs).unref();
+    const leftMs = validUntilMs - this.#clock.monotonic();
+    if (leftMs <= 0 || this.#hasEnded) return;
+    this.#leaseTimer?.cancel();
+    this.#leaseTimer = this.#clock.after(leftMs, () => this.#abortLeased());
     for (const task of start) if (!this.#started.has(task.execution)) void this.#start(task);
   }
 
