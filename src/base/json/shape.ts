@@ -32,6 +32,7 @@ export type ValueOf<One> = One extends Shape<infer Value> ? Value : never;
 
 export const text = (description?: string): Shape<string> => shape({ type: 'string' }, description);
 export const integer = (description?: string): Shape<number> => shape({ type: 'integer' }, description);
+export const decimal = (description?: string): Shape<number> => shape({ type: 'number' }, description);
 export const bool = (description?: string): Shape<boolean> => shape({ type: 'boolean' }, description);
 /** RFC 3339 in UTC. */
 export const time = (description?: string): Shape<string> =>

@@ -1,0 +1,41 @@
+/** A queue is an ordinary job. These operations create one with queue defaults, and show any job as a queue. */
+
+import { anything, mapOf } from '../../base/json/shape.ts';
+import { LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
+import { plain } from '../query-parsers.ts';
+import { QUEUES, SAVED_QUEUE, WHOLE_QUEUE } from './schemas.ts';
+
+export const QUEUE_OPERATIONS = {
+  queues: {
+    does: 'lists queues: jobs with the `worker` executor or `on_pause: hold`, and jobs with a backlog or kept failures',
+    role: 'viewer',
+    http: ['GET /v1/queues'],
+    nats: 'queue.list',
+    query: {
+      metadata: LABELS,
+      q: param(plain, 'a case-insensitive substring of the name or display name'),
+      _start: PAGE._start,
+      _end: { ...PAGE._end, meaning: 'index after the last item; a page has at most 1000' },
+    },
+    answer: QUEUES,
+    isRead: true,
+  },
+  queue: {
+    does: 'shows any job as a queue, with its workers and the recent history of its depth and throughput',
+    role: 'viewer',
+    http: ['GET /v1/queues/:job'],
+    nats: 'queue.get',
+    answer: WHOLE_QUEUE,
+    isRead: true,
+  },
+  'queue-put': {
+    does: 'creates a job with queue defaults, or sets the given fields of an existing job; any change needs the role `operator`',
+    role: 'runner',
+    http: ['PUT /v1/queues/:job'],
+    nats: 'queue.put',
+    body: mapOf(anything(), 'job fields, all optional'),
+    answer: SAVED_QUEUE,
+    changes: 'jobs',
+    level: 10,
+  },
+} as const satisfies Record<string, OperationDefinition>;

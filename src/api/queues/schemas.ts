@@ -1,0 +1,96 @@
+import {
+  bool,
+  decimal,
+  integer,
+  listOf,
+  object,
+  optional,
+  orNull,
+  text,
+  time,
+  type ValueOf,
+  word,
+} from '../../base/json/shape.ts';
+import { BLOCKERS } from '../../jobs/runs/describe-outcome.ts';
+import { PAUSE } from '../common-schemas.ts';
+
+const COUNTS = {
+  waiting: integer('runs that are due and have not started'),
+  delayed: integer('runs whose start time is in the future'),
+  retrying: integer('runs that are between two attempts'),
+  running: integer('runs with an attempt in progress'),
+  failed: integer('failed runs that are kept until they are retried or discarded'),
+};
+
+const QUEUE_FIELDS = {
+  name: text('the name of its job'),
+  displayname: text('its display name'),
+  executor: text('its executor'),
+  ...COUNTS,
+  max_backlog: orNull(integer('the `max_backlog` of the job, if set')),
+  waiting_since: orNull(time('when the oldest waiting run started waiting')),
+  in_per_minute: orNull(decimal('new runs per minute, over the last minute; null until this server has measured it')),
+  out_per_minute: orNull(decimal('finished runs per minute, likewise')),
+  drain_ms: orNull(integer('the time until no run waits, at these rates; null if the backlog is not shrinking')),
+  workers: integer('connected workers that handle the job'),
+  slots: integer('their slots in total'),
+  blocked_by: optional(word(BLOCKERS, 'what the oldest waiting run is waiting for')),
+  why: optional(text('the same in words')),
+  paused: orNull(PAUSE, 'the pause that applies to the job, if any'),
+  disabled: bool('whether the job is disabled'),
+};
+
+export const QUEUE = object(QUEUE_FIELDS, 'Queue');
+export type Queue = ValueOf<typeof QUEUE>;
+
+export const QUEUES = object(
+  { items: listOf(QUEUE, 'in name order'), total: integer('the number of matching queues, on all pages') },
+  'Queues',
+);
+export type Queues = ValueOf<typeof QUEUES>;
+
+const QUEUE_SAMPLE = object(
+  {
+    at: time('when the sample was taken'),
+    ...COUNTS,
+    in_per_minute: decimal('new runs per minute since the previous sample'),
+    out_per_minute: decimal('finished runs per minute, likewise'),
+    failed_per_minute: decimal('those of them that failed'),
+  },
+  'QueueSample',
+);
+export type QueueSample = ValueOf<typeof QUEUE_SAMPLE>;
+
+const QUEUE_WORKER = object(
+  {
+    id: text('its node ID'),
+    name: text('its name'),
+    slots: integer('the maximum number of concurrent attempts'),
+    running: integer('its attempts in progress, of all its jobs'),
+  },
+  'QueueWorker',
+);
+export type QueueWorker = ValueOf<typeof QUEUE_WORKER>;
+
+export const WHOLE_QUEUE = object(
+  {
+    ...QUEUE_FIELDS,
+    worker_list: listOf(QUEUE_WORKER, 'the connected workers'),
+    history: listOf(
+      QUEUE_SAMPLE,
+      'oldest first: every 5 s for the last 5 minutes, and every minute for 3 hours; kept in the memory of this server',
+    ),
+  },
+  'WholeQueue',
+);
+export type WholeQueue = ValueOf<typeof WHOLE_QUEUE>;
+
+export const SAVED_QUEUE = object(
+  {
+    name: text('the name of its job'),
+    outcome: word(['created', 'updated', 'unchanged'], 'what the request did'),
+    changed: listOf(text(), 'the fields of an existing job that were changed'),
+  },
+  'SavedQueue',
+);
+export type SavedQueue = ValueOf<typeof SAVED_QUEUE>;
