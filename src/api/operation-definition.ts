@@ -2,7 +2,7 @@
 
 import type { Shape } from '../base/json/shape.ts';
 import type { Role } from '../jobs/role.ts';
-import { ON_SAME_KEY, PRIORITY_MAX } from '../jobs/runs/enqueue-options.ts';
+import { ENQUEUE_OPTIONS, type EnqueueField, type OptionKind } from '../jobs/runs/enqueue-options.ts';
 import {
   anyWord,
   durationUpToDay,
@@ -110,24 +110,25 @@ export const START_PARAMS = {
   again: param(runId, 'the run that this request ID started; if it failed or was cancelled, the job runs again'),
 };
 
-export const ENQUEUE_PARAMS = {
-  at: param(plain, 'a future start time, such as `2027-01-31T09:30:00Z`, `18:00` or `Monday 06:00`'),
-  delay: param(upToYears, 'how long to delay the run, such as `10m`. Default: the `delay` of the job, or none'),
-  key: param(runKey, 'deduplication key: a job has at most one active run per key. Default: the `key` of the job'),
-  concurrency_key: param(
-    runKey,
-    'runs of the job with the same concurrency key execute one at a time, in order (FIFO)',
-  ),
-  priority: param(
-    numberUpTo(PRIORITY_MAX, 0),
-    'priority among the waiting runs of the job; each level counts as one minute of waiting. Default: the `priority` of the job, or `0`',
-  ),
-  on_same_key: param(
-    oneOf(...ON_SAME_KEY),
-    'what to do if an active run has the key: `keep` it; `update` a delayed run with the payload, inputs and other overrides of this request, keeping the rest; `postpone`, which updates it and moves it to the new `at` or `delay`; or `replace` it with a new run. Default: `keep`',
-  ),
-  key_for: param(upToYears, 'the minimum time for which the key stays reserved, even after its run has finished'),
-} as const satisfies Params;
+export const ENQUEUE_PARAMS = Object.fromEntries(
+  Object.values(ENQUEUE_OPTIONS).map(({ json, kind, meaning }) => [json, param(parserOf(kind), meaning)]),
+) as Readonly<Record<EnqueueField, Param<string | number>>>;
+
+function parserOf(kind: OptionKind): QueryParser<string | number> {
+  switch (kind.type) {
+    // A time is resolved later, in the job's time zone.
+    case 'time':
+      return plain;
+    case 'duration':
+      return upToYears;
+    case 'key':
+      return runKey;
+    case 'number':
+      return numberUpTo(kind.max, 0);
+    case 'word':
+      return oneOf(...kind.words);
+  }
+}
 
 export const OVERRIDE_PARAMS = {
   command: { ...param(plain, 'overrides the command of a `shell` job; runs in a shell'), role: 'operator' },

@@ -2,6 +2,7 @@ import { anything, listOf } from '../../base/json/shape.ts';
 import { pageOf } from '../common-schemas.ts';
 import { JOB_WITH_RUN } from '../job-schemas.ts';
 import {
+  BATCH_RUN_PARAMS,
   LABELS,
   type OperationDefinition,
   OVERRIDE_PARAMS,
@@ -139,7 +140,7 @@ export const RUN_OPERATIONS = {
     fields: {
       runs: param(
         plain,
-        'a list of at most 10,000 objects, each with `payload`, `inputs`, `at`, `delay`, `key`, `on_same_key`, `key_for`, `concurrency_key` and `priority` as for one run',
+        `a list of at most 10,000 objects, each with these fields as for one run: \`${Object.keys(BATCH_RUN_PARAMS).join('`, `')}\``,
       ),
     },
     answer: MANY_RUNS,

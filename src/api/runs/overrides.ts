@@ -15,7 +15,7 @@ import {
   type SuppliedOverrides,
   withRunOverrides,
 } from '../../jobs/run.ts';
-import type { EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
+import { ENQUEUE_OPTIONS, type EnqueueOption, type EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
@@ -211,28 +211,19 @@ export function readEnqueueOptions(
   clock: WallClock,
   { key: ownKey }: Pick<Job, 'key'>,
 ): EnqueueOptions {
-  const {
-    at,
-    delay: delayMs,
-    key,
-    key_for: keyForMs,
-    on_same_key: onSameKey,
-    concurrency_key: concurrencyKey,
-    priority,
-  } = readFields(ENQUEUE_PARAMS, wanted);
-  if (at !== undefined && delayMs !== undefined)
-    throw invalidField('delay', wanted['delay'], 'at or delay', 'cannot be used together with at');
-  const needsKey = keyForMs === undefined ? 'on_same_key' : 'key_for';
-  if ((key ?? ownKey) === '' && (keyForMs !== undefined || onSameKey !== undefined))
-    throw invalidField(needsKey, wanted[needsKey], 'this field together with key', 'requires a key');
-  return {
-    // A time that has just passed starts immediately, to allow for clock skew.
-    ...(at === undefined ? {} : { atMs: readFutureTime('at', at, clock, CATCH_UP_WINDOW_MS) }),
-    ...(delayMs === undefined ? {} : { delayMs }),
-    ...(key === undefined ? {} : { key: storedKey(key) }),
-    ...(keyForMs === undefined ? {} : { keyForMs }),
-    ...(onSameKey === undefined ? {} : { onSameKey }),
-    ...(concurrencyKey === undefined ? {} : { concurrencyKey }),
-    ...(priority === undefined ? {} : { priority }),
-  };
+  const given: Readonly<Record<string, string | number | undefined>> = readFields(ENQUEUE_PARAMS, wanted);
+  const options = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).filter(([, { json }]) => given[json] !== undefined);
+  for (const [, { json, excludes }] of options)
+    if (excludes !== undefined && given[excludes] !== undefined)
+      throw invalidField(json, wanted[json], `${excludes} or ${json}`, `cannot be used together with ${excludes}`);
+  const keyless = (given['key'] ?? ownKey) === '' ? options.findLast(([, { needsKey }]) => needsKey)?.[1] : undefined;
+  if (keyless !== undefined)
+    throw invalidField(keyless.json, wanted[keyless.json], 'this field together with key', 'requires a key');
+  return Object.fromEntries(options.map(([name, option]) => [name, storedValue(option, given[option.json], clock)]));
+}
+
+function storedValue({ json, kind }: EnqueueOption, value: unknown, clock: WallClock): unknown {
+  // A time that has just passed starts immediately, to allow for clock skew.
+  if (kind.type === 'time') return readFutureTime(json, String(value), clock, CATCH_UP_WINDOW_MS);
+  return json === 'key' ? storedKey(String(value)) : value;
 }

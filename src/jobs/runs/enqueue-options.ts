@@ -1,31 +1,85 @@
+/**
+ * The options of an enqueue request: when the run starts, its priority, and how duplicates are handled. The type, the
+ * API's fields and validation, the flags of `job run` and the reference are all derived from `ENQUEUE_OPTIONS`.
+ */
+
 export const RUN_KEY_BYTES_MAX = 255;
 export const PRIORITY_MAX = 9;
 /** Ten years. */
 export const ENQUEUE_DELAY_MS_MAX = 10 * 366 * 86_400_000;
+export const ON_SAME_KEY = ['keep', 'update', 'postpone', 'replace'] as const;
 
-/** The options of an enqueue request: when the run starts, its priority, and how duplicates are handled. */
-export interface EnqueueOptions {
-  /** The start time. Default: immediately. */
-  readonly atMs?: number;
-  readonly delayMs?: number;
-  /** Deduplication key: a job has at most one active run with this key. */
-  readonly key?: string;
-  /** Keeps the key reserved for this long after the run was created, even if the run has finished. */
-  readonly keyForMs?: number;
-  /** Runs of a job that share this key run serially. */
-  readonly concurrencyKey?: string;
-  /** Priority among the job's waiting runs, from 0 (the default) to 9. Each step is worth one minute of waiting. */
-  readonly priority?: number;
-  /** What to do if an active run already has the key. Default: `keep`. */
-  readonly onSameKey?: OnSameKey;
+export type OptionKind =
+  | { readonly type: 'time' | 'duration' | 'key' }
+  | { readonly type: 'number'; readonly max: number }
+  | { readonly type: 'word'; readonly words: readonly string[] };
+
+export interface EnqueueOption {
+  /** The field's name in a request. With hyphens, it is the flag's name. */
+  readonly json: string;
+  readonly kind: OptionKind;
+  /** The description in the manual and in `--help`. */
+  readonly meaning: string;
+  /** The `json` name of an option that cannot be combined with this one. */
+  readonly excludes?: string;
+  /** The option requires a deduplication key, from the request or the job. */
+  readonly needsKey?: true;
 }
 
-/**
- * `keep` returns the existing run. `update` also gives it the new payload if it has not started, and `postpone` also
- * delays it. `replace` cancels it and creates a new run.
- */
-export const ON_SAME_KEY = ['keep', 'update', 'postpone', 'replace'] as const;
-export type OnSameKey = (typeof ON_SAME_KEY)[number];
+/** Add new options at the end: the order is part of the hash by which any build recognises a retried request. */
+export const ENQUEUE_OPTIONS = {
+  atMs: {
+    json: 'at',
+    kind: { type: 'time' },
+    meaning: 'a future start time, such as `2027-01-31T09:30:00Z`, `18:00` or `Monday 06:00`',
+  },
+  delayMs: {
+    json: 'delay',
+    kind: { type: 'duration' },
+    excludes: 'at',
+    meaning: 'how long to delay the run, such as `10m`. Default: the `delay` of the job, or none',
+  },
+  key: {
+    json: 'key',
+    kind: { type: 'key' },
+    meaning: 'deduplication key: a job has at most one active run per key. Default: the `key` of the job',
+  },
+  concurrencyKey: {
+    json: 'concurrency_key',
+    kind: { type: 'key' },
+    meaning: 'runs of the job with the same concurrency key execute one at a time, in order (FIFO)',
+  },
+  priority: {
+    json: 'priority',
+    kind: { type: 'number', max: PRIORITY_MAX },
+    meaning:
+      'priority among the waiting runs of the job; each level counts as one minute of waiting. Default: the `priority` of the job, or `0`',
+  },
+  onSameKey: {
+    json: 'on_same_key',
+    kind: { type: 'word', words: ON_SAME_KEY },
+    needsKey: true,
+    meaning:
+      'what to do if an active run has the key: `keep` it; `update` a delayed run with the payload, inputs and other overrides of this request, keeping the rest; `postpone`, which updates it and moves it to the new `at` or `delay`; or `replace` it with a new run. Default: `keep`',
+  },
+  keyForMs: {
+    json: 'key_for',
+    kind: { type: 'duration' },
+    needsKey: true,
+    meaning: 'the minimum time for which the key stays reserved, even after its run has finished',
+  },
+} as const satisfies Readonly<Record<string, EnqueueOption>>;
+
+type Table = typeof ENQUEUE_OPTIONS;
+type ValueOf<Kind> = Kind extends { readonly words: readonly (infer Word)[] }
+  ? Word
+  : Kind extends { readonly type: 'key' }
+    ? string
+    : number;
+
+export type EnqueueOptions = { readonly [Name in keyof Table]?: ValueOf<Table[Name]['kind']> };
+/** The name of an option in a request. */
+export type EnqueueField = Table[keyof Table]['json'];
 
 export function withEnqueueDefaults(
   { delayMs, key, priority }: { readonly delayMs: number | null; readonly key: string; readonly priority: number },

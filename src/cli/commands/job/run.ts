@@ -16,6 +16,7 @@ import { printFinishedRun, type RunResponse } from '../run/finished-run.ts';
 import { watchRun } from '../run/logs.ts';
 import { readTimeout, stopOnInterrupt, waitForRun, withRetries } from '../run/wait.ts';
 import { noteWaiting, waitText } from '../run/waiting-notes.ts';
+import { addEnqueueFlags, type EnqueueFlags, enqueueFields } from './enqueue-flags.ts';
 
 export interface OverrideFlags {
   readonly command?: string;
@@ -24,16 +25,6 @@ export interface OverrideFlags {
   readonly input?: readonly string[];
   readonly tag?: readonly string[];
   readonly node?: string;
-}
-
-interface EnqueueFlags {
-  readonly at?: string;
-  readonly delay?: string;
-  readonly key?: string;
-  readonly onSameKey?: string;
-  readonly keyFor?: string;
-  readonly concurrencyKey?: string;
-  readonly priority?: string;
 }
 
 interface RunFlags extends ClientFlags, OverrideFlags, EnqueueFlags {
@@ -62,24 +53,9 @@ export function addRunCommand(job: Command): void {
     .option('--payload <text>', 'payload for the run: standard input, function input or request body')
     .option('--input <name=value>', "set one of the job's inputs (repeatable)", collect)
     .option('--tag <name=value>', "override the job's node tags (repeatable)", collect)
-    .option('--node <name>', 'run on this node, which must have the required node tags')
-    .option(
-      '--at <time>',
-      'start the run at this time, without waiting for it: 18:00, "Monday 06:00" or 2027-01-31T09:30:00Z',
-    )
-    .option('--delay <duration>', 'start the run after this delay, without waiting for it')
-    .option('--key <text>', 'deduplication key: start no new run while the job has an active run with this key')
-    .option(
-      '--on-same-key <what>',
-      'what to do if an active run already has this key: keep it (default), update its payload if it is still delayed, postpone it (updates payload and start time), or replace it',
-      (what) => what.toLowerCase(),
-    )
-    .option('--key-for <duration>', 'keep the key reserved for this long, even after the run has finished')
-    .option('--concurrency-key <text>', "run in order (FIFO) with the job's other runs that have this key")
-    .option(
-      '--priority <0-9>',
-      "priority among the job's waiting runs; higher starts sooner, and each level counts as one extra minute already waited",
-    )
+    .option('--node <name>', 'run on this node, which must have the required node tags');
+  addEnqueueFlags(run);
+  run
     .option('--timeout <duration>', 'how long to wait for the run; it continues after the timeout', RUN_TIMEOUT)
     .option(
       '--request-id <id>',
@@ -92,8 +68,8 @@ export function addRunCommand(job: Command): void {
 Exit status: the job's highest exit code across all nodes; 128+n for signal n, 124 timed out, 130 cancelled, 1 failed
 without an exit code, 125 if the command itself failed. Ctrl-C exits with 130 and leaves the run running, unless
 --stop-on-interrupt is set. If the server goes down, the command exits with 125; on a terminal or with --follow, it
-first retries for 30 seconds. With --no-wait, a printed ID means that the run was accepted.
-
+first retries for 30 seconds. With --no-wait, a printed ID means that the run was accepted. With --at or --delay,
+the command does not wait for the run.
 
 Examples:
   carillon job run backup
@@ -117,13 +93,12 @@ async function runJob(session: Session, name: string, flags: RunFlags): Promise<
   const isLive = flags.follow === true || (process.stdout.isTTY === true && !session.isJson);
   if (flags.again === true && flags.requestId === undefined)
     throw new CodedError('invalid', '--again requires --request-id');
-  if (flags.at !== undefined && flags.delay !== undefined)
-    throw new CodedError('invalid', '--at and --delay cannot be used together');
+  const terms = enqueueFields(flags);
   const mayExist = flags.requestId !== undefined || flags.key !== undefined;
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist);
   const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};
   // Only functions and workers take JSON; all other executors get the payload verbatim.
-  const given = overridesOf(flags, takesJson(String(job['executor'])), enqueueOptions(flags));
+  const given = overridesOf(flags, takesJson(String(job['executor'])), terms);
   const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
   const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job['delay']);
   if (!flags.wait || isLater) return enqueueRun(session, call, flags);
@@ -236,10 +211,6 @@ function runIn(reply: ClientReply): RunResponse {
   const run = parseReply(reply, parseExactly)['run'] as RunResponse | undefined;
   if (run !== undefined) return run;
   throw new CodedError('invalid', 'the response contains no run: does --url lead to a Carillon server?');
-}
-
-function enqueueOptions({ at, delay, key, onSameKey, keyFor, concurrencyKey, priority }: EnqueueFlags) {
-  return { at, delay, key, on_same_key: onSameKey, key_for: keyFor, concurrency_key: concurrencyKey, priority };
 }
 
 export function overridesOf(
