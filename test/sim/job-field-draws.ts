@@ -82,6 +82,10 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
     share: 0.15,
     draw: ({ random, job }) => (triggersOf(job).isScheduled && chance(random, 0.3) ? '01:00' : drawWaitMs(random)),
   },
+  maxBacklog: { share: 0.2, draw: ({ random }) => randomInteger(random, 1, 20) },
+  priorityOrder: { share: 0.3, draw: () => 'strict' },
+  onPause: { share: 0.3, draw: () => 'hold' },
+  releaseLimits: { share: 0.4, draw: () => 'after-attempt' },
 };
 
 /** Adds only fields that all servers know. */

@@ -26,6 +26,9 @@ export interface StatusRow {
   /** Number of delayed runs, and the newest in their list. Since feature level 9. */
   readonly delayedRuns: number;
   readonly delayedHead: string | null;
+  /** Active runs that wait in the job's queue, and those in a backoff (`job-queue.ts`). Since feature level 10. */
+  readonly waitingRuns: number;
+  readonly backoffRuns: number;
   /** Number of active runs that are backfills. */
   readonly backfills: number;
   /** The run that waits for the job's other runs to end. Only then does it start waiting for a slot. */
@@ -110,6 +113,8 @@ export const NEW_STATUS: StatusRow = {
   delayedRuns: 0,
   delayedHead: null,
   quarantine: null,
+  waitingRuns: 0,
+  backoffRuns: 0,
 };
 
 /** A parent's latest run that ended with the required outcome. */

@@ -1,0 +1,17 @@
+/** A job's number of unfinished runs by condition, from the counters in its status row. Since feature level 10. */
+import type { StatusRow } from './status-row.ts';
+
+export interface RunCounts {
+  /** Runs that are due but cannot start yet, including retries whose backoff has ended. */
+  readonly waiting: number;
+  readonly delayed: number;
+  /** Runs in the backoff before a retry. */
+  readonly retrying: number;
+  /** A run on several nodes counts as running until it has ended on all of them. */
+  readonly running: number;
+}
+
+export function runCounts({ openRuns, delayedRuns, waitingRuns, backoffRuns, queued }: StatusRow): RunCounts {
+  const waiting = waitingRuns + (queued === null ? 0 : 1);
+  return { waiting, delayed: delayedRuns, retrying: backoffRuns, running: openRuns - waiting - backoffRuns };
+}
