@@ -43,6 +43,19 @@ export interface StatusRow {
   readonly failedNext: number;
   /** Failures after this time are retained. 0: all of them; null: no run was dropped since feature level 7. */
   readonly failuresSinceMs: number | null;
+  /** Kept failures: their count and the ends of their list. Since feature level 10, up to `retentionMs`. */
+  readonly failedRuns: number;
+  readonly oldestFailure: number | null;
+  readonly newestFailure: number | null;
+  /** Kept failures that a count limit has dropped, and the end time of the newest of them. */
+  readonly droppedFailures: number;
+  readonly droppedUntilMs: number | null;
+  /** Kept failures that were dropped because of their age. */
+  readonly expiredFailures: number;
+  /** Results that `keep_results` has dropped before their time. */
+  readonly droppedResults: number;
+  /** The time of the job's retention timer in `later/…`. */
+  readonly retentionMs: number | null;
   /** `firstMs` of the newest and the oldest row in the history of the job's scheduled times. */
   readonly fireHead: number | null;
   readonly fireTail: number | null;
@@ -101,6 +114,14 @@ export const NEW_STATUS: StatusRow = {
   failedFirst: 0,
   failedNext: 0,
   failuresSinceMs: null,
+  failedRuns: 0,
+  oldestFailure: null,
+  newestFailure: null,
+  droppedFailures: 0,
+  droppedUntilMs: null,
+  expiredFailures: 0,
+  droppedResults: 0,
+  retentionMs: null,
   fireHead: null,
   fireTail: null,
   children: [],

@@ -1,0 +1,87 @@
+/** Operations on a job's kept failures: the failed runs whose payload waits to be retried or discarded. */
+
+import { type OperationDefinition, param } from '../operation-definition.ts';
+import {
+  durationUpToDay,
+  numberUpTo,
+  past,
+  plain,
+  type QueryParser,
+  runId,
+  runKey,
+  wholeNumber,
+  yesOrNo,
+} from '../query-parsers.ts';
+import { DISCARDED_FAILURES, KEPT_FAILURES, RETRIED_FAILURES } from './schemas.ts';
+
+/** The positions [from, to) in a job's list of finished runs. */
+export interface FailureRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+const failureCursor: QueryParser<FailureRange> = {
+  allowed: 'the `next` of an earlier response',
+  read(text) {
+    const [from, to, ...others] = text.split('.').map((number) => wholeNumber.read(number));
+    return from === undefined || to === undefined || others.length > 0 ? undefined : { from, to };
+  },
+};
+
+export function writeFailureCursor({ from, to }: FailureRange): string {
+  return `${from}.${to}`;
+}
+
+export const FAILURE_FILTERS = {
+  group: param(plain, 'the ID of an error group'),
+  since: param(past, 'runs that failed since this time'),
+  until: param(past, 'runs that failed by this time'),
+  key: param(runKey, 'an exact deduplication key or concurrency key'),
+  run: param(runId, 'one run'),
+};
+
+const CURSOR = param(failureCursor, 'the `next` of the previous response');
+
+const SELECTION = {
+  ...FAILURE_FILTERS,
+  all: param(yesOrNo, '`true`: all kept failures of the job. Required if there is no filter'),
+  timeout: param(durationUpToDay, 'how long to work before responding with `next`; default: `60m`'),
+  cursor: CURSOR,
+};
+
+export const FAILURE_OPERATIONS = {
+  'queue-failures': {
+    does: 'lists the kept failures of a job, and groups them by error',
+    role: 'viewer',
+    http: ['GET /v1/queues/:job/failures'],
+    nats: 'queue.failures',
+    query: {
+      ...FAILURE_FILTERS,
+      limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
+      cursor: CURSOR,
+    },
+    answer: KEPT_FAILURES,
+    isRead: true,
+    level: 10,
+  },
+  'queue-retry': {
+    does: 'retries the matching failures, oldest first, each at most once, with their payloads and keys',
+    role: 'operator',
+    http: ['POST /v1/queues/:job/failures/retry'],
+    nats: 'queue.retry',
+    query: { ...SELECTION, run: param(runId, 'one failed or missed run, even if it has no payload') },
+    answer: RETRIED_FAILURES,
+    changes: 'runs',
+    level: 10,
+  },
+  'queue-discard': {
+    does: 'discards the matching failures, so that they are not retried',
+    role: 'operator',
+    http: ['POST /v1/queues/:job/failures/discard'],
+    nats: 'queue.discard',
+    query: SELECTION,
+    answer: DISCARDED_FAILURES,
+    changes: 'runs',
+    level: 10,
+  },
+} as const satisfies Record<string, OperationDefinition>;

@@ -1,0 +1,73 @@
+import { as, integer, listOf, object, optional, orNull, text, time, type ValueOf } from '../../base/json/shape.ts';
+import { PROBLEM } from '../common-schemas.ts';
+
+export const FAILURE_GROUP = object(
+  {
+    id: text('the value for the `group` filter'),
+    error: text('the error, with placeholders for IDs and numbers'),
+    count: integer('the number of kept failures with this error'),
+    first_at: time('when this error first occurred'),
+    last_at: time('when it last occurred'),
+  },
+  'FailureGroup',
+);
+export type FailureGroup = ValueOf<typeof FAILURE_GROUP>;
+
+export const KEPT_FAILURE = object(
+  {
+    run: text('the run ID'),
+    group: text('the ID of its error group'),
+    error: text('its own error, without placeholders'),
+    failed_at: time('when the run finished'),
+    expires_at: time('when it is dropped unless it is retried or discarded'),
+    key: optional(text('its deduplication key')),
+    concurrency_key: optional(text('its concurrency key')),
+  },
+  'KeptFailure',
+);
+export type KeptFailure = ValueOf<typeof KEPT_FAILURE>;
+
+export const KEPT_FAILURES = object(
+  {
+    job: text('the name of the job'),
+    count: integer('the number of kept failures that match the filter'),
+    groups: listOf(FAILURE_GROUP, 'the matching failures by error, largest group first; empty on later pages'),
+    items: listOf(KEPT_FAILURE, 'a page of the matching failures, newest first'),
+    next: orNull(text('the `cursor` for the next page; null on the last page')),
+    dropped: integer('failures of the job that `keep_failures` or `keep_runs` has dropped, in total'),
+    expired: integer('failures of the job that were dropped because of their age, in total'),
+    dropped_results: integer('results of the job that `keep_results` has dropped early, in total'),
+  },
+  'KeptFailures',
+);
+export type KeptFailures = ValueOf<typeof KEPT_FAILURES>;
+
+const PROGRESS = {
+  remaining: integer('the number of failures that the job still keeps, whether or not they match the filter'),
+  next: orNull(text('null if all matching failures were handled; otherwise repeat the request with this `cursor`')),
+};
+
+export const RETRIED_FAILURES = object(
+  {
+    job: text('the name of the job'),
+    retried: integer('the number of new runs'),
+    skipped: integer('failures that stay because they cannot be retried now, as when another run holds their key'),
+    skipped_because: optional(text('why the first of them was skipped')),
+    run: optional(text('with the filter `run`: the ID of the retry')),
+    problem: optional(as(PROBLEM, 'why the request stopped early, such as a full backlog')),
+    ...PROGRESS,
+  },
+  'RetriedFailures',
+);
+export type RetriedFailures = ValueOf<typeof RETRIED_FAILURES>;
+
+export const DISCARDED_FAILURES = object(
+  {
+    job: text('the name of the job'),
+    discarded: integer('the number of failures that were discarded'),
+    problem: optional(as(PROBLEM, 'why the request stopped early')),
+    ...PROGRESS,
+  },
+  'DiscardedFailures',
+);
+export type DiscardedFailures = ValueOf<typeof DISCARDED_FAILURES>;
