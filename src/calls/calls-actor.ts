@@ -49,7 +49,9 @@ interface Client {
 }
 
 interface Pending {
-  readonly order: LeaderRequest;
+  order: LeaderRequest;
+  /** A request that arrived before the cluster's first command, when its feature level was not known. */
+  early: Submission | null;
   readonly clients: Client[];
   readonly sinceMs: number;
   /** When to resend (monotonic). */
@@ -176,14 +178,20 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     }
     const storageError = refusalFor(state, call);
     if (storageError !== null) return reply({ type: 'failed', code: 'storage-low', message: storageError });
-    this.#enqueue({ type: 'forward', call }, reply, waitMs);
+    this.#enqueue({ type: 'forward', call }, reply, waitMs, state.meta.cluster === '' ? submission : null);
   }
 
-  #enqueue(order: LeaderRequest, reply: Reply<CallsAnswer>, waitMs: number | null = null): void {
+  #enqueue(
+    order: LeaderRequest,
+    reply: Reply<CallsAnswer>,
+    waitMs: number | null = null,
+    early: Submission | null = null,
+  ): void {
     if (!this.#admitClient(reply)) return;
     const nowMs = this.#context.clock.monotonic();
     const pending: Pending = {
       order,
+      early,
       clients: [{ reply, waitMs }],
       sinceMs: nowMs,
       sendAtMs: nowMs,
@@ -216,9 +224,10 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
 
   #send(pending: Pending): void {
     const { node, toServer } = this.#options;
+    const isPrepared = this.#prepare(pending);
     const { order } = pending;
-    pending.sendAtMs = this.#context.clock.monotonic() + RESEND_MS;
-    if (this.#leader === null) return;
+    pending.sendAtMs = this.#context.clock.monotonic() + (isPrepared ? RESEND_MS : RETRY_MS);
+    if (this.#leader === null || !isPrepared) return;
     // Never resend a membership request: the previous leader may have carried it out.
     if (order.type === 'membership-request' && pending.sentTo !== null) return;
     pending.sentTo = this.#leader;
@@ -229,6 +238,18 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     else if (order.type === 'membership-request') {
       this.#membership.execute(order.request, (answer) => this.#finish(pending, answer));
     }
+  }
+
+  /** Builds an early request again, so that it keeps the fields of the level that the cluster started at. */
+  #prepare(pending: Pending): boolean {
+    const { state } = this.#options;
+    const { early, order } = pending;
+    if (early === null || order.type !== 'forward') return true;
+    if (state.meta.cluster === '') return false;
+    const { request, awaitsEnd } = order.call;
+    pending.order = { ...order, call: callOf(limitToFeatureLevel(state, early), request.callId, awaitsEnd) };
+    pending.early = null;
+    return true;
   }
 
   #complete(pending: Pending, call: WriteCall): void {

@@ -187,7 +187,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       time,
       messenger,
       downMs: timing.leaseMs + timing.marginMs,
-      genesis: { cluster: self.cluster, settings: self.settings },
+      genesis: self,
       dispatcher: (leader, surroundings) =>
         new Dispatcher({
           ...surroundings,

@@ -21,7 +21,10 @@ export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
   const { machineBoot, outlivedMs } = config;
   const machine =
     machineBoot === undefined ? {} : { machine: await recordMachineBoot(disk, identity.boot, machineBoot) };
+  const { knownLevel = KNOWN_LEVEL, version } = config;
+  const isLevelKnown = formation === null || formation.isLevelKnown === true;
   return {
+    ...(isLevelKnown ? { firstLevel: { level: knownLevel, version } } : {}),
     ...machine,
     ...(outlivedMs === undefined ? {} : { outlivedMs }),
     node: identity.nodeId,
@@ -31,7 +34,7 @@ export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
     cluster,
     voters,
     settings: { ...DEFAULT_CLUSTER_SETTINGS, ...config.settings },
-    knownLevel: config.knownLevel ?? KNOWN_LEVEL,
+    knownLevel,
   };
 }
 

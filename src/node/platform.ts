@@ -5,6 +5,7 @@ import type { HealthView, KnownServer } from '../api/backend/backend.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
+import type { Formation } from '../cluster/formation/formation.ts';
 import type { Identity } from '../cluster/identity.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
@@ -35,7 +36,7 @@ export interface NodeConfig {
   /** Free disk space below which the node and the cluster start to refuse work; 0 disables the check. */
   readonly minFreeBytes: number;
   /** The cluster that the node belongs to; null for a standalone node. */
-  readonly formation: { readonly clusterUuid: string; readonly voters: readonly string[] } | null;
+  readonly formation: Formation | null;
   /** The identity, if the data directory has already been opened for this boot. */
   readonly identity?: Identity;
   readonly version: string;

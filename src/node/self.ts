@@ -13,6 +13,8 @@ export interface Self {
   readonly settings: ClusterSettings;
   /** The highest feature level that the node supports. */
   readonly knownLevel: number;
+  /** The level that a new cluster starts at, and this build's version. Omitted if a server may not support it. */
+  readonly firstLevel?: { readonly level: number; readonly version: string };
   /** Whether the machine has rebooted since the node last ran. Omitted if unknown. */
   readonly machine?: MachineStart;
   /** How long the node's shell jobs can outlive it. Omitted if they die with it. */

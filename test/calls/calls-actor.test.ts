@@ -9,6 +9,14 @@ const RUN = { type: 'run-job', name: 'job' } as const;
 const DELETE = { type: 'delete-job', name: 'job' } as const;
 const PUT = { type: 'put-job', job: makeJob(), runOnCreate: false } as const;
 
+/** A follower of `s2` in a cluster that has been created. */
+function follower(): Server {
+  const server = new Server();
+  server.machine.state.meta = { ...server.machine.state.meta, cluster: 'test' };
+  server.role({ role: 'follower', leader: 's2' });
+  return server;
+}
+
 function codeOf(answers: readonly { readonly type: string }[]): string | undefined {
   const [answer] = answers as readonly { readonly type: string; readonly code?: string }[];
   return answer?.code ?? answer?.type;
@@ -161,8 +169,7 @@ test('a stale completion is completed anew until it fits', () => {
 });
 
 test('a follower hands calls to the leader, again when it hears nothing or the leader changes', () => {
-  const server = new Server();
-  server.role({ role: 'follower', leader: 's2' });
+  const server = follower();
   server.submit(PUT);
   assert.deepEqual(
     server.toServers.map((sent) => sent.server),
@@ -252,6 +259,8 @@ for (const changes of [{ ephemeral: true }, { keepRuns: 1 }]) {
 test('who runs and waits at a follower is answered, though that learns of beginning and end at once', () => {
   const [ahead, behind] = [leadingServer(), new Server()];
   behind.role({ role: 'follower', leader: 's2' });
+  behind.follow(ahead);
+  ahead.proposed.length = 0;
   ahead.submit({ ...PUT, job: makeJob({ ephemeral: true }) });
   const answers = behind.submit(RUN, 'run', {}, 50_000);
   const call = forwarded(behind);
@@ -335,8 +344,7 @@ test("another server's call with the same request id and body answers here if it
 });
 
 test('an answer to an earlier call with the same request id is not taken for one to this call', () => {
-  const server = new Server();
-  server.role({ role: 'follower', leader: 's2' });
+  const server = follower();
   const refusal = { type: 'refused', code: 'not-found', message: 'there is no job' } as const;
   const refuse = (call: WriteCall): void => {
     const answer = { type: 'result', result: refusal, index: 0 } as const;

@@ -176,6 +176,7 @@ export class Directory implements IdentityFiles {
 }
 
 export interface NodeWanted {
+  readonly knownLevel?: number;
   readonly name: string;
   readonly isServer?: boolean;
   readonly expect?: number | null;
@@ -279,7 +280,7 @@ export class TestNode {
       identity,
       files: this.directory,
       isServer,
-      knownLevel: 1,
+      knownLevel: this.#wanted.knownLevel ?? 1,
       natsAddress: 'nats:4222',
       expect,
       ...(joins === undefined ? {} : { meeting: () => ({ addresses: [joins], names: new Set([joins]), trouble: '' }) }),

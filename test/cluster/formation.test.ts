@@ -415,3 +415,18 @@ test('waiting ends with the reason of the signal', async () => {
 
   assert.equal(node?.refusal, 'a signal came');
 });
+
+test('a new cluster may start at the level of a build only if every founder knows that level', async () => {
+  const world = setup();
+  const nodes = [9, 10, 10].map(
+    (knownLevel, place) => new TestNode(world, { name: `s${place}`, isServer: true, expect: 3, knownLevel }),
+  );
+
+  for (const node of nodes) node.start();
+  await world.advance(3_000);
+
+  assert.deepEqual(
+    nodes.map(({ formed }) => formed && formed.formation.isLevelKnown === true),
+    [true, false, false],
+  );
+});

@@ -126,6 +126,7 @@ export class Server {
       readonly voters?: readonly string[];
       readonly schedules?: Schedules;
       readonly log?: Log;
+      readonly firstLevel?: number;
     } = {},
   ) {
     const { machine } = this;
@@ -187,7 +188,11 @@ export class Server {
         time,
         messenger,
         downMs: 7_000,
-        genesis: { cluster: 'test', settings: { ...DEFAULT_CLUSTER_SETTINGS, ...options.settings } },
+        genesis: {
+          cluster: 'test',
+          settings: { ...DEFAULT_CLUSTER_SETTINGS, ...options.settings },
+          ...(options.firstLevel === undefined ? {} : { firstLevel: { level: options.firstLevel, version: '0.2.0' } }),
+        },
         dispatcher: (leader, surroundings) =>
           new Dispatcher({
             ...surroundings,

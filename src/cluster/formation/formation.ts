@@ -31,6 +31,8 @@ export interface Formation {
   readonly clusterUuid: string;
   /** The voters' node IDs, ascending. On a server, these are the founding voters. */
   readonly voters: readonly string[];
+  /** Every voter has announced a build that knows this build's feature level, so a new cluster can start at it. */
+  readonly isLevelKnown?: true;
 }
 
 export interface FormationOptions {
@@ -88,7 +90,11 @@ export async function formOrJoin(options: FormationOptions): Promise<Formed> {
     const formation = knownFormation(presence.identity, isServer) ?? (await form(options, presence));
     presence.update({ stage: 'running' });
     if (!isServer) watchVoters({ ...options, onMustStop }, presence);
-    return { identity: presence.identity, formation, presence };
+    const { identity, peers } = presence;
+    const knowsLevel = (voter: string): boolean =>
+      voter === identity.nodeId || (peers.get(voter)?.here.knownLevel ?? 0) >= options.knownLevel;
+    const level = formation.voters.every(knowsLevel) ? { isLevelKnown: true as const } : {};
+    return { identity, formation: { ...formation, ...level }, presence };
   } catch (error) {
     presence.close();
     throw error;

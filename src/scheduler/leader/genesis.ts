@@ -1,0 +1,30 @@
+/** Proposes a new cluster's first commands. The leader accepts no client request until `genesis` is applied. */
+import type { AskOutcome } from '../../actors/actor.ts';
+import type { RaftAnswer } from '../../raft/model/raft-protocol.ts';
+import type { ClusterSettings } from '../state/model/settings.ts';
+import { isAppended } from './client-requests.ts';
+import type { Leader } from './leader.ts';
+
+export interface Genesis {
+  readonly cluster: string;
+  readonly settings: ClusterSettings;
+  /** Absent if a founding server may not support this level. The cluster then starts at level 1 and is raised later. */
+  readonly firstLevel?: { readonly level: number; readonly version: string };
+}
+
+/** The level precedes `genesis` in the log, as an entry of its own, at which a build that is too old stops. */
+export function proposeGenesis(
+  leader: Pick<Leader, 'propose' | 'nowMs'>,
+  { cluster, settings, firstLevel }: Genesis,
+  onRejected: () => void,
+): void {
+  const ifAppended = (next: () => void) => (outcome: AskOutcome<RaftAnswer>) =>
+    isAppended(outcome) ? next() : onRejected();
+  const create = (): void =>
+    leader.propose(
+      { type: 'genesis', nowMs: leader.nowMs, cluster, settings },
+      ifAppended(() => {}),
+    );
+  if (firstLevel === undefined) return create();
+  leader.propose({ type: 'raise-level', nowMs: leader.nowMs, ...firstLevel }, ifAppended(create));
+}
