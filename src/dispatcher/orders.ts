@@ -8,7 +8,8 @@ import { parseExecutionId, parseRunId, partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
 import { isRetriedAfterStop, isRetriedWhenLost } from '../jobs/runs/retry.ts';
-import { SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
+import { mentionsSecrets, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
+import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
 import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
@@ -98,9 +99,12 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const { row, run, job, attempt } = found;
   const { retries, onLost, retry } = job.job;
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
-  const wanted = run.change === undefined ? job.job : withRunOverrides(job.job, run.change);
+  const change = run.change && currentOverrides(state, job.job, run.change);
+  const wanted = change === undefined ? job.job : withRunOverrides(job.job, change);
   const config = configWithLimits(wanted);
-  const readsSecrets = job.readsSecrets === true || run.readsSecrets === true;
+  // A converted payload may contain escapes, which the node removes when it resolves secrets.
+  const isEscaped = change !== run.change && mentionsSecrets(change?.executorConfig);
+  const readsSecrets = job.readsSecrets === true || run.readsSecrets === true || isEscaped;
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
   return {
     execution,

@@ -21,6 +21,8 @@ export interface Supplied {
   readonly inputs?: InputValues;
   /** The caller gave no payload, so apart from `inputs`, the option `input` is a copy of the job's. */
   readonly isJobInput?: true;
+  /** The payload is a string that looks like JSON, which an executor that takes text stores like the value itself. */
+  readonly isText?: true;
   /** Identifies the restrictions of the token that gave the command or variables. Absent if it was unrestricted. */
   readonly scope?: string;
 }
@@ -44,7 +46,7 @@ export type JobOfRun = Job & Pick<RunOverrides, 'node'>;
 /** Applies a run's overrides. Environment variables are merged with the job's; everything else is replaced. */
 export function withRunOverrides(job: Job, change: RunOverrides | undefined): JobOfRun {
   const given = change?.executorConfig;
-  // If the job's executor has changed since, its options do not apply to this run.
+  // A run that could not follow a change of executor (`follow-executor.ts`) gets none of the job's options.
   if (!given || change?.executor !== job.executor) return { ...job, ...change };
   const own = job.executorConfig ?? {};
   if (given['env'] === undefined) return { ...job, ...change, executorConfig: { ...own, ...given } };

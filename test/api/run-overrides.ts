@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { hashOfToken } from '../../src/api/access/token-format.ts';
 import { executeItem } from '../../src/dispatcher/orders.ts';
 import { openSecrets } from '../../src/executors/task-of-item.ts';
+import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { ExecutorConfig } from '../../src/jobs/options/option-reader.ts';
 import type { Role } from '../../src/jobs/role.ts';
@@ -41,7 +42,7 @@ export function overrides(level: number = KNOWN_LEVEL): Overrides {
   const node = machine.node('n1', { knownLevel: level });
   for (const name of ['own', 'other'])
     machine.submit({ type: 'set-record', kind: 'secret', name, value: { sealed: `value-of-${name}` } });
-  const { call, backend } = setup();
+  const { call, backend } = setup({ executors: Object.keys(EXECUTORS) });
   backend.level = level;
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
   const textOf = (name: string): string => `carillon_${String(Object.keys(TOKENS).indexOf(name)).repeat(64)}`;

@@ -5,7 +5,7 @@
 import { type CodedError, unreachable } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { type RunOverrides, withRunOverrides } from '../../jobs/run.ts';
+import { type RunOverrides, type SuppliedOverrides, withRunOverrides } from '../../jobs/run.ts';
 import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/referenced-secrets.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { asVariables, readInputs } from '../../jobs/values/inputs.ts';
@@ -38,14 +38,14 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     }
     case 'run-job': {
       const stored = await ownJob(check, intent.name);
-      const { change } = intent;
+      const change: SuppliedOverrides | undefined = intent.change;
       if (stored === undefined) return intent;
       authorizeRun(check, stored.job, change);
       if (change === undefined || !changesCode(stored.job, change)) return intent;
       // Tag the command with a hash of the token's allowed secrets and nodes. If another caller later updates the run
       // through its deduplication key, this command must not gain that caller's secrets or nodes.
       const scope = sha256Hex(JSON.stringify([limits.secrets, limits.nodes])).slice(0, SCOPE_LENGTH);
-      return { ...intent, change: { ...change, supplied: { scope } } };
+      return { ...intent, change: { ...change, supplied: { ...change.supplied, scope } } };
     }
     case 'run-jobs': {
       const stored = await ownJob(check, intent.name);

@@ -3,7 +3,6 @@
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';
-import type { ExecutorKind } from '../../jobs/executor-kinds/executor-kind.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkOptions } from '../../jobs/job-check.ts';
@@ -16,6 +15,7 @@ import {
   withRunOverrides,
 } from '../../jobs/run.ts';
 import { ENQUEUE_OPTIONS, type EnqueueOption, type EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
+import { jsonOfText, payloadOptionOf } from '../../jobs/runs/follow-executor.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
@@ -74,7 +74,7 @@ export function parseOverrides(
   job: Job,
   requested: RequestFields,
   written = JSON.stringify(requested['payload']),
-): RunOverrides {
+): SuppliedOverrides {
   checkOverrideSize(job, requested);
   const { command, env, payload, tags, node, inputs = {} } = requested;
   const faults: ValidationError[] = [];
@@ -104,11 +104,18 @@ export function parseOverrides(
   if (node !== undefined && (typeof node !== 'string' || node === ''))
     fail('node', node, 'a name', 'is not a valid name');
   if (faults.length > 0) throw invalid(`the run of job ${job.name}`, faults.slice(0, VALIDATION_ERRORS_MAX));
+  const isText = !takesJson(executor) && typeof payload === 'string' && looksLikeJson(payload);
   return {
     ...options,
+    ...(isText ? { supplied: { isText } } : {}),
     ...(ownTags === null ? {} : { tags: ownTags }),
     ...(typeof node === 'string' ? { node, targets: 1 } : {}),
   };
+}
+
+/** Tests the first character first, since most strings are not JSON and a failed parse is slow. */
+function looksLikeJson(text: string): boolean {
+  return /^\s*[-\d[{tf]/.test(text) && jsonOfText(text) !== undefined;
 }
 
 /** Passes inputs as environment variables, or as input fields if the executor takes JSON. */
@@ -175,8 +182,7 @@ function payloadOf({ executor, executorConfig }: Job, payload: Json, written: st
     const none = executorConfig?.[WRITTEN_INPUT] === undefined ? {} : { [WRITTEN_INPUT]: '' };
     return { ...none, ...withInput({}, payload, written) };
   }
-  // Every external executor program has a `payload` option.
-  const { payload: target }: Pick<ExecutorKind, 'payload'> = kindOf(executor) ?? { payload: { option: 'payload' } };
+  const target = payloadOptionOf(executor);
   if (payload === null || target === null) return {};
   const text = typeof payload === 'string' ? payload : compactJson(written);
   const others = (target.replaces ?? []).filter((name) => executorConfig?.[name] !== undefined);

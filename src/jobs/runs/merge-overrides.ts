@@ -7,6 +7,7 @@ import { mentionsSecrets } from '../secrets/references.ts';
 import { withRunInputs } from '../values/inputs.ts';
 import { WRITTEN_INPUT } from '../values/raw-input.ts';
 import { joinVariables, readVariables, writeVariables } from '../values/variables.ts';
+import { followExecutor, payloadOptionOf } from './follow-executor.ts';
 
 /** A scope identifies a token's restrictions. This value marks overrides from two scopes, and matches no token. */
 const MIXED = 'mixed';
@@ -20,9 +21,10 @@ export function mergeRunOverrides(waiting: SuppliedOverrides, update: SuppliedOv
   if (exposes(waiting, update) || exposes(update, waiting))
     return 'a command or variables from a limited token cannot be combined with secrets or tags from another caller';
   const { executor = waiting.executor } = update;
-  // Options of the job's previous executor do not fit the current one.
   const { executorConfig: _config, supplied: _supplied, ...placement } = waiting;
-  const earlier: SuppliedOverrides = executor === waiting.executor ? waiting : placement;
+  // Options of the job's previous executor are converted, or dropped if they do not fit the current one.
+  const moved = executor === undefined ? waiting : followExecutor({ executor, inputs: null }, waiting);
+  const earlier: SuppliedOverrides = executor === moved.executor ? moved : placement;
   const { executorConfig, supplied } = takesJson(executor ?? '')
     ? mergeInput(earlier, update)
     : mergeOptions(earlier, update);
@@ -59,9 +61,12 @@ function mergeOptions(waiting: SuppliedOverrides, update: SuppliedOverrides): Me
   const hasVariables = 'env' in merged && typeof variables !== 'string';
   const scopes = new Set([waiting, update].flatMap(({ supplied }) => supplied?.scope ?? []));
   const [scope] = scopes.size > 1 ? [MIXED] : scopes;
+  const hasPayload = (payloadOptionOf(update.executor ?? '')?.option ?? '') in (update.executorConfig ?? {});
+  const { isText } = (hasPayload ? update : waiting).supplied ?? {};
+  const supplied = { ...(isText === undefined ? {} : { isText }), ...(scope === undefined ? {} : { scope }) };
   return {
     executorConfig: hasVariables ? { ...merged, env: writeVariables(variables) } : merged,
-    supplied: scope === undefined ? undefined : { scope },
+    supplied: Object.keys(supplied).length === 0 ? undefined : supplied,
   };
 }
 

@@ -2,6 +2,7 @@ import type { Attributed } from '../../../jobs/caller.ts';
 import { causeOfRun, partsOfRun, uidKey } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { isRequestedCause, type JobOfRun, type RunOverrides } from '../../../jobs/run.ts';
+import { followExecutor } from '../../../jobs/runs/follow-executor.ts';
 import { mentionsSecrets } from '../../../jobs/secrets/references.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { Command } from '../model/command.ts';
@@ -130,7 +131,12 @@ export function jobOfRun(state: State, run: string): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
   const change = job === undefined ? undefined : overridesOfRun(state, run);
-  return job === undefined || change === undefined ? job : { ...job, ...change };
+  return job === undefined || change === undefined ? job : { ...job, ...currentOverrides(state, job, change) };
+}
+
+/** Returns a run's stored overrides as they apply now. Below feature level 10, a run keeps its first executor. */
+export function currentOverrides(state: State, job: Job, change: RunOverrides): RunOverrides {
+  return change.executor === job.executor || !isAtLevel(state, 10) ? change : followExecutor(job, change);
 }
 
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
