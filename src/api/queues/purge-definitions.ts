@@ -1,0 +1,40 @@
+import { bool, integer, object, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import { PURGED_KINDS } from '../../jobs/runs/queue-purge.ts';
+import { type OperationDefinition, param } from '../operation-definition.ts';
+import { oneOf } from '../query-parsers.ts';
+
+const PURGE = object(
+  {
+    name: text('the name of the job'),
+    only: orNull(word(PURGED_KINDS, 'the kind of runs that it cancels; null for all kinds')),
+    runs: integer('how many runs it selected. None of them starts another attempt'),
+    remaining: integer('how many of them are not yet recorded as cancelled'),
+    done: bool('whether all are recorded as cancelled'),
+    started_at: time('when the purge was accepted'),
+  },
+  'Purge',
+);
+export type Purge = ValueOf<typeof PURGE>;
+
+export const PURGE_OPERATIONS = {
+  'queue-purge': {
+    does: "cancels a job's waiting, delayed and retrying runs, however many; running attempts and later runs are not affected",
+    role: 'operator',
+    http: ['POST /v1/queues/:job/purge'],
+    nats: 'queue.purge',
+    query: { only: param(oneOf(...PURGED_KINDS), 'cancel only the runs of this kind') },
+    answer: PURGE,
+    status: 202,
+    changes: 'runs',
+    level: 10,
+  },
+  'queue-purge-get': {
+    does: "shows the progress of a job's latest purge",
+    role: 'viewer',
+    http: ['GET /v1/queues/:job/purge'],
+    nats: 'queue.purge-get',
+    answer: PURGE,
+    isRead: true,
+    level: 10,
+  },
+} as const satisfies Record<string, OperationDefinition>;
