@@ -178,6 +178,26 @@ test('the buffer is bounded by count and by bytes, and has room again afterwards
   );
 });
 
+test('a blocked job that has filled the buffer gives way to other jobs, and keeps its oldest messages', async () => {
+  for (const limits of [
+    { messages: 4, bytes: 10_000 },
+    { messages: 100, bytes: 440 },
+  ]) {
+    const { outage, dropped, publish, pass, statuses } = setup({ limits });
+    outage.code = 'overloaded';
+    const body = 'x'.repeat(100);
+    publish([body, body, body, body, body], 'job');
+
+    publish([body, body, body], 'other');
+    outage.code = null;
+    await pass(RETRY_MS);
+
+    // The other job does not exist, so 404 shows that its message was submitted.
+    assert.deepEqual(statuses(), [202, 202, 429, 429, 429, 404, 404, 429]);
+    assert.deepEqual(dropped, { 'buffer-full': 4, refused: 2 });
+  }
+});
+
 test('a bad message is dropped with its reason, and the rest of its batch is accepted', async () => {
   const { dropped, publish, pass, statuses } = setup();
 

@@ -1,6 +1,7 @@
 /**
  * Buffers the NATS messages that trigger jobs until the cluster accepts them. Each job has a FIFO queue with one batch
  * in flight, so batches form only under load. Every message either starts a run or is counted as dropped.
+ * When the buffer is full, the job that uses most of it gives way, so that one blocked job cannot lock out the others.
  *
  *   NATS ──► job's queue ──► batch ──► Raft log ──► response
  *                 ▲─── backpressure, no leader ──┘
@@ -46,8 +47,16 @@ const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
   'stopped',
 ]);
 
+/** One job's part of the buffer. */
+interface Usage {
+  bytes: number;
+  /** The size of the batch that is being submitted. */
+  inFlight: number;
+}
+
 interface Buffered {
   readonly message: JobMessage;
+  readonly usage: Usage;
   readonly arrivedMs: number;
 }
 
@@ -58,6 +67,8 @@ export class MessageBuffer {
   readonly #drops: Drops;
   /** By job name. A batch stays at the front of its queue while it is in flight. */
   readonly #queues = new Map<string, Buffered[]>();
+  /** By job name, for the jobs that have a queue. */
+  readonly #usage = new Map<string, Usage>();
   #messages = 0;
   #bytes = 0;
   #isClosed = false;
@@ -74,14 +85,34 @@ export class MessageBuffer {
   add(name: string, message: JobMessage): void {
     const bytes = bytesOf(message);
     if (this.#isClosed) return this.#drop(name, message, 'shutdown', STOPPED);
-    if (this.#messages >= this.#limits.messages || this.#bytes + bytes > this.#limits.bytes)
-      return this.#drop(name, message, 'buffer-full', FULL);
+    while (this.#messages >= this.#limits.messages || this.#bytes + bytes > this.#limits.bytes)
+      if (!this.#evictFor(name, bytes)) return this.#drop(name, message, 'buffer-full', FULL);
+    const usage = this.#usage.get(name) ?? { bytes: 0, inFlight: 0 };
+    this.#usage.set(name, usage);
+    usage.bytes += bytes;
     this.#messages += 1;
     this.#bytes += bytes;
-    const buffered = { message, arrivedMs: this.#context.clock.monotonic() };
+    const buffered = { message, usage, arrivedMs: this.#context.clock.monotonic() };
     const queue = this.#queues.get(name);
     if (queue === undefined) void this.#work(name, [buffered]);
     else queue.push(buffered);
+  }
+
+  /** Drops the newest message of the largest queue, if that is larger than this job's would be. */
+  #evictFor(name: string, bytes: number): boolean {
+    const isCountFull = this.#messages >= this.#limits.messages;
+    const sizeOf = (job: string): number =>
+      (isCountFull ? this.#queues.get(job)?.length : this.#usage.get(job)?.bytes) ?? 0;
+    let largest = { job: name, size: sizeOf(name) + (isCountFull ? 1 : bytes) };
+    for (const [job, queue] of this.#queues) {
+      const size = sizeOf(job);
+      if (size > largest.size && queue.length > (this.#usage.get(job)?.inFlight ?? 0)) largest = { job, size };
+    }
+    const evicted = largest.job === name ? undefined : this.#queues.get(largest.job)?.pop();
+    if (evicted === undefined) return false;
+    this.#release(evicted);
+    this.#drop(largest.job, evicted.message, 'buffer-full', FULL);
+    return true;
   }
 
   /** Submits what is buffered for up to `SHUTDOWN_MS`, and drops the rest. */
@@ -104,13 +135,16 @@ export class MessageBuffer {
   async #work(name: string, queue: Buffered[]): Promise<void> {
     const { clock } = this.#context;
     this.#queues.set(name, queue);
+    const usage = this.#usage.get(name) as Usage;
     let respondedMs = clock.monotonic();
     let isBlocked = false;
     while (queue.length > 0) {
       this.#showSize();
       // One message is enough to find out whether the cluster accepts runs again.
       const batch = queue.slice(0, isBlocked ? 1 : COMMAND_ITEMS_MAX).map(({ message }) => message);
+      usage.inFlight = batch.length;
       const { job, outcomes } = await this.#submit(name, batch);
+      usage.inFlight = 0;
       if (this.#isClosed) return;
       const errors = this.#settle(name, job, queue, outcomes);
       const outage = errors.find(({ code }) => UNAVAILABLE.has(code));
@@ -120,6 +154,7 @@ export class MessageBuffer {
       if (isBlocked && queue.length > 0) await pauseOn(clock, RETRY_MS);
     }
     this.#queues.delete(name);
+    this.#usage.delete(name);
     this.#showSize();
     if (this.#queues.size === 0) this.#onEmpty?.();
   }
@@ -174,7 +209,8 @@ export class MessageBuffer {
     return taken;
   }
 
-  #release({ message }: Buffered): void {
+  #release({ message, usage }: Buffered): void {
+    usage.bytes -= bytesOf(message);
     this.#messages -= 1;
     this.#bytes -= bytesOf(message);
   }
