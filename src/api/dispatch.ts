@@ -48,6 +48,7 @@ import {
 import { BULK_RUN_HANDLERS } from './runs/bulk-handlers.ts';
 import { getLogs } from './runs/follow-run.ts';
 import { RUN_READ_HANDLERS } from './runs/read-handlers.ts';
+import { countRefusedRun } from './runs/refused-runs.ts';
 import { WEBHOOK_HANDLERS } from './runs/start-by-event.ts';
 import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
@@ -67,6 +68,7 @@ export async function dispatchRequest(
     ignoredWarnings(transport, operation, request),
   );
   context.metrics.count('carillon_requests_total', { door: transport, operation: name, status: String(answer.status) });
+  countRefusedRun(context.metrics, name, answer);
   context.metrics.observe('carillon_request_seconds', (context.clock.monotonic() - startedMs) / 1_000, {
     door: transport,
     operation: name,

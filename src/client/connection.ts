@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Job } from '../api/job-schemas.ts';
-import type { OperationDefinition } from '../api/operation-definition.ts';
+import type { BATCH_RUN_PARAMS, OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
 import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
 import { CodedError } from '../base/errors.ts';
@@ -18,6 +18,7 @@ import {
   warningOf,
 } from './client.ts';
 import { everyItem, fetchList } from './pagination.ts';
+import { RefusedRunsError } from './refused-runs-error.ts';
 import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
 import {
   type AnswerOf,
@@ -97,6 +98,15 @@ export class Connection {
     return run.id;
   }
 
+  /** Enqueues up to 10,000 runs as one batch. If any is refused, throws a `RefusedRunsError`; the others still run. */
+  async startMany(job: string, runs: readonly BatchRun[]): Promise<{ batch: string; ids: readonly string[] }> {
+    if (runs.length === 0) return { batch: '', ids: [] };
+    const answer = await this.call('run-many', { name: job, body: { runs } });
+    const ids = answer.runs.flatMap(({ id }) => id ?? []);
+    if (ids.length < runs.length) throw new RefusedRunsError(answer);
+    return { batch: answer.batch, ids };
+  }
+
   /** Waits for a run to finish. Throws `deadline` after `timeoutMs` (default: no limit); the run continues. */
   async wait(run: string, timeoutMs = Number.POSITIVE_INFINITY): Promise<WholeRun> {
     const { run: last } = await pollUntilFinished({ ask: this.#ask }, run, timeoutMs);
@@ -172,6 +182,8 @@ export class Connection {
 export function emitWarning(text: string): void {
   process.emitWarning(text, 'CarillonWarning');
 }
+
+export type BatchRun = Pick<BodyOf<'run'>, keyof typeof BATCH_RUN_PARAMS>;
 
 export type EndedRun = Required<Omit<StartedRun, 'begins_at'>>;
 

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type Labels, noMetrics } from '../../src/base/telemetry.ts';
 import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import { jobView, runView } from './fake-backend.ts';
-import { setup } from './http-transport.ts';
+import { at, setup } from './http-transport.ts';
 
 test('the payloads of many runs keep numbers that JavaScript would round', async () => {
   const { call, backend } = setup();
@@ -58,4 +59,26 @@ test('a run that is nested too deep or names a prototype is refused as a single 
 
 test('null for the inputs of one of many runs means none, as for a single run', async () => {
   assert.deepEqual(await outcomesOf('[{"inputs": null, "key": null}]'), ['pending']);
+});
+
+test('refused runs are counted in the response, a warning and a metric', async () => {
+  const counted: Record<string, number> = {};
+  const count = (name: string, { reason = '' }: Labels = {}, by = 1): void => {
+    if (name === 'carillon_refused_runs_total') counted[reason] = (counted[reason] ?? 0) + by;
+  };
+  const { call, backend } = setup({ metrics: { ...noMetrics, count } });
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  backend.stored.set('a', jobView('a'));
+  const full = { type: 'refused', code: 'overloaded', message: 'the backlog is full' } as const;
+  const accepted = { type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) } as const;
+  backend.submit = async ({ intent }: Submission) =>
+    intent.type === 'run-jobs' ? { type: 'runs', batch: 'm1', runs: [accepted, full, full] } : full;
+
+  const reply = await call('POST', '/v1/jobs/a/runs', [{}, {}, {}, { delay: 'soon' }]);
+  await call('POST', '/v1/jobs/a/run?wait=false');
+
+  assert.deepEqual([reply.status, at(reply.json, 'refused')], [202, 3]);
+  const warning = String(reply.headers['carillon-warning']);
+  assert.match(warning, /^3 of 4 runs were refused: 2 overloaded \(the backlog is full\), 1 invalid \(.*soon/);
+  assert.deepEqual(counted, { overloaded: 3, invalid: 1 });
 });

@@ -44,6 +44,16 @@ test('run-many sends its request id, and waits through a restart of the server',
   assert.match(heads[0] ?? '', /import-7/);
 });
 
+test('run-many exits with status 1 and ends with a summary if runs are refused', async () => {
+  const problem = { code: 'overloaded', detail: 'the backlog is full' };
+  const { cli } = await answering({ batch: 'm1', runs: [{ problem }, { id: 'r1' }, { problem }] });
+
+  const { code, out, error } = await cli('job', 'run-many', 'a');
+
+  assert.deepEqual([code, out], [1, 'r1\n']);
+  assert.match(error, /\nwarning: 2 of 3 runs were refused: 2 overloaded \(the backlog is full\)\n$/);
+});
+
 test('a wait that is given up says how to wait again', async () => {
   const { cli } = await answering(RUNNING, LOCKED, MADE, LOCKED, { ended_at: null }, ENDED);
 

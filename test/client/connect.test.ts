@@ -4,14 +4,14 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { type Connection, connect } from 'carillon';
+import { type Connection, connect, RefusedRunsError } from 'carillon';
 import { OPERATIONS } from '../../src/api/operation-table.ts';
 import type { ApiContext } from '../../src/api/request.ts';
 import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
 import { parseNatsAddress } from '../../src/api/transports/nats-address.ts';
 import { startNatsService } from '../../src/api/transports/nats-service.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
-import { FakeBackend, fakeContext, jobView } from '../api/fake-backend.ts';
+import { FakeBackend, fakeContext, jobView, runView } from '../api/fake-backend.ts';
 import { shapeFaults } from '../helpers/fits.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { openLossyWay } from '../helpers/lossy-way.ts';
@@ -320,4 +320,25 @@ test('a program over HTTP loads no package but Carillon itself', () => {
 
   assert.deepEqual([...foreign], []);
   assert.ok(loaded.size > 10);
+});
+
+test('startMany throws if a run is refused, and the error says which runs were accepted', async () => {
+  const { backend, url } = await serveHttp();
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  backend.stored.set('a', jobView('a'));
+  const accepted = { type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) } as const;
+  const full = { type: 'refused', code: 'overloaded', message: 'the backlog is full' } as const;
+  const answers = [[accepted], [accepted, full]];
+  backend.submit = async () => ({ type: 'runs', batch: 'm1', runs: answers.shift() ?? [] });
+  const carillon = await connect(url, { token: API_TOKEN, note: () => {} });
+  after(() => carillon.close());
+
+  assert.deepEqual(await carillon.startMany('a', [{ payload: 1 }]), { batch: 'm1', ids: ['0-2a-hrun0'] });
+  const error: unknown = await carillon.startMany('a', [{ payload: 1 }, { payload: 2 }]).catch((thrown) => thrown);
+
+  assert.ok(error instanceof RefusedRunsError);
+  assert.deepEqual(
+    [error.code, error.ids, error.refused.map(({ index }) => index)],
+    ['overloaded', ['0-2a-hrun0', null], [1]],
+  );
 });

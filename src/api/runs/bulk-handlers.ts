@@ -33,6 +33,7 @@ import { writeInstantOrNull } from '../view-json.ts';
 import { RUN_OPERATIONS } from './definitions.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
 import { readRunsQuery, writeRunCursor } from './read-handlers.ts';
+import { batchResponse, countRefusedRuns } from './refused-runs.ts';
 import { forbidSecretReferences } from './start-handlers.ts';
 
 export const BULK_RUN_HANDLERS = { 'run-many': runMany, batch: getBatch, 'run-again': replayRuns };
@@ -79,11 +80,17 @@ async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiRes
     const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
     // Hash the runs as written: a time of day would resolve differently on a retry.
     const body = JSON.stringify(places.map((index) => given[index]));
-    const result = expectResult(await submit(context, own, intent, { body }), 'runs');
+    const result = await submit(context, own, intent, { body })
+      .then((submitted) => expectResult(submitted, 'runs'))
+      .catch((error: unknown) => {
+        const left = parts.slice(number).reduce((sum, part) => sum + part.runs.length, 0);
+        if (error instanceof CodedError) countRefusedRuns(context.metrics, error.code, left);
+        throw error;
+      });
     batch = result.batch;
     for (const [order, outcome] of result.runs.entries()) answers[places[order] as number] = writeOutcome(outcome);
   }
-  return { status: 202, headers: {}, body: { batch: batch ?? '', runs: answers } };
+  return batchResponse(context.metrics, batch ?? '', answers);
 }
 
 function readRuns({ body }: ApiRequest): readonly Json[] {

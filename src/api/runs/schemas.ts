@@ -165,7 +165,11 @@ const ENQUEUED_RUN = {
 };
 
 export const MANY_RUNS = object(
-  { batch: text('the batch ID of the new runs'), runs: listOf(object(ENQUEUED_RUN), 'in request order') },
+  {
+    batch: text('the batch ID of the new runs'),
+    runs: listOf(object(ENQUEUED_RUN), 'in request order'),
+    refused: optional(integer('how many of them have a `problem` and will not run')),
+  },
   'ManyRuns',
 );
 

@@ -239,6 +239,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'NATS messages for jobs that this server has received and the cluster has not accepted yet.',
     'stays above 0 under backpressure or without a leader; these messages are lost if the server crashes',
   ),
+  carillon_refused_runs_total: counter(
+    'Runs that this server refused to enqueue, including single runs of a batch and webhooks.',
+    '`reason` is the error code; `overloaded` means that a backlog is full. NATS messages have a metric of their own',
+    'reason',
+  ),
   carillon_nats_messages_dropped_total: counter(
     'NATS messages for jobs that started no run.',
     'see [the reasons](../nats.md#bursts-and-dropped-messages); the log shows the job',

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import { parseReply } from '../../../client/client.ts';
+import { parseReply, throwIfError } from '../../../client/client.ts';
+import { describeRefusals, type RunProblem } from '../../../jobs/runs/describe-refusals.ts';
 import { type ClientFlags, readText, type Session, sessionAction } from '../common/session.ts';
 import { waitForBatch } from '../run/wait.ts';
 
@@ -11,7 +12,9 @@ interface ManyFlags extends ClientFlags {
 export function addRunMany(job: Command): void {
   const many = job
     .command('run-many')
-    .description('enqueue up to 10,000 runs of a job, one per input line, and print their IDs')
+    .description(
+      'enqueue up to 10,000 runs of a job, one per input line, and print their IDs; exits with status 1 if any is refused',
+    )
     .argument('<name>', 'job name')
     .argument(
       '[file]',
@@ -34,18 +37,22 @@ async function runMany(
   const text = readText(file, 'the list of runs in').trim();
   const lines = text.split(/\r?\n/).filter((line) => line.trim() !== '');
   const runs = text.startsWith('[') ? text : `[${lines.join(',')}]`;
-  const reply = await session.ask({ operation: 'run-many', name, body: `{"runs":${runs}}`, requestId });
+  const { client, where } = session;
+  // `session.ask` would print the server's summary of the refusals first, where a long list hides it.
+  const answer = await client.call({ operation: 'run-many', name, body: `{"runs":${runs}}`, requestId });
+  const reply = throwIfError(answer, client, where);
   if (session.isJson && !wait) session.print(`${reply.text}\n`);
   const { batch, runs: made } = parseReply(reply) as unknown as {
     readonly batch: string;
-    readonly runs: readonly { readonly id?: string; readonly problem?: { readonly detail?: string } }[];
+    readonly runs: readonly { readonly id?: string; readonly problem?: RunProblem }[];
   };
-  let refused = 0;
+  const refused: RunProblem[] = [];
   for (const [place, { id, problem }] of made.entries()) {
-    if (id === undefined) refused += 1;
+    if (id === undefined) refused.push(problem ?? {});
     if (id === undefined) session.note(`run ${place + 1}: ${problem?.detail ?? 'refused'}`);
     else if (!session.isJson) session.print(`${id}\n`);
   }
+  if (refused.length > 0) session.warn(describeRefusals(refused, made.length));
   const hasFailed = wait && (await waitForBatch(session, batch)) !== 0;
-  return refused > 0 || hasFailed ? 1 : 0;
+  return refused.length > 0 || hasFailed ? 1 : 0;
 }
