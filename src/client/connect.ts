@@ -18,17 +18,17 @@ import { type Staleness, stalenessText } from '../jobs/staleness.ts';
 import type { OptionNames } from './client.ts';
 import { Connection, emitWarning } from './connection.ts';
 import { openClient } from './open-client.ts';
+import { RefusedRunsError } from './refused-runs-error.ts';
 
 export type { Member } from '../api/cluster/schemas.ts';
 export type { Fire, Job, JobDocument } from '../api/job-schemas.ts';
 export type { Execution, ListedRun, Run, WholeRun } from '../api/runs/schemas.ts';
 export type { ErrorCode } from '../base/errors.ts';
 export type { BatchRun } from './connection.ts';
-export { RefusedRunsError } from './refused-runs-error.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
 export type { Work, WorkContext, Worker, WorkOptions } from './worker.ts';
 /** `CodedError` is thrown for every failure that an application can handle; its `code` identifies the failure. */
-export { CodedError, type Connection };
+export { CodedError, type Connection, RefusedRunsError };
 
 export interface ConnectOptions {
   /** The API token. */
