@@ -16,7 +16,11 @@ export interface Cluster extends Target {
   readonly natsPort: number;
 }
 
-export async function startCluster(shape: Shape = USUAL_SHAPE): Promise<Cluster> {
+/** `addServers` is for servers that do not form the cluster by themselves, because one of them already has data. */
+export async function startCluster(
+  shape: Shape = USUAL_SHAPE,
+  addServers?: (urls: readonly string[]) => Promise<void>,
+): Promise<Cluster> {
   const group = await ChildGroup.open();
   const limits = new LimitGroups(shape.limits ?? {});
   const processes: MeasuredProcess[] = [];
@@ -33,7 +37,8 @@ export async function startCluster(shape: Shape = USUAL_SHAPE): Promise<Cluster>
   const common = ['--cluster', 'bench', '--nats-url', `nats://127.0.0.1:${natsPort}`, '--log-level', 'warn'];
   const worker = ['--tag', 'my_role=web', '--functions-dir', FUNCTIONS];
   const start = (kind: 'server' | 'agent', name: string, own: readonly string[]) => {
-    const args = [kind, '--node-name', name, '--data-dir', join(group.directory, name), ...own, ...common];
+    const directory = join(shape.dataDirectory ?? group.directory, name);
+    const args = [kind, '--node-name', name, '--data-dir', directory, ...own, ...common];
     group.start(name, limits.command(name, [...carillon(shape.runtimeFlags), ...args]));
   };
   const serverSettings = shape.serverSettings ?? (shape.agents > 0 ? ['--slots', '0'] : worker);
@@ -52,7 +57,8 @@ export async function startCluster(shape: Shape = USUAL_SHAPE): Promise<Cluster>
     processes.push(group.measured(name));
   }
   try {
-    await untilComplete(urls, shape.servers + shape.agents, () => group.endedEarly);
+    await addServers?.(urls);
+    await untilComplete(urls, shape.servers + shape.agents, () => group.endedEarly, shape.startMsMax);
     limits.limitCpus();
   } catch (error) {
     const words = group.words();
@@ -67,13 +73,14 @@ export async function untilComplete(
   urls: readonly string[],
   nodes: number,
   ended: () => string | undefined,
+  startMsMax: number = START_MS_MAX,
 ): Promise<void> {
-  const endMs = performance.now() + START_MS_MAX;
+  const endMs = performance.now() + startMsMax;
   const missing = new Set(urls);
   while (missing.size > 0) {
     const gone = ended();
     if (gone !== undefined) throw new Error(`${gone} ended`);
-    if (performance.now() > endMs) throw new Error(`not complete within ${START_MS_MAX / 1_000} s`);
+    if (performance.now() > endMs) throw new Error(`not complete within ${startMsMax / 1_000} s`);
     for (const url of [...missing]) if (await isComplete(url, nodes)) missing.delete(url);
     await pause(POLL_MS);
   }

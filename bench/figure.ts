@@ -10,6 +10,7 @@ export const MEASURES = [
   'p999Ms',
   'maxMs',
   'sharePercent',
+  'ratio',
   'count',
   'megabytes',
   'switches',
@@ -98,6 +99,22 @@ export const JOBS_FLOORS: readonly Floor[] = STORED.flatMap((stored) => [
   floor('jobs', `${stored} jobs stored: 10,000 due at once, until the last has fired`, 'maxMs', 'at most', 1_000),
   floor('jobs', `${stored} jobs stored: kill -9 of the leader to the first time on time`, 'maxMs', 'at most', 2_000),
 ]);
+
+/** Three servers and their NATS on two cores. One job's backlog must not slow down anything. */
+export function backlogFloors(sizes: readonly number[]): readonly Floor[] {
+  return sizes.flatMap((size) => {
+    const atMost = (label: string, measure: Measure, value: number): Floor =>
+      floor('backlog', `${size.toLocaleString('en')} waiting: ${label}`, measure, 'at most', value);
+    return [
+      ...['CPU time per run', "another job's start", "another job's start by run-many", 'job list'].map((label) =>
+        atMost(label, 'ratio', 2),
+      ),
+      ...['s1', 's2', 's3'].map((name) => atMost(`peak resident, ${name}`, 'megabytes', 500)),
+      atMost("kill -9 of the leader to another job's start", 'maxMs', 2_000),
+      atMost('missed times of a job due every second', 'count', 0),
+    ];
+  });
+}
 
 /** The state machine alone. No server does anything else while it applies an entry. */
 export const ENTRY_FLOORS: readonly Floor[] = [

@@ -41,6 +41,12 @@ export interface Scale {
   readonly jobsAtOnce: number;
   /** Within so many seconds they are put. */
   readonly jobsPutSeconds: number;
+  /** Waiting runs of one job. `backlog` compares each size with no backlog. */
+  readonly backlogs: readonly number[];
+  /** Keeps the filled clusters of `backlog` for later measurements. Null: they are temporary. */
+  readonly preparedDirectory: string | null;
+  /** Fill the clusters of `backlog`, and measure nothing. */
+  readonly isFillOnly: boolean;
   readonly idleSettleMs: number;
   readonly commitsInFlight: readonly number[];
   /** How often the leader is killed, and as often halted. */
@@ -69,6 +75,9 @@ export const FULL_SCALE: Scale = {
   jobCounts: [10_000, 150_000, 1_000_000],
   jobsAtOnce: 10_000,
   jobsPutSeconds: 30,
+  backlogs: [10_000, 500_000, 5_000_000],
+  preparedDirectory: null,
+  isFillOnly: false,
   idleSettleMs: 5_000,
   commitsInFlight: [1, 64, 256, 1_024],
   kills: 10,

@@ -2,13 +2,22 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { readArguments } from '../test/helpers/arguments.ts';
+import { backlog } from './backlog/backlog.ts';
 import { bulk } from './bulk.ts';
 import { startCluster } from './cluster.ts';
 import { cost } from './cost.ts';
 import { dkron } from './dkron.ts';
 import { entries } from './entries.ts';
 import { etcd } from './etcd.ts';
-import { CLUSTER_FLOORS, DKRON_FLOORS, ENTRY_FLOORS, FLOORS, JOBS_FLOORS, RAFT_FLOORS } from './figure.ts';
+import {
+  backlogFloors,
+  CLUSTER_FLOORS,
+  DKRON_FLOORS,
+  ENTRY_FLOORS,
+  FLOORS,
+  JOBS_FLOORS,
+  RAFT_FLOORS,
+} from './figure.ts';
 import { file } from './file.ts';
 import { type BenchContext, FULL_SCALE, type Question, runningCluster, type Scale } from './harness.ts';
 import { herd, shellHerd, steady } from './herd.ts';
@@ -39,6 +48,7 @@ const QUESTIONS: ReadonlyMap<string, Question> = new Map([
   ['list', list],
   ['page', page],
   ['jobs', jobs],
+  ['backlog', backlog],
   ['herd', herd],
   ['shell-herd', shellHerd],
   ['steady', steady],
@@ -96,6 +106,7 @@ const floors = [
   ...RAFT_FLOORS,
   ...ENTRY_FLOORS,
   ...JOBS_FLOORS,
+  ...backlogFloors(scale.isFillOnly ? [] : scale.backlogs),
   ...DKRON_FLOORS,
 ];
 const asked = floors.filter((floor) => sections.some(({ question }) => question === floor.question));
@@ -111,7 +122,7 @@ process.exit(sections.some(({ error }) => error !== undefined) ? 1 : 0);
 
 function readQuestions() {
   const names = [...QUESTIONS.keys()].join(', ');
-  const usage = `npm run bench -- [QUESTION…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--rounds N] [--cluster] [--url URL,…] [--out DIR]; questions: ${names}`;
+  const usage = `npm run bench -- [QUESTION…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--prepared DIR [--fill-only]] [--rounds N] [--cluster] [--url URL,…] [--out DIR]; questions: ${names}`;
   const read = readArguments('bench', usage, {
     allowPositionals: true,
     options: {
@@ -120,6 +131,9 @@ function readQuestions() {
       'warm-up': { type: 'string' },
       kills: { type: 'string' },
       stored: { type: 'string' },
+      backlogs: { type: 'string' },
+      prepared: { type: 'string' },
+      'fill-only': { type: 'boolean' },
       rounds: { type: 'string' },
       cluster: { type: 'boolean' },
       url: { type: 'string' },
@@ -133,13 +147,18 @@ function readQuestions() {
 function readScale(): Scale {
   const seconds = wholeNumber('seconds', values.seconds, FULL_SCALE.seconds);
   const rounds = FULL_SCALE.herdSeconds / FULL_SCALE.seconds;
+  const isFillOnly = values['fill-only'] === true;
+  if (isFillOnly && values.prepared === undefined) fail('--fill-only requires --prepared DIR');
   return {
     ...FULL_SCALE,
     seconds,
     warmUpSeconds: wholeNumber('warm-up', values['warm-up'], FULL_SCALE.warmUpSeconds),
     warmUpCalls: values['warm-up'] === undefined ? FULL_SCALE.warmUpCalls : Number.POSITIVE_INFINITY,
     bestOf: wholeNumber('best-of', values['best-of'], FULL_SCALE.bestOf),
-    jobCounts: values.stored?.split(',').map((text) => storedJobs(text)) ?? FULL_SCALE.jobCounts,
+    jobCounts: sizes('stored', values.stored) ?? FULL_SCALE.jobCounts,
+    backlogs: sizes('backlogs', values.backlogs) ?? FULL_SCALE.backlogs,
+    preparedDirectory: values.prepared === undefined ? null : resolve(values.prepared),
+    isFillOnly,
     kills: wholeNumber('kills', values.kills, FULL_SCALE.kills),
     rounds: wholeNumber('rounds', values.rounds, FULL_SCALE.rounds),
     roundSeconds: values.seconds === undefined ? FULL_SCALE.roundSeconds : seconds,
@@ -152,10 +171,12 @@ function wholeNumber(name: string, text: string | undefined, standard: number): 
   return /^[1-9][0-9]{0,3}$/.test(text) ? Number(text) : fail(`--${name} ${text}: a whole number from 1 to 9999`);
 }
 
-function storedJobs(text: string): number {
-  return /^[1-9][0-9]{0,6}$/.test(text)
-    ? Number(text)
-    : fail(`--stored ${text}: numbers of jobs, such as 10000,150000`);
+function sizes(name: string, list: string | undefined): readonly number[] | undefined {
+  return list
+    ?.split(',')
+    .map((text) =>
+      /^[1-9][0-9]{0,6}$/.test(text) ? Number(text) : fail(`--${name} ${text}: numbers such as 10000,150000`),
+    );
 }
 
 function fail(message: string): never {

@@ -54,6 +54,11 @@ export function anonymousBytes(pid: number): number {
   }
 }
 
+/** The most resident memory that the process has had, including mapped files. */
+export function peakResidentBytes(pid: number): number {
+  return 1_024 * sumOf(`/proc/${pid}/status`, /^VmHWM:\s+(\d+)/gm);
+}
+
 export function treeCpuMs(root: number): number {
   return processTree(root).reduce((sum, { cpuMs }) => sum + cpuMs, 0);
 }

@@ -94,6 +94,7 @@ const TITLES: Readonly<Record<Measure, string>> = {
   p999Ms: 'p99.9 ms',
   maxMs: 'max ms',
   sharePercent: 'share %',
+  ratio: 'ratio to baseline',
   count: 'count',
   megabytes: 'MB',
   switches: 'context switches',

@@ -13,6 +13,10 @@ export interface Shape {
   readonly serverSettings?: readonly string[];
   /** Each agent of Carillon gets these beside its usual ones. */
   readonly agentSettings?: readonly string[];
+  /** Holds each node's data directory, and is kept. By default the data is new, and is removed with the cluster. */
+  readonly dataDirectory?: string;
+  /** How long the nodes may take to form the cluster. Default: a minute. */
+  readonly startMsMax?: number;
 }
 
 export const USUAL_SHAPE: Shape = { servers: 3, agents: 2 };
