@@ -1,24 +1,28 @@
 /**
  * An upgrade under load, server by server, from an earlier build: `npm run test:upgrade`, which builds that commit first. Its token, jobs
- * and clients go on working.
+ * and clients go on working, and no waiting run is lost or duplicated.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { connect } from '../../src/client/connect.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { endFires } from '../helpers/end-fires.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { QueuedRuns } from '../helpers/queued-runs.ts';
 
 const run = promisify(execFile);
 const COMMIT = process.env['CARILLON_UPGRADE_FROM'];
 const SERVERS = ['s1', 's2', 's3'] as const;
 
-test('servers are upgraded one by one, and keep token, jobs and clients', {
+test('servers are upgraded one by one, and keep token, jobs, clients and waiting runs', {
   skip: COMMIT === undefined && 'npm run test:upgrade',
 }, async (t) => {
   const main = await build(COMMIT ?? '');
@@ -47,11 +51,22 @@ test('servers are upgraded one by one, and keep token, jobs and clients', {
     const environment = { ...process.env, CARILLON_URL: cluster.nats.url, CARILLON_CLUSTER: cluster.name };
     return (await run(process.execPath, [main, ...words], { env: environment })).stdout;
   };
-
-  for (const name of [...SERVERS, 'a1']) {
+  const earlier: { readonly connect: typeof connect } = await import(
+    pathToFileURL(join(dirname(main), 'client', 'connect.js')).href
+  );
+  await cluster.untilAllAnswerByNats();
+  const earlierWorkers = await earlier.connect(cluster.nats.url, { cluster: cluster.name });
+  const queued = new QueuedRuns(cluster);
+  await queued.start(earlierWorkers);
+  await queued.enqueueRound();
+  const upgrade = async (name: string): Promise<void> => {
     await cluster.stop(name);
     cluster.command = undefined;
     await (name === 'a1' ? cluster.startAgent(name) : cluster.startServer(name));
+  };
+
+  for (const name of [...SERVERS, 'a1']) {
+    await Promise.all([upgrade(name), queued.enqueueRound()]);
     // Without a node that takes work a run by hand is refused.
     await until('the agent takes work', async () => {
       const { items } = await cluster.call('GET', '/v1/members');
@@ -61,13 +76,8 @@ test('servers are upgraded one by one, and keep token, jobs and clients', {
     assert.match(await client('job', 'run', 'by-hand'), /done/);
   }
 
-  await until('the cluster is at the level of the new build', async () => {
-    const made = await cluster.anyServer.call('POST', '/v1/tokens/ann', {
-      headers: withToken,
-      body: { role: 'viewer' },
-    });
-    return made.status === 201 || undefined;
-  });
+  await cluster.untilNewestLevel();
+  await cluster.call('POST', '/v1/tokens/ann', { status: 201, body: { role: 'viewer' } });
   for (const server of cluster.servers.values()) {
     assert.equal((await server.call('GET', '/v1/jobs', { headers: withToken })).status, 200);
     assert.equal((await server.call('GET', '/v1/jobs')).status, 401);
@@ -78,10 +88,16 @@ test('servers are upgraded one by one, and keep token, jobs and clients', {
     fires.filter(({ outcome }) => outcome !== 'ran'),
     [],
   );
+  await queued.enqueueRound();
+  const newWorkers = await connect(cluster.nats.url, { cluster: cluster.name });
+  await queued.finish(newWorkers);
+  await Promise.all([earlierWorkers.close(), newWorkers.close()]);
 });
 
-/** Gives the executable of a commit, built in a folder of its own. */
+/** Gives the executable of a commit, built in a folder of its own. A path to a built checkout is used as it is. */
 async function build(commit: string): Promise<string> {
+  const built = resolve(commit, 'dist', 'src', 'main.js');
+  if (commit.includes('/') && existsSync(built)) return built;
   const folder = await temporaryDirectory();
   const archive = join(folder, 'source.tar');
   await run('git', ['archive', '--output', archive, commit], { cwd: projectRoot() });
