@@ -41,6 +41,35 @@ groups:
           description: "No node has a free slot for the run, or a limit has too few units. `carillon run list --active` shows queued runs."
           runbook: docs/troubleshooting.md#a-job-did-not-run
 
+      - alert: CarillonQueueWithoutWorkers
+        expr: max by (job, cluster_name, job_name) ((carillon_queue_runs{state="waiting"} > 0 and on (job, instance, job_name) (carillon_queue_workers + carillon_queue_paused == 0)) * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.job_name }} has {{ $value }} waiting runs and no worker"
+          description: "No worker has been connected for five minutes, and the queue is not paused. The runs wait until one connects."
+          runbook: docs/monitoring.md#queues
+
+      - alert: CarillonQueueNearlyFull
+        expr: max by (job, cluster_name, job_name) (sum without (state) (carillon_queue_runs{state=~"waiting|delayed"}) / carillon_queue_max_backlog * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.job_name }} has reached {{ $value | humanizePercentage }} of its max_backlog"
+          description: "At 100%, new runs are rejected. `carillon queue show` says what the oldest run is waiting for."
+          runbook: docs/monitoring.md#queues
+
+      - alert: CarillonQueueDropsFailures
+        expr: max by (job, cluster_name, job_name, reason) (increase(carillon_queue_dropped_failures_total[10m]) * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.job_name }} has deleted failed runs that nobody retried or discarded"
+          description: "They exceeded the queue's retention, by number or by age. `carillon queue failures` lists the remaining ones."
+          runbook: docs/monitoring.md#queues
+
       - alert: CarillonMessagesWait
         expr: max by (job, cluster_name) (carillon_oldest_message_seconds * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 600
         for: 1m

@@ -35,6 +35,7 @@ import { COMMON_QUERY, OPERATION_ENTRIES, type OperationName } from './operation
 import { invalid, problem, problemOf } from './problem.ts';
 import { isConsistent } from './query.ts';
 import { instant } from './query-parsers.ts';
+import { QUEUE_HANDLERS } from './queues/handlers.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -95,6 +96,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...AUDIT_HANDLERS,
   ...SECRET_HANDLERS,
   ...CALENDAR_HANDLERS,
+  ...QUEUE_HANDLERS,
   logs: getLogs,
   events: getEvents,
   put: putJob,

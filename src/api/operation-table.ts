@@ -13,6 +13,7 @@ import { JOB_OPERATIONS } from './jobs/definitions.ts';
 import { MESSAGE_OPERATIONS } from './notifications/definitions.ts';
 import { type OperationDefinition, param } from './operation-definition.ts';
 import { yesOrNo } from './query-parsers.ts';
+import { QUEUE_OPERATIONS } from './queues/definitions.ts';
 import { RUN_OPERATIONS } from './runs/definitions.ts';
 import { SECRET_OPERATIONS } from './secrets/definitions.ts';
 import { WORKER_OPERATIONS } from './workers/definitions.ts';
@@ -29,6 +30,7 @@ export const OPERATIONS = {
   ...CALENDAR_OPERATIONS,
   ...DKRON_OPERATIONS,
   ...WORKER_OPERATIONS,
+  ...QUEUE_OPERATIONS,
 };
 
 export type OperationName = keyof typeof OPERATIONS;

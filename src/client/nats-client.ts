@@ -245,7 +245,12 @@ function isRead(operation: ClientCall['operation']): boolean {
 /** Whether the request only starts or stops runs of existing jobs, without changing what they do. */
 function isRunnerRequest({ operation, body = '{}' }: ClientCall): boolean {
   const { role, fields = {} }: OperationDefinition = OPERATIONS[operation === 'ready' ? 'health' : operation];
-  return role === 'runner' && [...membersOf(body).keys()].every((name) => fields[name]?.role === undefined);
+  // `queue-put` may create a job.
+  return (
+    role === 'runner' &&
+    operation !== 'queue-put' &&
+    [...membersOf(body).keys()].every((name) => fields[name]?.role === undefined)
+  );
 }
 
 function once(act: () => void): () => void {

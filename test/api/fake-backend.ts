@@ -256,6 +256,14 @@ export class FakeBackend implements Backend {
     return { versions: current === undefined ? [] : [current], index: this.index };
   }
 
+  async queues() {
+    return this.#page([]);
+  }
+
+  async queue() {
+    return undefined;
+  }
+
   async failures(filter: FailureFilter) {
     this.failureFilter = filter;
     return { ...this.failuresPage, index: this.index };

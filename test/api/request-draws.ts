@@ -122,6 +122,7 @@ export class RequestDraws {
       ],
       [3, () => post(scope().replace('%', 'resume'))],
       [1, () => post(`${this.#job()}/unquarantine`)],
+      [3, () => ({ method: 'PUT', url: `/v1/queues/${this.#name()}`, body: this.#some(this.#jobFields) })],
       [1, () => post(`${this.#job()}/take?release=${this.#one(true, false)}`)],
       [1, () => post(`${this.#job()}/versions/${this.#index(-20)}/restore`)],
       [6, () => post(`/v1/runs/${this.#runId()}/stop?${this.#waiting()}`)],
@@ -170,6 +171,7 @@ export class RequestDraws {
       `${this.#job()}${this.#one('', '/runs', '/executions', '/fires', '/missed?times=5', '/why', '/score', '/versions')}`,
       `/v1/${this.#one('jobs', 'runs', 'runs?group=job', 'runs?state=delayed', 'failures', 'busy', 'members', 'audit', 'limits', 'calendars', 'starts')}`,
       `/v1/runs?key=${encodeURIComponent(this.#id())}`,
+      `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
       `/v1/runs/${this.#runId()}`,
       `/v1/batches/${pick(this.#random, this.#batches)}`,
     );

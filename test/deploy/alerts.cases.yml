@@ -49,6 +49,22 @@ tests:
         values: 0 1 0 0 90 2x75
       - series: 'carillon_oldest_pending_run_seconds{job="carillon", instance="s1:8080"}'
         values: 0+15x38 0x40
+      - series: 'carillon_queue_runs{job="carillon", instance="s1:8080", job_name="mail", state="waiting"}'
+        values: 700x80
+      - series: 'carillon_queue_workers{job="carillon", instance="s1:8080", job_name="mail"}'
+        values: 0x15 2x64
+      - series: 'carillon_queue_paused{job="carillon", instance="s1:8080", job_name="mail"}'
+        values: 0x80
+      - series: 'carillon_queue_max_backlog{job="carillon", instance="s1:8080", job_name="mail"}'
+        values: 1000x80
+      - series: 'carillon_queue_dropped_failures_total{job="carillon", instance="s1:8080", job_name="mail", reason="age"}'
+        values: 7x80
+      - series: 'carillon_queue_runs{job="carillon", instance="s1:8080", job_name="held", state="waiting"}'
+        values: 5x80
+      - series: 'carillon_queue_workers{job="carillon", instance="s1:8080", job_name="held"}'
+        values: 0x80
+      - series: 'carillon_queue_paused{job="carillon", instance="s1:8080", job_name="held"}'
+        values: 1x80
       - series: 'carillon_messages_undelivered_total{job="carillon", instance="s1:8080"}'
         values: 7x80
       - series: 'carillon_backup_late_seconds{job="carillon", instance="s1:8080"}'
@@ -297,6 +313,18 @@ tests:
         values: 0+15x80
       - series: 'carillon_oldest_pending_run_seconds{job="carillon", instance="s1:8080"}'
         values: 0+15x80
+      - series: 'carillon_queue_runs{job="carillon", instance="s1:8080", job_name="mail", state="waiting"}'
+        values: 700x80
+      - series: 'carillon_queue_runs{job="carillon", instance="s1:8080", job_name="mail", state="delayed"}'
+        values: 200x80
+      - series: 'carillon_queue_workers{job="carillon", instance="s1:8080", job_name="mail"}'
+        values: 0x80
+      - series: 'carillon_queue_paused{job="carillon", instance="s1:8080", job_name="mail"}'
+        values: 0x80
+      - series: 'carillon_queue_max_backlog{job="carillon", instance="s1:8080", job_name="mail"}'
+        values: 1000x80
+      - series: 'carillon_queue_dropped_failures_total{job="carillon", instance="s1:8080", job_name="mail", reason="limit"}'
+        values: 0+1x80
       - series: 'carillon_messages_undelivered_total{job="carillon", instance="s1:8080"}'
         values: 0+1x80
       - series: 'carillon_raft_fsync_seconds_bucket{job="carillon", instance="s1:8080", le="0.05"}'
@@ -354,6 +382,12 @@ tests:
           - labels: '{alertname="CarillonNodeDown"}'
             value: 1
           - labels: '{alertname="CarillonNodeUnnamed"}'
+            value: 1
+          - labels: '{alertname="CarillonQueueDropsFailures"}'
+            value: 1
+          - labels: '{alertname="CarillonQueueNearlyFull"}'
+            value: 1
+          - labels: '{alertname="CarillonQueueWithoutWorkers"}'
             value: 1
           - labels: '{alertname="CarillonResultsWait"}'
             value: 1

@@ -75,6 +75,8 @@ export function scopedBackend(
       if (filter.job !== null) await job(filter.job);
       return unscoped.allRuns({ ...filter, ...own });
     },
+    queues: (filter) => unscoped.queues({ ...filter, ...own }),
+    queue: scopedRead((name) => unscoped.queue(name)),
     failures: (filter) => unscoped.failures({ ...filter, ...own }),
     ended: (range) => unscoped.ended({ ...range, ...own }),
     starts: (range, nowMs) => unscoped.starts({ ...range, ...own }, nowMs),

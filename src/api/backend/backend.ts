@@ -26,6 +26,7 @@ import type { ExecutionOrder } from '../reads/list-executions.ts';
 import type { FailureFilter, FailuresPage } from '../reads/list-failures.ts';
 import type { JobFilter, Page } from '../reads/list-jobs.ts';
 import type { NotificationFilter, NotificationsPage } from '../reads/list-notifications.ts';
+import type { QueueFilter, QueueView, WholeQueueView } from '../reads/list-queues.ts';
 import type { RunFilter, RunsPage } from '../reads/list-runs.ts';
 import type { MissedRange, MissedTimes } from '../reads/missed-times.ts';
 import type { FireRange } from '../reads/read-fires.ts';
@@ -97,6 +98,9 @@ export interface Backend {
   /** Fast path for starting runs, which waits for no flush. `isNewest` makes the read linearizable. */
   jobToRun(name: string, isNewest: boolean): Promise<Pick<JobView, 'job' | 'zone'> | undefined>;
   jobs(filter: JobFilter): Promise<Page<JobView> & Indexed>;
+  queues(filter: QueueFilter): Promise<Page<QueueView> & Indexed>;
+  /** Any job, seen as a queue. */
+  queue(name: string): Promise<(WholeQueueView & Indexed) | undefined>;
   run(run: string): Promise<FoundRun | undefined>;
   batch(id: string): Promise<BatchRow | undefined>;
   /** Waits for the run to finish, even if it is pruned at once. Undefined if it is unknown or the wait times out. */

@@ -37,6 +37,7 @@ import {
 import { type FailureFilter, listFailures } from '../reads/list-failures.ts';
 import { type JobFilter, listJobs, SparseNameIndex } from '../reads/list-jobs.ts';
 import { listNotifications, type NotificationFilter } from '../reads/list-notifications.ts';
+import { type QueueFilter, QueueReader } from '../reads/list-queues.ts';
 import { listNewestRuns, listRuns, type RunFilter } from '../reads/list-runs.ts';
 import { type MissedRange, readMissed } from '../reads/missed-times.ts';
 import { type FireRange, readFires, unplannedRuns } from '../reads/read-fires.ts';
@@ -100,6 +101,7 @@ export class ServerBackend implements Backend {
   readonly #jobIndex: JobIndex;
   readonly #facts: ClusterInfoCache;
   readonly #waiting: WaitingRuns;
+  readonly #queues: QueueReader;
 
   constructor(options: ServerBackendOptions) {
     this.#options = options;
@@ -118,6 +120,7 @@ export class ServerBackend implements Backend {
       loggedMs: () => reader.get<MetaRow>(keys.meta)?.loggedMs ?? 0,
     });
     this.#waiting = new WaitingRuns(reader, clock);
+    this.#queues = new QueueReader(reader, clock);
     this.#facts = new ClusterInfoCache(reader, cluster);
     this.#jobIndex = new JobIndex({ reader, changes, notifiedIndex: () => progressNow().storedIndex });
   }
@@ -138,11 +141,13 @@ export class ServerBackend implements Backend {
     this.#freshness.watch();
     // Loading the job index takes seconds with 100,000 jobs.
     this.#jobIndex.entries(0).catch(() => {});
+    this.#queues.watch(() => this.#jobIndex.entries(0));
   }
 
   /** Call before closing the storage. */
   close(): void {
     this.#freshness.close();
+    this.#queues.close();
     this.#jobIndex.close();
   }
 
@@ -163,6 +168,15 @@ export class ServerBackend implements Backend {
     const source = { reader: this.#reader, marks: this.#marks, entries: () => this.#jobIndex.entries(index) };
     const page = await listJobs(source, filter);
     return { ...page, items: await this.#waiting.withJobs(page.items), index };
+  }
+
+  async queues(filter: QueueFilter): ReturnType<Backend['queues']> {
+    const index = await this.#stored();
+    return { ...(await this.#queues.list(await this.#jobIndex.entries(index), filter)), index };
+  }
+
+  queue(name: string): ReturnType<Backend['queue']> {
+    return this.#ofJob(name, ({ uid }) => this.#queues.get(uid));
   }
 
   async run(run: string): ReturnType<Backend['run']> {
@@ -409,7 +423,7 @@ export class ServerBackend implements Backend {
       term,
       appliedIndex,
       commitIndex,
-      checks: this.#options.checks(),
+      checks: [...this.#options.checks(), ...this.#queues.checks()],
     });
   }
 

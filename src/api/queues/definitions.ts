@@ -2,8 +2,10 @@
 
 import { anything, mapOf } from '../../base/json/shape.ts';
 import { LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
-import { plain } from '../query-parsers.ts';
+import { oneOf, plain } from '../query-parsers.ts';
 import { QUEUES, SAVED_QUEUE, WHOLE_QUEUE } from './schemas.ts';
+
+export const QUEUES_MAX = 1_000;
 
 export const QUEUE_OPERATIONS = {
   queues: {
@@ -14,10 +16,15 @@ export const QUEUE_OPERATIONS = {
     query: {
       metadata: LABELS,
       q: param(plain, 'a case-insensitive substring of the name or display name'),
+      _sort: param(
+        oneOf('name', 'backlog', 'oldest'),
+        '`backlog`: the most unfinished runs first; `oldest`: the longest wait first; default: `name`',
+      ),
       _start: PAGE._start,
       _end: { ...PAGE._end, meaning: 'index after the last item; a page has at most 1000' },
     },
     answer: QUEUES,
+    level: 10,
     isRead: true,
   },
   queue: {
@@ -26,6 +33,7 @@ export const QUEUE_OPERATIONS = {
     http: ['GET /v1/queues/:job'],
     nats: 'queue.get',
     answer: WHOLE_QUEUE,
+    level: 10,
     isRead: true,
   },
   'queue-put': {
@@ -33,7 +41,10 @@ export const QUEUE_OPERATIONS = {
     role: 'runner',
     http: ['PUT /v1/queues/:job'],
     nats: 'queue.put',
-    body: mapOf(anything(), 'job fields, all optional'),
+    body: mapOf(
+      anything(),
+      'job fields, all optional. Maps are merged entry by entry, and null resets a field or removes an entry',
+    ),
     answer: SAVED_QUEUE,
     changes: 'jobs',
     level: 10,

@@ -15,9 +15,9 @@ import { BLOCKERS } from '../../jobs/runs/describe-outcome.ts';
 import { PAUSE } from '../common-schemas.ts';
 
 const COUNTS = {
-  waiting: integer('runs that are due and have not started'),
+  waiting: integer('runs that are due but cannot start yet'),
   delayed: integer('runs whose start time is in the future'),
-  retrying: integer('runs that are between two attempts'),
+  retrying: integer('runs in the backoff before a retry'),
   running: integer('runs with an attempt in progress'),
   failed: integer('failed runs that are kept until they are retried or discarded'),
 };
@@ -44,7 +44,7 @@ export const QUEUE = object(QUEUE_FIELDS, 'Queue');
 export type Queue = ValueOf<typeof QUEUE>;
 
 export const QUEUES = object(
-  { items: listOf(QUEUE, 'in name order'), total: integer('the number of matching queues, on all pages') },
+  { items: listOf(QUEUE, 'one page of queues'), total: integer('the number of matching queues, on all pages') },
   'Queues',
 );
 export type Queues = ValueOf<typeof QUEUES>;

@@ -8,6 +8,7 @@ import { runsLeft } from '../../scheduler/state/limits/max-runs.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
+import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 
@@ -30,6 +31,14 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
   readonly subjects?: readonly string[];
   /** Absent unless the job is quarantined. */
   readonly quarantinedMs?: number;
+  /** Absent unless the job is listed as a queue. */
+  readonly queue?: QueueEntry;
+}
+
+interface QueueEntry {
+  readonly unfinished: number;
+  /** False for a scheduled job that is listed only because it has a backlog or failures at the moment. */
+  readonly isLasting: boolean;
 }
 
 interface NewestFire {
@@ -92,6 +101,7 @@ export class JobEntries {
       ...(job.maxRuns === null ? {} : { runsLeft: runsLeft({ job, startedRuns: status.startedRuns }) }),
       ...(job.natsSubjects === null ? {} : { subjects: triggersOf(job).subjects }),
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
+      ...queueOf(job, status),
     });
   }
 
@@ -99,6 +109,18 @@ export class JobEntries {
     const timing = timedIn(row);
     return shared(this.#timings, JSON.stringify(timing), () => timing);
   }
+}
+
+/** Whether the job is defined as a queue. Other jobs are listed as queues while they have a backlog or failures. */
+export function isQueue({ executor, onPause }: Job): boolean {
+  return executor === 'worker' || onPause === 'hold';
+}
+
+function queueOf(job: Job, status: StatusRow): Pick<JobEntry, 'queue'> {
+  const { openRuns, delayedRuns, failedRuns } = status;
+  const unfinished = openRuns + delayedRuns;
+  if (!isQueue(job) && failedRuns === 0 && unfinished === runCounts(status).running) return {};
+  return { queue: { unfinished, isLasting: isQueue(job) || job.schedule === '@manually' } };
 }
 
 function newestOf({ firstMs, lastMs, outcome, generation }: FireRow, row: JobRow): NewestFire {

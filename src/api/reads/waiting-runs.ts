@@ -2,8 +2,10 @@
 import type { Clock } from '../../base/clock.ts';
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
+import { runView } from '../../scheduler/state/model/reader.ts';
+import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow, WaitRow } from '../../scheduler/state/model/rows.ts';
+import type { MetaRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -58,6 +60,14 @@ export class WaitingRuns {
   }
 }
 
+/** The job's run that has waited longest, among its first thousand. */
+export async function oldestWaitingRun(reader: DiskReader, uid: string, nowMs: number): Promise<RunView | null> {
+  const waits = (await reader.page(...keys.waitsOfJob(uid), MANY_WAITS)).map(({ value }) => decodeRow<WaitRow>(value));
+  const [first] = waits.filter(({ fromMs }) => fromMs <= nowMs).sort((left, right) => left.fromMs - right.fromMs);
+  const run = first && reader.get<RunRow>(keys.run(...partsOfRun(first.run)));
+  return first === undefined || run === undefined ? null : { ...runView(run), waitingSinceMs: first.fromMs };
+}
+
 /** The longest current wait, excluding backfills and runs held back by a pause. */
 export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<number> {
   if ((reader.get<MetaRow>(keys.meta)?.waits ?? 0) === 0) return 0;
@@ -75,7 +85,7 @@ export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<n
 }
 
 /** Maps job UIDs to when their oldest waiting run began to wait. Skips rows from early builds, which lack the time. */
-async function oldestWaits(reader: DiskReader, nowMs: number): Promise<ReadonlyMap<string, number>> {
+export async function oldestWaits(reader: DiskReader, nowMs: number): Promise<ReadonlyMap<string, number>> {
   const oldest = new Map<string, number>();
   await reader.each<WaitRow>('wait/', 'wait0', ({ run, fromMs }) => {
     const [uid] = partsOfRun(run);

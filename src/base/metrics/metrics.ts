@@ -124,6 +124,59 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'reported by the leader (0 elsewhere); excludes backfills and paused jobs. Accepted runs do not expire, so alert on a long wait',
   ),
 
+  carillon_queue_runs: gauge(
+    'Runs of a queue, by state.',
+    '`waiting`, `delayed`, `retrying`, `running`, or `failed` and kept. Like all queue metrics, reported by the leader, for as many queues as `--queue-metrics` allows',
+    'job_name',
+    'state',
+  ),
+  carillon_queue_oldest_waiting_seconds: gauge(
+    'How long the oldest waiting run of a queue has waited.',
+    "the queue's latency; 0 if no run is waiting. It also grows during a pause",
+    'job_name',
+  ),
+  carillon_queue_drain_seconds: gauge(
+    'Estimated time until no run of a queue is waiting.',
+    'based on the last minute; absent if the backlog is not shrinking',
+    'job_name',
+  ),
+  carillon_queue_enqueued_total: {
+    ...counter('Runs that a queue has accepted.', 'its `rate()` is the rate in', 'job_name'),
+    isStored: true,
+  },
+  carillon_queue_finished_total: {
+    ...counter('Finished runs of a queue, with any outcome.', 'its `rate()` is the rate out', 'job_name'),
+    isStored: true,
+  },
+  carillon_queue_workers: gauge('Connected workers of a queue.', 'only for the `worker` executor', 'job_name'),
+  carillon_queue_paused: gauge('1 if a queue is paused or disabled, otherwise 0.', 'use it to mute alerts', 'job_name'),
+  carillon_queue_max_backlog: gauge(
+    'The `max_backlog` of a queue, if set.',
+    'new runs are rejected once this many are waiting or delayed',
+    'job_name',
+  ),
+  carillon_queue_dropped_failures_total: {
+    ...counter(
+      'Failed runs that were deleted before anyone retried or discarded them.',
+      '`limit`: the queue had too many failures; `age`: they were too old',
+      'job_name',
+      'reason',
+    ),
+    isStored: true,
+  },
+  carillon_queue_dropped_results_total: {
+    ...counter(
+      'Finished runs that were deleted early because the queue had too many.',
+      'their results could no longer be fetched',
+      'job_name',
+    ),
+    isStored: true,
+  },
+  carillon_queues_omitted: gauge(
+    'Queues without metrics because of `--queue-metrics`.',
+    'the queues with the fewest unfinished runs are omitted; raise the setting if this is above 0',
+  ),
+
   carillon_node_up: gauge(
     '1 if the node is alive, 0 if it has failed.',
     'every node as the leader sees it, including agents without HTTP. Nodes that shut down gracefully are omitted',

@@ -11,6 +11,14 @@ export const TELEMETRY_SETTINGS = {
     help: 'export per-job metrics for at most this many jobs, chosen in name order; each job adds three Prometheus series',
     read: integer(0, 10_000),
   },
+  'queue-metrics': {
+    key: 'queueMetrics',
+    placeholder: 'N',
+    standards: forServers('200'),
+    allowed: '0 to 10000',
+    help: 'export per-queue metrics for at most this many queues, those with the most unfinished runs first; each queue adds up to 15 Prometheus series',
+    read: integer(0, 10_000),
+  },
   'statsd-addr': {
     key: 'statsd',
     placeholder: 'HOST:PORT',

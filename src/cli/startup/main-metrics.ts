@@ -1,5 +1,4 @@
 /** The main thread's metrics. Sampled gauges are refreshed on each scrape. */
-import type { StateMetrics } from '../../api/telemetry/state-metrics.ts';
 import type { PromMetrics } from '../../base/metrics/prom-metrics.ts';
 import { pushMetrics, type StatsdTarget } from '../../base/metrics/statsd-push.ts';
 import { reportLoopDelay } from '../../base/system-clock.ts';
@@ -10,11 +9,14 @@ import type { NodeSettings } from '../settings/table.ts';
 
 type PushSettings = Pick<NodeSettings, 'nodeName' | 'dkronMetrics' | 'statsd' | 'dogStatsd' | 'dogStatsdTags'>;
 
+/** Updates metrics that are derived from the replicated state. */
+type Refresher = () => Promise<void>;
+
 export class MainMetrics {
   readonly #metrics: PromMetrics;
   readonly #size: DataSize;
   #node: RunningNode | undefined;
-  #state: StateMetrics | undefined;
+  #refreshers: readonly Refresher[] = [];
 
   constructor(
     metrics: PromMetrics,
@@ -26,11 +28,11 @@ export class MainMetrics {
     metrics.gauge('carillon_cluster_info', 1, { cluster_name: cluster, kind });
   }
 
-  /** Call once the node is running. Only servers pass `state`. */
-  begin(node: RunningNode, state?: StateMetrics): void {
+  /** Call once the node is running. Only servers pass `refreshers`. */
+  begin(node: RunningNode, refreshers: readonly Refresher[] = []): void {
     this.#node = node;
     this.#size.refresh();
-    this.#state = state;
+    this.#refreshers = refreshers;
   }
 
   /** Starts pushing to StatsD and returns a function that stops it. `read` returns the metrics of all threads. */
@@ -47,7 +49,7 @@ export class MainMetrics {
     this.#node?.system.sample();
     reportLoopDelay(this.#metrics, 'main');
     // Keep the last values if the state cannot be read. Other code stops the node on that error.
-    await this.#state?.refresh().catch(() => {});
+    await Promise.allSettled(this.#refreshers.map((refresh) => refresh()));
     return this.#metrics.text();
   }
 }

@@ -9,6 +9,7 @@ import { API } from '../../api/dispatch.ts';
 import { DiskReader } from '../../api/reads/disk-reader.ts';
 import { type ApiContext, CHANGE_STREAMS_MAX, type SecretKey, WAITING_REQUESTS_MAX } from '../../api/request.ts';
 import { sendTraces } from '../../api/telemetry/otel-traces.ts';
+import { refreshQueueMetrics } from '../../api/telemetry/queue-metrics.ts';
 import { StateMetrics } from '../../api/telemetry/state-metrics.ts';
 import { type ScheduleOptions, startBackupSchedule } from '../../backup/schedule.ts';
 import { packBackup } from '../../backup/state-items.ts';
@@ -120,9 +121,14 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     },
   };
   const rows = leaderRows(node);
-  const { jobMetrics: jobsMax, dkronMetrics: hasDkronNames } = settings;
-  mainMetrics.begin(node, new StateMetrics({ ...rows, clock: node.system.clock, metrics, jobsMax, hasDkronNames }));
+  const { jobMetrics: jobsMax, queueMetrics: queuesMax, dkronMetrics: hasDkronNames } = settings;
   const backend = node.backend as ServerBackend;
+  const scraping = { ...rows, clock: node.system.clock, metrics };
+  const stateMetrics = new StateMetrics({ ...scraping, jobsMax, hasDkronNames });
+  mainMetrics.begin(node, [
+    () => stateMetrics.refresh(),
+    () => refreshQueueMetrics({ ...scraping, backend, queuesMax }),
+  ]);
   const logRefusal = createDenialLogger({ clock: node.system.clock, log, metrics });
   const refusals = new DenialAuditor({ backend, clock: node.system.clock, makeRequestId: randomUUID });
   const context: ApiContext = {

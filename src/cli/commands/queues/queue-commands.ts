@@ -7,7 +7,9 @@ export function queueCommands(typed?: string): Promise<Command> {
 }
 
 const LOADERS: CommandLoaders = {
-  // One line per subcommand, in help order.
+  create: async () => (await import('./create.ts')).addQueueCreate,
+  list: async () => (await import('./list.ts')).addQueueList,
+  show: async () => (await import('./show.ts')).addQueueShow,
 };
 
 const SUGGESTIONS: Readonly<Record<string, string>> = {

@@ -1,0 +1,82 @@
+/** Handlers that create queues and report their depth, throughput and workers. */
+
+import { hasPauseEnded } from '../../jobs/pause.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { writePause } from '../job-json.ts';
+import type { JsonOut } from '../json.ts';
+import { unknownJob } from '../problem.ts';
+import { readFields, readMetadata } from '../query.ts';
+import type { QueueView } from '../reads/list-queues.ts';
+import type { HistoryPoint } from '../reads/queue-history.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, pageHeaders } from '../request.ts';
+import { RunExplainer } from '../runs/run-explainer.ts';
+import { writeInstantOrNull } from '../view-json.ts';
+import { QUEUE_OPERATIONS, QUEUES_MAX } from './definitions.ts';
+import { putQueue } from './put-queue.ts';
+import type { QueueSample } from './schemas.ts';
+
+export const QUEUE_HANDLERS = { queues: listQueues, queue: getQueue, 'queue-put': putQueue };
+
+async function listQueues(context: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
+  const fields = readFields(QUEUE_OPERATIONS.queues.query, query);
+  const { q: text = '', _sort: sort = 'name', _start: start = 0, _end: wantedEnd } = fields;
+  const end = Math.min(wantedEnd || Number.POSITIVE_INFINITY, start + QUEUES_MAX);
+  const page = await context.backend.queues({ metadata: readMetadata(query), text, sort, start, end });
+  const jobs = page.items.map(({ job }) => job);
+  const explainer = new RunExplainer(context, jobs);
+  const items: JsonOut[] = [];
+  for (const queue of page.items) items.push(await writeQueue(queue, explainer, context.clock.now()));
+  return { status: 200, headers: pageHeaders(page), body: { items, total: page.total } };
+}
+
+async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
+  const queue = await context.backend.queue(name);
+  if (queue === undefined) throw unknownJob(name);
+  const body = {
+    ...(await writeQueue(queue, new RunExplainer(context, [queue.job]), context.clock.now())),
+    worker_list: queue.workers.map(({ node, name, slots, slotsUsed }) => ({
+      id: node,
+      name,
+      slots,
+      running: slotsUsed,
+    })),
+    history: queue.history.map(writePoint),
+  };
+  return { status: 200, headers: indexHeader(queue.index), body };
+}
+
+async function writeQueue(
+  { job: { job, paused }, figures, oldest, flow, workers }: QueueView,
+  explainer: RunExplainer,
+  nowMs: number,
+): Promise<Readonly<Record<string, JsonOut>>> {
+  const { waiting, delayed, retrying, running, failed } = figures;
+  return {
+    ...{ name: job.name, displayname: job.displayName, executor: job.executor },
+    ...{ waiting, delayed, retrying, running, failed },
+    max_backlog: job.maxBacklog ?? null,
+    waiting_since: writeInstantOrNull(oldest?.waitingSinceMs ?? null),
+    in_per_minute: flow && rounded(flow.inPerMinute),
+    out_per_minute: flow && rounded(flow.outPerMinute),
+    drain_ms: waiting === 0 ? 0 : (flow?.drainMs ?? null),
+    workers: workers.length,
+    slots: workers.reduce((sum, { slots }) => sum + slots, 0),
+    ...(oldest === null ? {} : await explainer.fields({ run: oldest })),
+    paused: paused && !hasPauseEnded(paused, nowMs) ? writePause(paused) : null,
+    disabled: job.disabled,
+  };
+}
+
+function writePoint({ atMs, figures, rates }: HistoryPoint): QueueSample {
+  const { waiting, delayed, retrying, running, failed } = figures;
+  return {
+    ...{ at: writeInstant(atMs), waiting, delayed, retrying, running, failed },
+    in_per_minute: rounded(rates.inPerMinute),
+    out_per_minute: rounded(rates.outPerMinute),
+    failed_per_minute: rounded(rates.failedPerMinute),
+  };
+}
+
+function rounded(rate: number): number {
+  return Math.round(10 * rate) / 10;
+}

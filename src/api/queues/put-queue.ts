@@ -1,0 +1,132 @@
+/**
+ * Creates a queue, or changes the given fields of an existing one. Producers and workers call this each time they start,
+ * so a request that changes nothing writes nothing, and needs no permission to edit jobs.
+ */
+import { CodedError } from '../../base/errors.ts';
+import { decodeText } from '../../base/text/decode.ts';
+import { fullJob, type Job } from '../../jobs/job.ts';
+import { isAtLeast } from '../../jobs/role.ts';
+import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
+import { insufficientRole } from '../access/authorize.ts';
+import { plannedChanges, writeDocument } from '../jobs/job-diff.ts';
+import { readPreparedJob, warningsOf } from '../jobs/prepare-job.ts';
+import { putSingle } from '../jobs/put-job.ts';
+import { unknownFieldsError, withFieldNames } from '../jobs/unknown-fields.ts';
+import { type JsonOut, parseJson, shorten, shortenValue, writeJson } from '../json.ts';
+import { invalid } from '../problem.ts';
+import { withRawOptions, writeOptions } from '../raw-options.ts';
+import { isQueue } from '../reads/job-entry.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import type { SavedQueue } from './schemas.ts';
+
+type Fields = Readonly<Record<string, JsonOut>>;
+
+/** The fields of a new queue, unless the request sets them. */
+export const QUEUE_DEFAULTS: Fields = {
+  schedule: '@manually',
+  executor: 'worker',
+  targets: 1,
+  retries: 10,
+  on_lost: 'retry',
+  retry: { delay: '5s', factor: 2, max_delay: '1h', node: 'any' },
+  priority_order: 'strict',
+  on_pause: 'hold',
+  release_limits: 'after-attempt',
+  max_backlog: 10_000_000,
+};
+
+/** How often to start over if another request changes the job first. */
+const TRIES_MAX = 5;
+
+export async function putQueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name, given } = readQueue(request);
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await saveQueue(context, { ...request, name }, given);
+    } catch (error) {
+      if (tries === TRIES_MAX || !(error instanceof CodedError && error.code === 'changed')) throw error;
+    }
+  }
+}
+
+/** Over NATS, the name is a field of the body. */
+function readQueue(request: ApiRequest): { readonly name: string; readonly given: Fields } {
+  const { body } = request;
+  const value = body.byteLength === 0 ? {} : withRawOptions(parseJson(body), () => decodeText(body, 'the body'));
+  if (!isJsonMap(value)) throw invalidQueue('', value, 'a JSON object with job fields', 'is not an object');
+  const { name = request.name, ...given } = withFieldNames(value);
+  if (typeof name !== 'string' || name === '') throw invalidQueue('name', name, 'the name of a job', 'is required');
+  if (request.name !== '' && name !== request.name)
+    throw invalidQueue('name', name, shorten(request.name, 60), 'differs from the name in the URL');
+  const unknown = unknownFieldsError(given, `queue ${shorten(name, 60)}`);
+  if (unknown !== undefined) throw unknown;
+  const config = given['executor_config'];
+  return { name, given: isJsonMap(config) ? { ...given, executor_config: writeOptions(config) } : given };
+}
+
+function invalidQueue(field: string, value: Json, allowed: string, message: string): CodedError {
+  return invalid('the queue', [{ field, value: shortenValue(value), allowed, message }]);
+}
+
+async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields): Promise<ApiResponse> {
+  const { name, rights } = request;
+  await context.backend.catchUp();
+  const stored = (await context.backend.job(name))?.job;
+  const before = stored && fullJob(stored.job);
+  if (before !== undefined && Object.keys(given).length === 0) return unchanged(before);
+  const body = writeJson({ ...merged(before === undefined ? QUEUE_DEFAULTS : writeDocument(before), given), name });
+  const prepared = await readPreparedJob(context, { ...request, query: {}, body: Buffer.from(body) });
+  const mayEdit = rights === undefined || isAtLeast(rights.role, 'operator');
+  // As in `plan`, a caller who cannot see secrets must not be able to confirm a guess.
+  const changes = plannedChanges(before, prepared.full).filter(({ secret }) => mayEdit || secret !== true);
+  const changed = before === undefined ? [] : changes.map(({ field }) => field);
+  if (before !== undefined && changed.length === 0) return unchanged(before);
+  if (!mayEdit) {
+    const what = before === undefined ? `creating queue ${name}` : `changing ${changed.join(', ')} of queue ${name}`;
+    if (rights.hasToken === true && request.by !== undefined)
+      context.refused({ by: request.by, operation: 'queue-put', about: name });
+    throw insufficientRole(rights, what, 'operator');
+  }
+  // Repeating this operation is harmless. Under the caller's request ID, a second try would get the first one's refusal.
+  const own = { ...request, requestId: undefined };
+  const { job } = await putSingle(context, own, { ...prepared, expectedIndex: stored?.modifiedIndex ?? null }, body);
+  return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warningsOf(prepared, job));
+}
+
+/** Merges maps such as `retry` and `tags` entry by entry. Null resets a field or removes an entry. */
+function merged(base: Fields, given: Fields): Fields {
+  const fields = Object.entries(given).map(([field, value]) => {
+    if (!isMap(value)) return [field, value];
+    const kept = field === 'executor_config' ? keptOptions(base, given) : base[field];
+    const entries = Object.entries({ ...(isMap(kept) ? kept : {}), ...value });
+    return [field, Object.fromEntries(entries.filter(([, entry]) => entry !== null))];
+  });
+  const executor = executorOf(base, given);
+  return { ...base, executor, executor_config: keptOptions(base, given), ...Object.fromEntries(fields) };
+}
+
+function executorOf(base: Fields, { executor, command }: Fields): JsonOut {
+  return executor ?? (typeof command === 'string' ? 'shell' : (base['executor'] ?? null));
+}
+
+/** Executor options survive unless the executor changes. The `command` field replaces two of them. */
+function keptOptions(base: Fields, given: Fields): Fields | null {
+  const options = base['executor_config'];
+  if (!isMap(options) || executorOf(base, given) !== base['executor']) return null;
+  const { command: _command, shell: _shell, ...others } = options;
+  return given['command'] === undefined ? options : others;
+}
+
+function isMap(value: JsonOut | undefined): value is JsonMap {
+  return isJsonMap(value as Json);
+}
+
+function unchanged(job: Job): ApiResponse {
+  const { name } = job;
+  const warnings = isQueue(job) ? [] : [`job ${name} was not created as a queue, and keeps its own settings`];
+  return saved({ name, outcome: 'unchanged', changed: [] }, warnings);
+}
+
+function saved(body: SavedQueue, warnings: readonly string[]): ApiResponse {
+  return { status: 200, headers: warningHeader(warnings), body };
+}

@@ -1,0 +1,62 @@
+/** Metrics per queue. Only the leader exports them, so each series appears once. */
+
+import type { Clock } from '../../base/clock.ts';
+import type { Sample, SeriesSets } from '../../base/telemetry.ts';
+import { hasPauseEnded } from '../../jobs/pause.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { QueueView } from '../reads/list-queues.ts';
+
+interface QueueMetricsOptions {
+  readonly backend: Pick<Backend, 'queues' | 'facts'>;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly metrics: SeriesSets;
+  readonly isLeader: () => boolean;
+  /** How many queues get series, those with the most unfinished runs first. */
+  readonly queuesMax: number;
+}
+
+const STATES = ['waiting', 'delayed', 'retrying', 'running', 'failed'] as const;
+
+const SERIES: Readonly<Record<string, (queue: QueueView, nowMs: number) => readonly Sample[]>> = {
+  carillon_queue_runs: ({ figures }) => STATES.map((state) => ({ labels: { state }, value: figures[state] })),
+  carillon_queue_oldest_waiting_seconds: ({ oldest }, nowMs) =>
+    only((nowMs - (oldest?.waitingSinceMs ?? nowMs)) / 1_000),
+  carillon_queue_drain_seconds: ({ figures, flow }) => {
+    const drainMs = figures.waiting === 0 ? 0 : (flow?.drainMs ?? null);
+    return drainMs === null ? [] : only(drainMs / 1_000);
+  },
+  carillon_queue_enqueued_total: ({ figures }) => only(figures.enqueued),
+  carillon_queue_finished_total: ({ figures }) => only(figures.finished),
+  carillon_queue_workers: ({ job, workers }) => (job.job.executor === 'worker' ? only(workers.length) : []),
+  carillon_queue_paused: ({ job: { job, paused } }, nowMs) =>
+    only(Number(job.disabled || (paused != null && !hasPauseEnded(paused, nowMs)))),
+  carillon_queue_max_backlog: ({ job: { job } }) => (job.maxBacklog == null ? [] : only(job.maxBacklog)),
+  carillon_queue_dropped_failures_total: ({ status }) => [
+    { labels: { reason: 'limit' }, value: status.droppedFailures },
+    { labels: { reason: 'age' }, value: status.expiredFailures },
+  ],
+  carillon_queue_dropped_results_total: ({ status }) => only(status.droppedResults),
+};
+
+/** Called before each scrape. */
+export async function refreshQueueMetrics(options: QueueMetricsOptions): Promise<void> {
+  const { backend, clock, metrics, isLeader, queuesMax } = options;
+  const isExported = queuesMax > 0 && isLeader() && backend.facts().level >= 10;
+  const filter = { metadata: {}, text: '', sort: 'backlog', start: 0, end: queuesMax, isLasting: true } as const;
+  const { items, total } = isExported ? await backend.queues(filter) : { items: [], total: 0 };
+  const nowMs = clock.now();
+  for (const [name, samplesOf] of Object.entries(SERIES)) {
+    const samples = items.flatMap((queue) =>
+      samplesOf(queue, nowMs).map(({ labels, value }) => ({
+        labels: { job_name: queue.job.job.name, ...labels },
+        value,
+      })),
+    );
+    metrics.replace(name, samples);
+  }
+  metrics.replace('carillon_queues_omitted', only(Math.max(0, total - queuesMax)));
+}
+
+function only(value: number): readonly Sample[] {
+  return [{ labels: {}, value }];
+}

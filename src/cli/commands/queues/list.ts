@@ -1,0 +1,53 @@
+import type { Command } from 'commander';
+import type { Queue, Queues } from '../../../api/queues/schemas.ts';
+import { parseReply } from '../../../client/client.ts';
+import { duration, table } from '../common/output.ts';
+import { type ClientFlags, definedFields, requestAction } from '../common/session.ts';
+
+export function addQueueList(queue: Command): void {
+  requestAction<ClientFlags & { readonly search?: string }>(
+    queue
+      .command('list')
+      .description('list queues with their depth, throughput and workers')
+      .option('--search <text>', 'only queues whose name or display name contains the text'),
+    ({ search }) => ({ operation: 'queues', query: definedFields({ q: search }) }),
+    (reply, { note }) => {
+      const { items, total } = parseReply(reply) as Queues;
+      if (total > items.length) note(`showing ${items.length} of ${total} queues: narrow the list with --search`);
+      const nowMs = Date.now();
+      const rows = items.map((item) => rowOf(item, nowMs));
+      return table(HEADER, rows, 'there are no queues: carillon queue create NAME creates one');
+    },
+  );
+}
+
+const HEADER: readonly string[] = [
+  ...['NAME', 'WAITING', 'DELAYED', 'RUNNING', 'RETRYING', 'FAILED'],
+  ...['OLDEST', 'IN/MIN', 'OUT/MIN', 'DRAIN', 'WORKERS', 'BLOCKED BY'],
+];
+
+function rowOf(queue: Queue, nowMs: number): readonly string[] {
+  return [
+    queue.name,
+    ...[queue.waiting, queue.delayed, queue.running, queue.retrying, queue.failed].map(String),
+    ageText(queue, nowMs),
+    rateText(queue.in_per_minute),
+    rateText(queue.out_per_minute),
+    drainText(queue),
+    queue.executor === 'worker' ? String(queue.workers) : '-',
+    queue.blocked_by ?? (queue.paused === null ? '-' : 'paused'),
+  ];
+}
+
+export function ageText({ waiting_since: since }: Queue, nowMs: number): string {
+  return since === null ? '-' : duration(Math.max(0, nowMs - Date.parse(since)));
+}
+
+export function rateText(perMinute: number | null): string {
+  return perMinute === null ? '-' : String(perMinute < 10 ? perMinute : Math.round(perMinute));
+}
+
+export function drainText({ waiting, drain_ms: drainMs, out_per_minute: out }: Queue): string {
+  if (waiting === 0 || out === null) return '-';
+  return drainMs === null ? 'never' : duration(drainMs);
+}

@@ -1,0 +1,44 @@
+import type { Command } from 'commander';
+import type { WholeQueue } from '../../../api/queues/schemas.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { parseReply } from '../../../client/client.ts';
+import { oneLine, relativeTime, table } from '../common/output.ts';
+import { requestAction } from '../common/session.ts';
+import { drainText, rateText } from './list.ts';
+
+export function addQueueShow(queue: Command): void {
+  requestAction(
+    queue
+      .command('show')
+      .description('show the depth, throughput and workers of a queue, and what its oldest run is waiting for')
+      .argument('<name>', 'the name of a queue or any other job'),
+    (_flags, name) => ({ operation: 'queue', name }),
+    (reply) => queueText(parseReply(reply) as WholeQueue, Date.now()),
+  );
+}
+
+function queueText(queue: WholeQueue, nowMs: number): string {
+  const { paused, max_backlog: backlogMax, worker_list: workers } = queue;
+  const lines: Readonly<Record<string, string | number | undefined>> = {
+    queue: queue.name,
+    executor: queue.executor,
+    paused: paused === null ? undefined : `${relativeTime(paused.since, nowMs)} ${paused.reason}`.trim(),
+    waiting: queue.waiting,
+    delayed: queue.delayed,
+    running: queue.running,
+    retrying: queue.retrying,
+    failed: queue.failed === 0 ? 0 : `${queue.failed} (see carillon queue failures ${queue.name})`,
+    'max backlog': backlogMax ?? undefined,
+    oldest: queue.waiting_since === null ? undefined : relativeTime(queue.waiting_since, nowMs),
+    'blocked by': queue.blocked_by && `${queue.blocked_by}: ${queue.why}`,
+    'in per minute': rateText(queue.in_per_minute),
+    'out per minute': rateText(queue.out_per_minute),
+    'time to drain': drainText(queue),
+    workers: queue.executor === 'worker' ? `${queue.workers}, with ${pluralize(queue.slots, 'slot')}` : undefined,
+  };
+  const text = Object.entries(lines)
+    .filter(([, value]) => value !== undefined)
+    .map(([label, value]) => `${`${label}:`.padEnd(16)}${oneLine(String(value))}\n`);
+  const rows = workers.map(({ name, slots, running, id }) => [name, String(slots), String(running), id]);
+  return `${text.join('')}${rows.length === 0 ? '' : `\n${table(['WORKER', 'SLOTS', 'RUNNING', 'ID'], rows, '')}`}`;
+}
