@@ -67,7 +67,7 @@ groups:
           severity: warning
         annotations:
           summary: "Queue {{ $labels.job_name }} has deleted failed runs that nobody retried or discarded"
-          description: "They exceeded the queue's retention, by number or by age. `carillon queue failures` lists the remaining ones."
+          description: "They exceeded the queue's retention, by number or by age. `carillon queue list` shows how many remain."
           runbook: docs/monitoring.md#queues
 
       - alert: CarillonMessagesWait
