@@ -34,6 +34,10 @@ class Failure(Exception):
         self.retry = retry
 
 
+class Snooze(Exception):
+    """Ends an attempt without using up a retry. The run starts again after the delay, as in Snooze("5m")."""
+
+
 class Run:
     """An attempt assigned to this worker."""
 
@@ -185,6 +189,8 @@ class Worker:
     def do(self, run):
         try:
             end = {"result": told(self.work(run.task["input"], run), run)}
+        except Snooze as snooze:
+            end = {"error": "snoozed", "snooze": str(snooze)}
         except Failure as failure:
             end = {"error": str(failure), "retry": failure.retry}
         except Exception as error:

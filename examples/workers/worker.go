@@ -35,6 +35,11 @@ type Failure struct {
 
 func (failure Failure) Error() string { return failure.Reason }
 
+// Snooze ends an attempt without using up a retry. The run starts again after the delay, as in Snooze("5m").
+type Snooze string
+
+func (Snooze) Error() string { return "snoozed" }
+
 // Run is an attempt assigned to this worker.
 type Run struct {
 	worker  *Worker
@@ -52,6 +57,7 @@ type said struct {
 	Result    any       `json:"result,omitempty"`
 	Error     string    `json:"error,omitempty"`
 	Retry     any       `json:"retry,omitempty"`
+	Snooze    Snooze    `json:"snooze,omitempty"`
 }
 
 type progress struct {
@@ -294,6 +300,7 @@ func (worker *Worker) do(ctx context.Context, input json.RawMessage, run *Run) {
 	if failure, ok := err.(Failure); ok {
 		run.news.Retry = failure.Retry
 	}
+	run.news.Snooze, _ = err.(Snooze)
 	worker.lock.Unlock()
 	worker.tellSoon()
 }

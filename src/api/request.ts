@@ -84,6 +84,8 @@ export interface SecretKey {
 /** Passes a worker's poll to the worker registry. `call` rejects only if there are too many workers. */
 export interface WorkerPort {
   readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
+  /** Reports that the response to a call is not sent, so that its tasks count as undelivered. */
+  readonly abandon: (call: WorkerCall) => void;
 }
 
 export interface NotificationPort {
@@ -131,6 +133,8 @@ export interface ApiRequest {
    * heuristically: over HTTP it sends Node's default headers, and over NATS its reads carry a request ID.
    */
   readonly isCommandLine?: boolean;
+  /** Resolves when the connection closes or the response has been sent. Only for a worker's poll over HTTP. */
+  readonly closed?: Promise<void>;
 }
 
 /** The wall clock for reading local times such as `03:00`. Defaults to the cluster's time zone. */

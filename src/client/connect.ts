@@ -26,7 +26,7 @@ export type { Execution, ListedRun, Run, WholeRun } from '../api/runs/schemas.ts
 export type { ErrorCode } from '../base/errors.ts';
 export type { BatchRun } from './connection.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
-export type { Work, WorkContext, Worker, WorkOptions } from './worker.ts';
+export type { CloseOptions, Work, WorkContext, Worker, WorkOptions } from './worker.ts';
 /** `CodedError` is thrown for every failure that an application can handle; its `code` identifies the failure. */
 export { CodedError, type Connection, RefusedRunsError };
 

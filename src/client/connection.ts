@@ -30,7 +30,7 @@ import {
   type ListName,
   serializeCall,
 } from './typed-call.ts';
-import { type Work, Worker, type WorkOptions } from './worker.ts';
+import { type CloseOptions, type Work, Worker, type WorkOptions } from './worker.ts';
 
 /** How long the request that starts a run waits for it. Most runs finish in that time. */
 const FIRST_WAIT = '5s';
@@ -143,11 +143,11 @@ export class Connection {
 
   /**
    * Rejects pending requests; their runs continue. Workers stop accepting attempts, and are awaited until they have
-   * reported all results.
+   * reported all results or, after `timeout`, handed their attempts back.
    */
-  async close(): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
     this.#closing.abort();
-    await Promise.allSettled([...this.#workers].map((worker) => worker.close()));
+    await Promise.allSettled([...this.#workers].map((worker) => worker.close(options)));
     await this.#client.close();
   }
 

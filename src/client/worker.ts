@@ -8,22 +8,23 @@
  */
 import { randomBytes } from 'node:crypto';
 import { format } from 'node:util';
-import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../api/workers/definitions.ts';
+import type { HandBack, WrittenWorkerAnswer, WrittenWorkerCall } from '../api/workers/definitions.ts';
 import { type Clock, pauseOn, type Timer } from '../base/clock.ts';
 import { CodedError, messageOf, stackOf } from '../base/errors.ts';
 import { lruSet } from '../base/lru-map.ts';
 import { SystemClock } from '../base/system-clock.ts';
-import { AttemptFailure, type FailOptions, failWork } from '../executors/attempt-failure.ts';
+import { AttemptFailure, type FailOptions, failWork, snoozeWork } from '../executors/attempt-failure.ts';
 import { keepResult, NO_RESULT } from '../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
+import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { isRequestError } from './client.ts';
 
 type Task = WrittenWorkerAnswer['start'][number];
 type RunReport = NonNullable<WrittenWorkerCall['runs']>[number];
 
 /** The second argument of a worker's handler. */
-export interface WorkContext extends Omit<Task, 'input' | 'again' | 'timeout_ms'> {
+export interface WorkContext extends Omit<Task, 'input' | 'again' | 'timeout_ms' | 'lease_ms'> {
   /** Aborted when the attempt must stop. The server then waits for the job's `grace` period. */
   readonly signal: AbortSignal;
   /** Appends a line to the run's output. */
@@ -32,6 +33,8 @@ export interface WorkContext extends Omit<Task, 'input' | 'again' | 'timeout_ms'
   readonly progress: (percent: number, text?: string) => void;
   /** Fails the attempt with the given reason. */
   readonly fail: (reason: string, options?: FailOptions) => never;
+  /** Ends the attempt without using up a retry. The run starts again after `delay`, such as `5m`. */
+  readonly snooze: (delay: string) => never;
 }
 
 /** A worker's handler. Its return value becomes the run's result; if it throws, the attempt fails with that error. */
@@ -44,6 +47,14 @@ export interface WorkOptions {
   readonly tags?: Readonly<Record<string, string>>;
   /** Display name. Default: `worker`. */
   readonly name?: string;
+}
+
+export interface CloseOptions {
+  /**
+   * How long running attempts may continue, as a duration such as `30s` or in milliseconds. After that they are aborted
+   * and handed back. Default: until they finish.
+   */
+  readonly timeout?: string | number;
 }
 
 export interface WorkerPort {
@@ -59,6 +70,10 @@ interface Run {
   readonly execution: string;
   readonly abort: AbortController;
   readonly isAgain: boolean;
+  /** The job's `lease`, or 0. */
+  readonly leaseMs: number;
+  /** The attempt was aborted because its lease expired. */
+  hasExpired: boolean;
   output: string;
   /** Null if there is no unreported progress. */
   progress: WorkProgress | null;
@@ -71,6 +86,8 @@ const BATCH_MS = 500;
 const REQUEST_TIMEOUT_MS = 15_000;
 /** Shorter timeout while an attempt needs its lease renewed (`isAgain`), to leave time to try another server. */
 const LEASED_REQUEST_TIMEOUT_MS = 3_500;
+/** How long a closing worker tries to hand its attempts back. If it cannot, they are lost when their leases expire. */
+const HAND_BACK_MS = 5_000;
 /** How many started attempts to remember, so that a late or duplicate response cannot start one twice. */
 const KNOWN_MAX = 10_000;
 /** JSON size limits per request, because servers reject bodies over 1 MiB. The rest is sent in later requests. */
@@ -96,6 +113,11 @@ export class Worker {
   /** Timer that sends buffered output and progress. */
   #batchTimer: Timer | undefined;
   #leaseTimer: Timer | undefined;
+  #closeTimers: Timer[] = [];
+  /** When the latest request that renewed the lease was sent, and until when its response is valid. */
+  #renewedMs = Number.NEGATIVE_INFINITY;
+  #validUntilMs = Number.NEGATIVE_INFINITY;
+  #giveUp = (): void => {};
   /** Resolves after `close`; rejects if a server permanently rejects the worker. */
   readonly ended: Promise<void>;
 
@@ -104,11 +126,22 @@ export class Worker {
     this.#clock = port.clock ?? new SystemClock();
     this.#work = work;
     this.#self = { worker: port.id ?? randomBytes(16).toString('hex'), jobs: [job], name, slots, tags };
-    this.ended = this.#poll();
+    const givenUp = new Promise<void>((resolve) => {
+      this.#giveUp = resolve;
+    });
+    this.ended = Promise.race([this.#poll(), givenUp]).finally(() => this.#end());
   }
 
-  /** Stops accepting attempts, and waits until the running ones have finished and their results are acknowledged. */
-  close(): Promise<void> {
+  /**
+   * Starts no more attempts, and waits until the running ones have finished and their results are acknowledged. A later
+   * call can set an earlier timeout.
+   */
+  close({ timeout }: CloseOptions = {}): Promise<void> {
+    const timeoutMs = typeof timeout === 'string' ? (parseDuration(timeout) ?? Number.NaN) : timeout;
+    if (timeoutMs !== undefined && !(timeoutMs >= 0))
+      throw new TypeError(`close(): timeout must be a duration such as 30s, not ${JSON.stringify(timeout)}`);
+    if (timeoutMs !== undefined && !this.#hasEnded)
+      this.#closeTimers.push(this.#clock.after(timeoutMs, () => this.#handBackRunning()));
     if (!this.#isLeaving) {
       this.#isLeaving = true;
       this.#reportSoon();
@@ -117,21 +150,34 @@ export class Worker {
   }
 
   async #poll(): Promise<void> {
-    try {
-      while (!this.#isLeaving || this.#runs.size > 0) {
+    do {
+      while (!this.#hasEnded && (!this.#isLeaving || this.#runs.size > 0)) {
         if ([...this.#runs.values()].some(hasUpdate)) this.#reportSoon();
         await this.#send('10s', []);
       }
       await this.#reporting;
       // Tell the server that the worker has left, so that it need not wait for a timeout.
-      await this.#send('0s', []);
-    } finally {
-      this.#isLeaving = true;
-      this.#hasEnded = true;
-      this.#leaseTimer?.cancel();
-      this.#batchTimer?.cancel();
-      for (const { abort } of this.#runs.values()) abort.abort();
+      if (!this.#hasEnded) await this.#send('0s', []);
+      // These last responses may have carried attempts.
+    } while (!this.#hasEnded && this.#runs.size > 0);
+  }
+
+  #handBackRunning(): void {
+    this.#closeTimers.push(this.#clock.after(HAND_BACK_MS, this.#giveUp));
+    for (const run of this.#runs.values()) {
+      if (run.end !== null) continue;
+      run.end = handBack('shutdown');
+      run.abort.abort();
     }
+    this.#reportSoon();
+  }
+
+  #end(): void {
+    this.#isLeaving = true;
+    this.#hasEnded = true;
+    for (const timer of [this.#leaseTimer, this.#batchTimer, ...this.#closeTimers]) timer?.cancel();
+    for (const { abort, end } of this.#runs.values()) if (end === null) abort.abort();
+    this.#runs.clear();
   }
 
   #reportSoon(): void {
@@ -146,7 +192,7 @@ export class Worker {
 
   /** Sends pending updates. Errors are ignored here, because the polling loop gets them too. */
   async #report(): Promise<void> {
-    while (this.#hasUpdates) {
+    while (this.#hasUpdates && !this.#hasEnded) {
       this.#hasUpdates = false;
       this.#batchTimer?.cancel();
       this.#batchTimer = undefined;
@@ -176,8 +222,9 @@ export class Worker {
         { ...this.#self, ...state, wait },
         hasLeasedRun ? LEASED_REQUEST_TIMEOUT_MS : REQUEST_TIMEOUT_MS,
       );
-      this.#handleResponse(answer, sentMs + answer.valid_ms);
+      if (!this.#hasEnded) this.#handleResponse(answer, sentMs);
     } catch (error) {
+      if (this.#hasEnded) return;
       for (const { undo } of updates) undo();
       if (!(error instanceof CodedError) || isRequestError(error) || error.code === 'unauthorized') throw error;
       this.#port.note(`worker request failed, retrying: ${error.message}`);
@@ -186,7 +233,7 @@ export class Worker {
     }
   }
 
-  #handleResponse({ place, start, stop, done }: WrittenWorkerAnswer, validUntilMs: number): void {
+  #handleResponse({ place, start, stop, done, valid_ms: validMs }: WrittenWorkerAnswer, sentMs: number): void {
     this.#place = place;
     for (const execution of done) this.#runs.delete(execution);
     for (const execution of stop) {
@@ -194,28 +241,56 @@ export class Worker {
       // An attempt that has already finished is being reported in a concurrent request.
       if (run?.end === null) run.abort.abort();
     }
-    const leftMs = validUntilMs - this.#clock.monotonic();
-    if (leftMs <= 0 || this.#hasEnded) return;
-    this.#leaseTimer?.cancel();
-    this.#leaseTimer = this.#clock.after(leftMs, () => this.#abortLeased());
-    for (const task of start) if (!this.#started.has(task.execution)) void this.#start(task);
+    if (validMs > 0) this.#renewedMs = Math.max(this.#renewedMs, sentMs);
+    if (validMs > 0) this.#validUntilMs = Math.max(this.#validUntilMs, sentMs + validMs);
+    for (const task of start) {
+      if (this.#started.has(task.execution)) continue;
+      // An older server cannot take an attempt back, so a closing worker still runs it.
+      if (this.#isLeaving && task.lease_ms !== undefined) this.#decline(task);
+      // Check for each task, because the previous handler may have blocked the event loop.
+      else if (this.#clock.monotonic() < sentMs + validMs) void this.#start(task);
+    }
+    this.#watchLeases();
   }
 
-  /** Aborts the attempts that will be retried elsewhere, now that the worker's lease has expired. */
-  #abortLeased(): void {
-    for (const { abort, isAgain } of this.#runs.values()) if (isAgain) abort.abort();
+  /** Sets a timer for the first lease to expire, among the attempts that would then be retried elsewhere. */
+  #watchLeases(): void {
+    this.#leaseTimer?.cancel();
+    const leased = [...this.#runs.values()].filter(
+      ({ isAgain, hasExpired, end }) => isAgain && !hasExpired && end === null,
+    );
+    if (leased.length === 0) return;
+    const expiryOf = ({ leaseMs }: Run): number => Math.max(this.#validUntilMs, this.#renewedMs + leaseMs);
+    const firstMs = Math.min(...leased.map(expiryOf));
+    this.#leaseTimer = this.#clock.after(Math.max(0, firstMs - this.#clock.monotonic()), () => {
+      for (const run of leased) {
+        if (run.end !== null || expiryOf(run) > firstMs) continue;
+        run.hasExpired = true;
+        run.abort.abort();
+      }
+      this.#watchLeases();
+    });
+  }
+
+  #add({ execution, again: isAgain, lease_ms: leaseMs }: Task): Run {
+    lruSet(this.#started, execution, true, KNOWN_MAX);
+    const lease = { isAgain, leaseMs: leaseMs ?? 0, hasExpired: false };
+    const run: Run = { execution, abort: new AbortController(), ...lease, output: '', progress: null, end: null };
+    this.#runs.set(execution, run);
+    return run;
+  }
+
+  #decline(task: Task): void {
+    this.#add(task).end = handBack('unstarted');
+    this.#reportSoon();
   }
 
   async #start(task: Task): Promise<void> {
-    const { input, again, timeout_ms: timeoutMs, ...facts } = task;
-    const { execution } = task;
-    lruSet(this.#started, execution, true, KNOWN_MAX);
-    const abort = new AbortController();
-    const run: Run = { execution, abort, isAgain: again, output: '', progress: null, end: null };
-    this.#runs.set(execution, run);
+    const { input, again: _again, timeout_ms: _timeoutMs, lease_ms: _leaseMs, ...facts } = task;
+    const run = this.#add(task);
     const context: WorkContext = {
       ...facts,
-      signal: abort.signal,
+      signal: run.abort.signal,
       log: (...values) => {
         print(run, `${format(...values)}\n`);
         this.#reportLater(run);
@@ -225,14 +300,15 @@ export class Worker {
         this.#reportLater(run);
       },
       fail: failWork,
+      snooze: snoozeWork,
     };
     try {
       const returned = await this.#work(input ?? undefined, context);
       const { result, note } = returned === undefined ? NO_RESULT : keepResult(() => JSON.stringify(returned));
       print(run, note);
-      run.end = result === null ? {} : { result: JSON.parse(result) };
+      run.end ??= result === null ? {} : { result: JSON.parse(result) };
     } catch (error) {
-      run.end = failureOf(error, run);
+      run.end ??= failureOf(error, run);
     }
     this.#reportSoon();
   }
@@ -244,15 +320,22 @@ function print(run: Run, text: string): void {
   if (run.output.length > 2 * OUTPUT_CHARACTERS_MAX) run.output = run.output.slice(-OUTPUT_CHARACTERS_MAX);
 }
 
+/** Older servers ignore `hand_back`, and record a failure because of `error`. */
+function handBack(why: HandBack): Partial<RunReport> {
+  return { hand_back: why, error: `its worker handed it back: ${why}` };
+}
+
 function failureOf(error: unknown, run: Run): Partial<RunReport> {
   if (error instanceof AttemptFailure) {
-    const { reason, retryInMs } = error;
+    const { reason, how, retryInMs } = error;
     return {
       error: reason,
+      ...(how === 'snoozed' ? { snooze: `${retryInMs}ms` } : {}),
       ...(retryInMs === undefined ? {} : { retry: retryInMs === null ? false : `${retryInMs}ms` }),
     };
   }
   print(run, `${error instanceof Error ? stackOf(error) : format(error)}\n`);
+  if (run.hasExpired) return handBack('lease-expired');
   return { error: messageOf(error).slice(0, REASON_CHARACTERS_MAX) || 'error' };
 }
 

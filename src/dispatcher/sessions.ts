@@ -88,6 +88,8 @@ export class Sessions {
   readonly #executors = new Map<string, readonly string[]>();
   /** Nodes with too little disk space to store the results of new work. */
   readonly #full = new Set<string>();
+  /** Workers that have stopped polling, but may return. */
+  readonly #away = new Set<string>();
 
   /** Rate-limited, because a long NATS outage closes all sessions at once. */
   readonly #lossLog: Pick<Log, 'warn'>;
@@ -105,6 +107,7 @@ export class Sessions {
     this.#draining.clear();
     this.#executors.clear();
     this.#full.clear();
+    this.#away.clear();
     this.#detector.restart(this.#monotonicMs);
   }
 
@@ -185,7 +188,7 @@ export class Sessions {
   }
 
   isLive(row: NodeRow): boolean {
-    return this.isPresent(row) && !this.#full.has(row.node);
+    return this.isPresent(row) && !this.#full.has(row.node) && !this.#away.has(row.node);
   }
 
   /** Whether the node is reachable and not about to stop. */
@@ -248,11 +251,13 @@ export class Sessions {
     return this.#options.state.get<NodeRow>(keys.node(node));
   }
 
-  #recordStatus({ node, boot, isDraining, shortage, executors }: NodeMessage<'hello' | 'heartbeat'>): void {
+  #recordStatus({ node, boot, isDraining, isAway, shortage, executors }: NodeMessage<'hello' | 'heartbeat'>): void {
     this.heard(node);
     if (executors !== undefined) this.#executors.set(node, executors);
     if (shortage?.isScarce === true) this.#full.add(node);
     else this.#full.delete(node);
+    if (isAway === true) this.#away.add(node);
+    else this.#away.delete(node);
     if (isDraining) this.#draining.set(node, boot);
     else if (this.#draining.get(node) !== boot) this.#draining.delete(node);
   }
@@ -324,7 +329,7 @@ export class Sessions {
   /** Drops the in-memory state of nodes that are neither registered nor opening a session. */
   #prune(registered: ReadonlySet<string>): void {
     this.#detector.keep(registered, this.#monotonicMs);
-    for (const notes of [this.#closing, this.#draining, this.#executors, this.#full])
+    for (const notes of [this.#closing, this.#draining, this.#executors, this.#full, this.#away])
       for (const node of notes.keys()) if (!registered.has(node) && !this.#opening.has(node)) notes.delete(node);
   }
 

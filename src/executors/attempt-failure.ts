@@ -1,4 +1,4 @@
-import { REASON_CHARACTERS_MAX, type RetryHint } from '../jobs/execution.ts';
+import { REASON_CHARACTERS_MAX, type RetryHint, SNOOZED } from '../jobs/execution.ts';
 import { RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
 
 /** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
@@ -7,8 +7,11 @@ export class AttemptFailure extends Error {
   /** A short summary for listings, such as `no answer` or `exit code 3`. */
   readonly reason: string;
   readonly exitCode: number | null;
-  /** `lost`: the work may have been done. `held`: it timed out before it could start. Defaults to `failed`. */
-  readonly how: 'failed' | 'lost' | 'held';
+  /**
+   * `lost`: the work may have been done. `held`: it timed out before it could start. `snoozed`: it should run again
+   * after `retryInMs`. Defaults to `failed`.
+   */
+  readonly how: 'failed' | 'lost' | 'held' | 'snoozed';
   readonly retryInMs: RetryHint | undefined;
 
   constructor(
@@ -39,4 +42,13 @@ export function failWork(reason: string, { retry }: FailOptions = {}): never {
   }
   const text = String(reason).trim();
   throw new AttemptFailure(text.slice(0, REASON_CHARACTERS_MAX) || 'failed', text, null, 'failed', retryInMs);
+}
+
+/** Implements `snooze()`, with which job code ends its attempt and runs again later without using up a retry. */
+export function snoozeWork(delay: string): never {
+  const retryInMs = readRetryHint(delay);
+  if (typeof retryInMs !== 'number') {
+    throw new TypeError(`snooze(): the delay must be a duration such as 5m, not ${JSON.stringify(delay)}`);
+  }
+  throw new AttemptFailure(SNOOZED, '', null, 'snoozed', retryInMs);
 }

@@ -11,7 +11,7 @@
  * boot separates the two cases.
  */
 import type { ActorContext } from '../actors/actor.ts';
-import { BLACKOUT, NODE_STOPPED, type RefusalReason } from '../jobs/execution.ts';
+import { BLACKOUT, mayHaveStarted, NODE_STOPPED, type RefusalReason } from '../jobs/execution.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { NODE_STALLED_STOP } from './endings.ts';
 import type { Ending, Executor, OutputPart } from './executor.ts';
@@ -231,7 +231,11 @@ export class Attempts {
     if (running === undefined) throw new Error(`executor ended ${execution}, which was not running`);
     this.#running.delete(execution);
     const { item, startedAtMs, executor } = running;
-    const ended = finishOfEnding(execution, ending, { startedAtMs, finishedAtMs: this.#context.clock.now() });
+    const times = {
+      startedAtMs: mayHaveStarted(ending.outcome) ? startedAtMs : null,
+      finishedAtMs: this.#context.clock.now(),
+    };
+    const ended = finishOfEnding(execution, ending, times);
     // The node itself cancelled the attempt. It reports `lost`, which older leaders record; newer ones go by the
     // reason.
     const isLost =

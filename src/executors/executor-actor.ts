@@ -96,6 +96,8 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
         return this.#membership.leave(reply);
       case 'leave-again':
         return this.#membership.leaveAgain();
+      case 'beat':
+        return this.#membership.beat(this.#load);
       case 'inspect':
         return reply(this.#state());
       default:

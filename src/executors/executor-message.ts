@@ -29,6 +29,8 @@ export type ExecutorMessage =
   | { readonly type: 'end-running' }
   /** After `drained`: closes the session so that the leader need not await expiry. Replies `left` within 1.5 s. */
   | { readonly type: 'leave' }
+  /** Sends a heartbeat now, because the value of `isAway` has changed. */
+  | { readonly type: 'beat' }
   | { readonly type: 'inspect' }
   // Internal messages.
   | { readonly type: 'tick' }
@@ -72,6 +74,8 @@ export interface ExecutorActorOptions
   readonly resumed?: readonly Resumed[];
   /** For workers only: whether `resumed` is known to list every attempt that was started in earlier sessions. */
   readonly isResumedWhole?: () => boolean;
+  /** For workers only: whether the worker should get no new work for now. */
+  readonly isAway?: () => boolean;
   /** Delivery is not guaranteed, as with all messages between nodes. */
   readonly toLeader: (leader: string, message: FromNode) => void;
   readonly toServer: (server: string, message: OutputChunk | PartResponse) => void;

@@ -6,7 +6,7 @@
  *   execute ──► executor actor ──► executor (shell, http, function) ──► run host, own process
  *      finish ◄── outbox ◄──────── ended ◄────────────┘
  */
-import type { ExecutionOutcome, RetryHint } from '../jobs/execution.ts';
+import type { Excuse, ExecutionOutcome, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
 import type { RunState } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
@@ -37,6 +37,10 @@ export interface Task {
   readonly graceMs: number;
   /** The attempt is retried elsewhere if its node is lost. */
   readonly isTriedAgain?: true;
+  /** The job's `lease`, if it is set and the attempt runs on a worker. */
+  readonly leaseMs?: number;
+  /** The run may be what kills its workers, so a worker gets only one such attempt at a time. */
+  readonly isSuspect?: true;
   /** How many of the last output bytes (the tail) are sent to the servers. Default 256,000, as in Dkron. */
   readonly outputBytesMax: number;
   /** Total output to keep, if the job overrides the default. */
@@ -60,7 +64,8 @@ export interface Task {
 }
 
 export interface Ending {
-  readonly outcome: Exclude<ExecutionOutcome, 'refused'>;
+  /** `refused` only for an attempt that never reached its worker. */
+  readonly outcome: ExecutionOutcome;
   /** A short explanation such as `exit status 3`, `memory limit` or `run host died`; may be empty. */
   readonly reason: string;
   readonly exitCode: number | null;
@@ -69,6 +74,7 @@ export interface Ending {
   /** JSON text of at most 64 KiB; null if there is no result or the attempt failed. */
   readonly result: string | null;
   readonly retryInMs?: RetryHint;
+  readonly excuse?: Excuse;
   /** The last bytes of stdout and stderr, interleaved. */
   readonly output: Uint8Array;
   /** Total bytes written, including discarded ones. */

@@ -169,7 +169,8 @@ export class Membership {
   #state(): NodeState {
     const { clock } = this.#context;
     const shortage = this.#shortage === null ? {} : { shortage: this.#shortage };
-    return { isDraining: this.#isDraining, ...shortage, sentAtMs: clock.monotonic(), wallMs: clock.now() };
+    const away = this.#options.isAway?.() === true ? { isAway: true as const } : {};
+    return { isDraining: this.#isDraining, ...shortage, ...away, sentAtMs: clock.monotonic(), wallMs: clock.now() };
   }
 
   /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */

@@ -88,6 +88,8 @@ export interface NodeState {
   /** The node starts no more attempts during this boot. */
   readonly isDraining: boolean;
   readonly shortage?: Shortage;
+  /** A worker that takes no new work for now. Older leaders ignore this, and their assignments are refused. */
+  readonly isAway?: true;
   /** The node's monotonic clock. Opaque to the leader, which echoes it back. */
   readonly sentAtMs: number;
   /** The node's wall clock at the same moment, for detecting clock skew. */

@@ -16,6 +16,18 @@ export const NODE_STOPPED = 'node-stopped';
 /** Finish reason: the attempt was terminated by one of its job's blackout calendars. */
 export const BLACKOUT = 'blackout';
 
+/** Finish reason: the job's code asked to run again later. */
+export const SNOOZED = 'snoozed';
+
+/** How long a worker may be silent before its attempts are lost: the default and the minimum of a job's `lease`. */
+export const WORKER_TIMEOUT_MS = 15_000;
+/**
+ * How long to wait before declaring an execution lost if it would not be retried. A partitioned or restarted node is
+ * usually back by then, with its attempts still running. Giving up sooner would discard their results and, with
+ * `concurrency: forbid`, let the next run overlap them.
+ */
+export const RETURN_WAIT_MS = 60_000;
+
 /** Limit for a failure reason supplied by user code. */
 export const REASON_CHARACTERS_MAX = 200;
 
@@ -26,6 +38,12 @@ export function mayHaveStarted(outcome: ExecutionOutcome): boolean {
 
 /** The minimum retry delay in ms that user code asked for, or null for no retry. Absent: the job's policy applies. */
 export type RetryHint = number | null;
+
+/**
+ * Why an unsuccessful attempt may not be at fault; `retry.ts` decides whether it then uses up a retry. `shutdown`: its
+ * worker was closed. `shared-loss`: its worker stalled or died, and another attempt may be the cause.
+ */
+export type Excuse = 'snooze' | 'shutdown' | 'shared-loss';
 
 /** The result of an execution, as written to the Raft log. */
 export interface Finish {
@@ -40,6 +58,8 @@ export interface Finish {
   readonly result: string | null;
   /** What the job's code asked for about a retry. Older servers (below feature level 9) do not know this field. */
   readonly retryInMs?: RetryHint;
+  /** Ignored below feature level 10. */
+  readonly excuse?: Excuse;
   /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
   readonly outputTail: string;
   readonly outputBytes: number;
@@ -60,7 +80,8 @@ export const UNKNOWN_FINISH = {
 
 /**
  * Why an attempt never started (cancellation is a separate outcome). `node-gone` means that the node had left, or that
- * no NATS subscriber received the message that dispatched the attempt.
+ * no NATS subscriber received the message that dispatched the attempt. `undelivered` means that its worker never
+ * received it, or returned it unstarted.
  */
 export type RefusalReason =
   | 'session'
@@ -71,4 +92,5 @@ export type RefusalReason =
   | 'never-started'
   | 'draining'
   | 'blackout'
-  | 'node-gone';
+  | 'node-gone'
+  | 'undelivered';

@@ -10,6 +10,9 @@
  * takeover, the previous server may have handed out attempts that the worker has not reported yet. Once all of that
  * server's responses have expired, this server marks its token as settled. A request with a settled token lists every
  * attempt that the worker has started, so the remaining attempts can be reassigned.
+ *
+ * A worker that closes its connection or falls silent is *away*: it gets no new work, and its undelivered attempts are
+ * refused. It is gone once its delivered attempts are lost too. If it returns after that, it is taken over again.
  */
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import { ActorSystem, type Turns } from '../actors/system.ts';
@@ -22,6 +25,7 @@ import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply, Resumed } fr
 import type { ForWorker } from '../executors/protocol.ts';
 import { RemoteRuns, type Resuming } from '../executors/workers/remote-runs.ts';
 import { firstTasks, type WorkerAnswer, type WorkerCall } from '../executors/workers/worker-call.ts';
+import { WORKER_TIMEOUT_MS } from '../jobs/execution.ts';
 import { workerExecutorName } from '../jobs/placement/node-executors.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { VolatileStorage } from '../store/sorted-rows.ts';
@@ -54,12 +58,12 @@ export interface HostedWorkerOptions extends WorkerServices {
   readonly boot: number;
   readonly call: WorkerCall;
   readonly begun: readonly StartedAttempt[];
+  /** Whether the response to a request can no longer be sent. */
+  readonly isAbandoned: (call: WorkerCall) => boolean;
   /** Called once this server has dropped the worker. */
   readonly onGone: () => void;
 }
 
-/** A worker that is silent for longer is considered gone, and its attempts are lost. */
-const WORKER_TIMEOUT_MS = 15_000;
 const CHECK_MS = 1_000;
 const POLL_MS_MAX = 10_000;
 /** Shorter long poll while an attempt is running that the worker must abort if its lease expires. */
@@ -86,6 +90,11 @@ export class HostedWorker {
   /** Monotonic time by which all responses from earlier servers have expired. */
   #settledMs = Number.POSITIVE_INFINITY;
   #isFullyResumed = false;
+  readonly #openCalls = new Set<WorkerCall>();
+  /** The connection of the worker's last open request has closed. */
+  #hasDisconnected = false;
+  #isAway: boolean;
+  #hasExpired = false;
   #isLeaving = false;
   #isDropped = false;
   #checkTimer: Timer;
@@ -95,7 +104,8 @@ export class HostedWorker {
     this.#options = options;
     this.#jobs = call.jobs;
     this.#lastSeenMs = clock.monotonic();
-    this.#runs = new RemoteRuns(clock, () => this.#wake());
+    this.#runs = new RemoteRuns(clock, () => this.#onChange());
+    this.#isAway = begun.some(({ isLate }) => isLate === true);
     const executors = new Map([['worker', this.#runs]]);
     const name = `${call.name}-${node.slice(0, 6)}`;
     this.#system = new ActorSystem({
@@ -126,6 +136,7 @@ export class HostedWorker {
         // No disk is needed: the worker keeps its results until they are committed.
         storage: new VolatileStorage(),
         isResumedWhole: () => this.#isFullyResumed,
+        isAway: () => this.#isAway,
         stored: { marks: [], finishes: [] },
         resumed: begun.map((run): Resumed => ({ ...run, executor: this.#runs, ending: this.#runs.follow(run) })),
       }),
@@ -144,6 +155,11 @@ export class HostedWorker {
     const { node, boot, server, rowOf } = this.#options;
     const row = rowOf(node);
     return row !== undefined && (row.boot > boot || (row.boot === boot && row.via !== server));
+  }
+
+  /** Whether the worker was silent for so long that attempts were lost, or that it was made to leave. */
+  get hasExpired(): boolean {
+    return this.#hasExpired;
   }
 
   /** Returns the attempts in the request that are unknown here, and so may have come from another server. */
@@ -173,9 +189,26 @@ export class HostedWorker {
 
   /** Handles a long poll, responding as soon as there is something to report. */
   async call(call: WorkerCall): Promise<WorkerAnswer> {
-    const { clock } = this.#options;
+    this.#openCalls.add(call);
+    try {
+      return await this.#respond(call);
+    } finally {
+      this.#openCalls.delete(call);
+    }
+  }
+
+  /** Takes back the tasks in the response to a request, because that response is not sent. */
+  abandon({ id }: WorkerCall): void {
+    if (id !== undefined) this.#runs.notDelivered(id);
+    this.#hasDisconnected = [...this.#openCalls].every(this.#options.isAbandoned);
+    this.#onChange();
+  }
+
+  async #respond(call: WorkerCall): Promise<WorkerAnswer> {
+    const { clock, isAbandoned } = this.#options;
     const calledMs = clock.monotonic();
     this.#lastSeenMs = calledMs;
+    this.#hasDisconnected = [...this.#openCalls].every(isAbandoned);
     this.#jobs = call.jobs;
     for (const run of call.runs) {
       if (this.#runs.has(run.execution)) this.#uncommitted.add(run.execution);
@@ -186,11 +219,13 @@ export class HostedWorker {
     if (call.place === place || call.place === place + SETTLED) this.#runs.loseForgotten(call.runs);
     this.#isFullyResumed ||= call.place === place + SETTLED;
     if (call.isLeaving) this.#leave();
+    this.#updatePresence();
     const untilMs = Math.min(calledMs + this.heldMs(call), calledMs < this.#settledMs ? this.#settledMs : Infinity);
     // The worker aborts its leased attempts unless it learns soon that the lease was renewed.
     const isLeaseExpired = call.runs.length > 0 && this.#runs.keptUntilMs <= calledMs;
     for (;;) {
       const answer = this.#buildResponse(call, calledMs);
+      if (isAbandoned(call)) return { ...answer, start: [] };
       const leftMs = untilMs - clock.monotonic();
       const hasUpdate =
         answer.start.length + answer.done.length > 0 ||
@@ -200,6 +235,7 @@ export class HostedWorker {
       if (hasUpdate || isOver || leftMs <= 0 || this.#waiters.size >= CALLS_MAX) {
         for (const execution of answer.stop)
           lruSet(this.#sentStops, execution, true, this.#rememberedMax + call.runs.length);
+        this.#runs.delivered(answer.start, call.id);
         return answer;
       }
       await this.#waitForChange(leftMs);
@@ -247,6 +283,28 @@ export class HostedWorker {
     });
   }
 
+  #onChange(): void {
+    this.#updatePresence();
+    this.#wake();
+  }
+
+  /**
+   * Tells the leader whether the worker takes new work, and refuses what it will not take. A worker that is finishing
+   * late attempts is away too: they occupy its slots, and their retries would make their results worthless.
+   */
+  #updatePresence(): void {
+    const isAway = this.#hasDisconnected || this.#silentMs > WORKER_TIMEOUT_MS || this.#runs.hasLate;
+    if (isAway !== this.#isAway) {
+      this.#isAway = isAway;
+      this.#executor.send({ type: 'beat' });
+    }
+    if (isAway || this.#isLeaving) this.#runs.refuseUndelivered();
+  }
+
+  get #silentMs(): number {
+    return this.#options.clock.monotonic() - this.#lastSeenMs;
+  }
+
   #wake(): void {
     for (const wake of [...this.#waiters]) wake();
   }
@@ -269,9 +327,12 @@ export class HostedWorker {
     this.#checkTimer = this.#scheduleCheck();
     // A server cut off from the leader may be cut off from the worker too, so it must not time the worker out.
     if (this.#runs.keptUntilMs <= clock.monotonic()) this.#lastSeenMs = clock.monotonic();
-    if (clock.monotonic() - this.#lastSeenMs <= WORKER_TIMEOUT_MS) return;
+    this.#updatePresence();
+    if (this.#silentMs <= WORKER_TIMEOUT_MS) return;
+    const hasLost = this.#runs.loseExpired(this.#silentMs, this.#hasDisconnected);
+    if (!hasLost && this.#runs.size > 0) return;
     if (!this.#isLeaving) log.warn('worker timed out', { worker: call.name, jobs: this.#jobs.join() });
-    this.#runs.loseAll();
+    this.#hasExpired = true;
     this.#leave();
   }
 

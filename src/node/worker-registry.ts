@@ -8,7 +8,12 @@ import { lruSet } from '../base/lru-map.ts';
 import { encodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
 import type { ExecutorMessage } from '../executors/executor-message.ts';
-import type { WorkerAnswer, WorkerCall, WorkerRelayMessage } from '../executors/workers/worker-call.ts';
+import {
+  type WorkerAnswer,
+  type WorkerCall,
+  type WorkerRelayMessage,
+  withoutOutput,
+} from '../executors/workers/worker-call.ts';
 import {
   HostedWorker,
   parseLocation,
@@ -19,7 +24,7 @@ import {
 
 export interface WorkerRegistryOptions extends WorkerServices {
   readonly transport: Transport | null;
-  /** Returns those of the given executions that are still assigned to `node`, according to the latest state. */
+  /** Returns those of the given executions that are still assigned to `node` or may report a late result, according to the latest state. */
   readonly begun: (node: string, executions: readonly string[]) => Promise<readonly StartedAttempt[]>;
 }
 
@@ -34,6 +39,8 @@ const ROUND_TRIP_MS = 2_000;
 const NODE_ID_LENGTH = 32;
 /** Guards against a program that sends a new worker id with every request. */
 const WORKERS_MAX = 10_000;
+/** An abandoned request must be remembered only until its handler next wakes. */
+const ABANDONED_MAX = 2 * WORKERS_MAX;
 
 export class WorkerRegistry {
   readonly #options: WorkerRegistryOptions;
@@ -42,6 +49,7 @@ export class WorkerRegistry {
   /** The latest `boot` number given to each worker here. Each takeover assigns a higher one. */
   readonly #boots = new Map<string, number>();
   readonly #forwarded = new Map<number, ForwardedRequest>();
+  readonly #abandoned = new Map<string, true>();
   #lastRequestId = 0;
   #isClosed = false;
 
@@ -54,6 +62,7 @@ export class WorkerRegistry {
     for (let asked: WorkerLocation | null = null; ; ) {
       const own = await this.#localWorker(node, call, parseLocation(call.place)?.boot ?? 0);
       if (own !== undefined) return own.call(call);
+      if (this.#isAbandoned(call)) throw new CodedError('no-leader', 'the worker has closed its connection');
       const place = this.#latestLocation(node, call);
       if (place === null || place.server === this.#options.server || place.boot === asked?.boot) {
         await this.#takeOverOnce(node, call, place);
@@ -66,6 +75,33 @@ export class WorkerRegistry {
     }
   }
 
+  /** Reports that the response to `call` is not sent, whether or not it has been returned yet. */
+  abandon(call: WorkerCall): void {
+    const { server } = this.#options;
+    const node = workerNodeId(call.worker);
+    this.#abandonHere(call);
+    const place = this.#workers.has(node) ? null : this.#latestLocation(node, call);
+    if (place === null || place.server === server) return;
+    const again = { ...withoutOutput(call), waitMs: 0 };
+    this.#send(place.server, {
+      type: 'worker-call',
+      server,
+      question: 0,
+      boot: place.boot,
+      call: again,
+      isAbandoned: true,
+    });
+  }
+
+  #abandonHere(call: WorkerCall): void {
+    if (call.id !== undefined) lruSet(this.#abandoned, call.id, true, ABANDONED_MAX);
+    this.#workers.get(workerNodeId(call.worker))?.abandon(call);
+  }
+
+  #isAbandoned({ id }: WorkerCall): boolean {
+    return id !== undefined && this.#abandoned.has(id);
+  }
+
   /** Returns the worker if it is still hosted here. `boot` is the latest incarnation that the caller knows of. */
   async #localWorker(node: string, call: WorkerCall, boot: number): Promise<HostedWorker | undefined> {
     const own = this.#workers.get(node);
@@ -74,7 +110,7 @@ export class WorkerRegistry {
     // If the worker has an active attempt that is unknown here, take it over again so that the attempt is resumed.
     const knowsAllAttempts = unknown.length === 0 || (await this.#options.begun(node, unknown)).length === 0;
     if (this.#workers.get(node) !== own) return this.#localWorker(node, call, boot);
-    if (knowsAllAttempts && !own.isReplaced && own.place.boot >= boot) return own;
+    if (knowsAllAttempts && !own.isReplaced && !own.hasExpired && own.place.boot >= boot) return own;
     own.drop();
     return undefined;
   }
@@ -108,6 +144,7 @@ export class WorkerRegistry {
     const { question } = message;
     if (message.type === 'worker-heard') return this.#forwarded.get(question)?.heard(message.heldMs);
     if (message.type === 'worker-answer') return this.#forwarded.get(question)?.end(message.answer);
+    if (message.isAbandoned === true) return this.#abandonHere(message.call);
     void this.#handleForwarded(message);
   }
 
@@ -164,6 +201,7 @@ export class WorkerRegistry {
     );
     const worker: HostedWorker = new HostedWorker({
       ...{ ...this.#options, node, boot, call, begun },
+      isAbandoned: (open) => this.#isAbandoned(open),
       onGone: () => {
         if (this.#workers.get(node) === worker) this.#workers.delete(node);
       },

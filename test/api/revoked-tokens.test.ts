@@ -18,6 +18,7 @@ const TASK: WorkerTask = {
 async function waitingServer(rights: object = { role: 'operator' }) {
   const clock = new VirtualClock(NOW_MS);
   const workerCalls: WorkerCall[] = [];
+  const abandoned: WorkerCall[] = [];
   let release = (): void => {};
   const gate = new Promise<void>((resolve) => {
     release = resolve;
@@ -27,7 +28,10 @@ async function waitingServer(rights: object = { role: 'operator' }) {
     if (!call.isLeaving) await gate;
     return { place: 's.1', start: [TASK], stop: [], done: [], validMs: 10_000 };
   };
-  const { call, backend, context } = setup({ clock, workers: { call: work } });
+  const { call, backend, context } = setup({
+    clock,
+    workers: { call: work, abandon: (call) => void abandoned.push(call) },
+  });
   backend.gate = gate;
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const label = (team: string): void => {
@@ -43,7 +47,7 @@ async function waitingServer(rights: object = { role: 'operator' }) {
     while (context.waiting.count + workerCalls.length === 0) await new Promise(setImmediate);
     return { reply };
   };
-  return { call, backend, context, clock, workerCalls, release, label, wait };
+  return { call, backend, context, clock, workerCalls, abandoned, release, label, wait };
 }
 
 type Server = Awaited<ReturnType<typeof waitingServer>>;
@@ -109,6 +113,7 @@ test('a waiting worker gets no run of a job that has moved to another team', asy
   server.release();
 
   assert.equal((await reply).status, 403);
+  assert.deepEqual(server.abandoned, server.workerCalls.slice(0, 1));
 });
 
 test('a download fails at the first chunk after its token was revoked', async () => {

@@ -22,7 +22,7 @@ function serverWithWorkers() {
     calls.push(call);
     return answer;
   };
-  const world = setup({ workers: { call: hear } });
+  const world = setup({ workers: { call: hear, abandon() {} } });
   const { backend } = world;
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const view = jobView('resize');

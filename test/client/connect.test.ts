@@ -63,6 +63,7 @@ for (const [wire, serve] of [
       ...{ timeoutMs: null, isTriedAgain: false },
     };
     const workers: ApiContext['workers'] = {
+      abandon() {},
       async call(call) {
         await new Promise((resolve) => setImmediate(resolve));
         isLeaving ||= call.isLeaving;

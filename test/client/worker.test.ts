@@ -4,7 +4,9 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { BODY_BYTES_MAX } from '../../src/api/json.ts';
 import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../src/api/workers/definitions.ts';
+import { CodedError } from '../../src/base/errors.ts';
 import { type Work, Worker } from '../../src/client/worker.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
 
 type Told = NonNullable<WrittenWorkerCall['runs']>[number];
 
@@ -148,4 +150,66 @@ test('a worker has ended when all its calls are answered', async () => {
   await worker.close();
 
   assert.deepEqual([openAtEnd, open], [0, 0]);
+});
+
+const TASK = {
+  ...{ execution: 'e', run: 'r', job: 'a', attempt: 1, fence: 1, scheduled_at: null, input: null },
+  ...{ parents: [], again: false, timeout_ms: null },
+};
+
+/** Closes an idle worker whose very last request is answered with `task`. Returns what the worker reports about it. */
+async function closeWith(task: WrittenWorkerAnswer['start'][number]): Promise<readonly Told[]> {
+  const ends: Told[] = [];
+  let leavingCalls = 0;
+  const call = async ({ runs = [], leaving }: WrittenWorkerCall): Promise<WrittenWorkerAnswer> => {
+    await turn();
+    if (leaving === true) leavingCalls += 1;
+    const ended = runs.filter((run) => run.ended === true);
+    ends.push(...ended);
+    const done = ended.map(({ execution }) => execution);
+    return { place: 's.1', start: leavingCalls === 2 ? [task] : [], stop: [], done, valid_ms: 10_000 };
+  };
+  const work: Work = async (_input, { signal }) => {
+    await turn();
+    return signal.aborted ? 'aborted' : 'done';
+  };
+  await new Worker({ call, note: () => {} }, 'a', work, {}).close();
+  return ends;
+}
+
+test('a closing worker hands a new attempt back, or completes it for a server that cannot take it back', async () => {
+  const [[handedBack], [completed]] = [await closeWith({ ...TASK, lease_ms: null }), await closeWith(TASK)];
+
+  assert.deepEqual([handedBack?.hand_back, completed?.result], ['unstarted', 'done']);
+});
+
+test('an attempt is not started from a response that expired while another handler blocked the event loop', async () => {
+  const clock = new VirtualClock();
+  const answers = [{ place: 's.1', start: [TASK, { ...TASK, execution: 'f' }], stop: [], done: [], valid_ms: 7_000 }];
+  const call = async () => answers.pop() ?? new Promise<never>(() => {});
+  const started: string[] = [];
+  const work: Work = (_input, { execution }) => {
+    started.push(execution);
+    clock.advance(20_000);
+  };
+
+  new Worker({ call, note: () => {}, clock }, 'a', work, {});
+  await turn();
+
+  assert.deepEqual(started, ['e']);
+});
+
+test('close with a timeout returns though no server answers', async () => {
+  const clock = new VirtualClock();
+  const answers = [{ place: 's.1', start: [TASK], stop: [], done: [], valid_ms: 7_000 }];
+  const call = async () => answers.pop() ?? Promise.reject(new CodedError('no-leader', 'no leader'));
+  const worker = new Worker({ call, note: () => {}, clock }, 'a', () => new Promise(() => {}), {});
+  await turn();
+  assert.throws(() => worker.close({ timeout: 'soon' }), /timeout must be a duration/);
+
+  const closed = worker.close({ timeout: 1_000 }).then(() => 'closed');
+  clock.advance(1_000);
+  clock.advance(5_000);
+
+  assert.equal(await Promise.race([closed, turn()]), 'closed');
 });

@@ -73,6 +73,16 @@ test('a server that does not have the worker says so to the server that asks', a
   assert.deepEqual(sent.at(-1), { to: 's3', message: { type: 'worker-answer', question: 7, answer: null } });
 });
 
+test('a server tells the hosting server when it cannot pass a response on', async () => {
+  const { sent, desk, call } = await askedServer();
+  const abandoned = { ...call, id: 'r1', place: 's1.5' };
+
+  desk.abandon(abandoned);
+
+  const message = { type: 'worker-call', server: 's2', question: 0, boot: 5, call: { ...abandoned, waitMs: 0 } };
+  assert.deepEqual(sent.at(-1), { to: 's1', message: { ...message, isAbandoned: true } });
+});
+
 const CALL = {
   worker: 'w',
   name: 'w',
@@ -116,7 +126,21 @@ function takingServer(server: string, open: readonly StartedAttempt[] = []) {
     tell({ type: 'reconcile', executions: [{ execution, session: 5 }] });
     return turn();
   };
-  return { desk, rows, asked, ends, stops, clock, askAbout };
+  /** Registers the worker, and assigns the attempt `y` to it. */
+  const assign = async () => {
+    const { place } = await desk.call(CALL);
+    await askAbout('x', place);
+    const facts = { execution: 'y', run: 'r', job: 'a', attempt: 1, fence: 1, scheduledAtMs: null };
+    const item = { ...facts, executor: 'worker', config: {}, session: 9, notBeforeMs: 0, startByMs: Infinity };
+    desk.receive({
+      type: 'for-worker',
+      worker: workerNodeId('w'),
+      message: { type: 'execute', leader: 's1', items: [item] },
+    });
+    await turn();
+    return { ...CALL, place };
+  };
+  return { desk, rows, asked, ends, stops, clock, askAbout, assign };
 }
 
 const OPEN = {
@@ -209,6 +233,39 @@ test('an attempt of the last server that the program names after the take-over k
   await askAbout('x', place);
 
   assert.deepEqual([done, new Set(ends)], [[], new Set(['x succeeded'])]);
+});
+
+test('an attempt is refused if the only response that carried it was not sent, as when a token is revoked', async () => {
+  const { desk, ends, assign } = takingServer('s2');
+  const call = { ...(await assign()), id: 'r1' };
+  const { start } = await desk.call(call);
+
+  desk.onRelay({ type: 'worker-call', server: 's3', question: 0, boot: 0, call, isAbandoned: true });
+  await turn();
+
+  assert.deepEqual([start.length, ends], [1, ['y refused']]);
+});
+
+test('an attempt is not refused if another response has carried it', async () => {
+  const { desk, ends, assign } = takingServer('s2');
+  const call = await assign();
+  await desk.call({ ...call, id: 'r1' });
+  await desk.call({ ...call, id: 'r2' });
+
+  desk.abandon({ ...call, id: 'r2' });
+  const { start } = await desk.call({ ...call, id: 'r3', isLeaving: true });
+  await turn();
+
+  assert.deepEqual([start.length, ends], [1, []]);
+});
+
+test('a leaving worker is not given an attempt that it has not seen', async () => {
+  const { desk, ends, assign } = takingServer('s2');
+
+  const { start } = await desk.call({ ...(await assign()), isLeaving: true });
+  await turn();
+
+  assert.deepEqual([start, ends], [[], ['y refused']]);
 });
 
 test('a server whose disk fails while it looks after a worker stops with that reason', async () => {

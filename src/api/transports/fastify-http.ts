@@ -1,5 +1,5 @@
 /** The HTTP transport: passes Dkron-compatible routes to `dispatch.ts`. Fastify is used only in this folder. */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { bearerToken } from '../access/token-format.ts';
 import { dispatchRequest } from '../dispatch.ts';
 import { UNTIL_HEADER } from '../http-constants.ts';
@@ -67,7 +67,10 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
       handler: async (request, reply) => {
         // The router accepts an empty parameter, which is really the list route with a trailing slash.
         if (Object.values(request.params as object).includes('')) return notFound(request, reply);
-        const call = readHttpRequest(operation, request);
+        const call = {
+          ...readHttpRequest(operation, request),
+          ...(operation.name === 'work' ? watchClose(reply) : {}),
+        };
         const { query } = call;
         const answering = dispatchRequest(context, 'http', operation, call);
         // With an explicit timeout, the status must say whether the run finished, so it cannot be sent early.
@@ -93,6 +96,10 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
       },
     });
   }
+}
+
+function watchClose({ raw }: FastifyReply): Pick<ApiRequest, 'closed'> {
+  return { closed: raw.destroyed ? Promise.resolve() : new Promise((resolve) => raw.once('close', resolve)) };
 }
 
 export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, request: FastifyRequest): ApiRequest {

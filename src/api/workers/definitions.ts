@@ -13,9 +13,16 @@ import {
   text,
   time,
   type ValueOf,
+  word,
 } from '../../base/json/shape.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
 import { PROGRESS } from '../runs/schemas.ts';
+
+const HAND_BACK = word(
+  ['unstarted', 'shutdown', 'lease-expired'],
+  'with `ended`: returns the attempt, because the worker will not start it, or has stopped it to shut down or when its lease expired',
+);
+export type HandBack = ValueOf<typeof HAND_BACK>;
 
 const RUN_OF_WORKER = object(
   {
@@ -26,6 +33,8 @@ const RUN_OF_WORKER = object(
     result: optional(anything('its result')),
     error: optional(text('a short failure reason')),
     retry: optional(anything('`false`: do not retry; a duration such as `5m`: the minimum delay before the retry')),
+    snooze: optional(text('with `ended`: run again after this duration, without using up a retry')),
+    hand_back: optional(HAND_BACK),
   },
   'RunOfWorker',
 );
@@ -67,6 +76,13 @@ const WORK = object(
     timeout_ms: orNull(integer('the time limit of the attempt')),
     again: bool(
       '`true`: the attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires',
+    ),
+    lease_ms: optional(
+      orNull(
+        integer(
+          "the job's `lease`: each response with a positive `valid_ms` lets the attempt continue for this long after the request was sent. Absent if the server predates `hand_back` and `snooze`",
+        ),
+      ),
     ),
   },
   'Work',

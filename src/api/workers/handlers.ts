@@ -2,13 +2,15 @@
 import { CodedError, noSuch, type ValidationError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';
-import type {
-  WorkerAnswer,
-  WorkerCall,
-  WorkerEnd,
-  WorkerRun,
-  WorkerTask,
+import {
+  type WorkerAnswer,
+  type WorkerCall,
+  type WorkerEnd,
+  type WorkerRun,
+  type WorkerTask,
+  withoutOutput,
 } from '../../executors/workers/worker-call.ts';
+import { SNOOZED } from '../../jobs/execution.ts';
 import type { Json } from '../../jobs/job.ts';
 import { progressOf } from '../../jobs/runs/progress.ts';
 import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
@@ -19,6 +21,7 @@ import { type JsonOut, parseJson, RawJson, shorten, shortenValue } from '../json
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import type { ApiContext, ApiRequest, ApiResponse, WorkerPort } from '../request.ts';
 import { readResult } from '../view-json.ts';
+import type { HandBack } from './definitions.ts';
 
 const JOBS_MAX = 100;
 const SLOTS_MAX = 1_000;
@@ -30,10 +33,16 @@ const TAGS_BYTES_MAX = 8 * 1024;
 /** Maximum length of the IDs that the server issues and the worker sends back: `place` and `execution`. */
 const ID_LENGTH_MAX = 200;
 
-export async function handleWorkerPoll(context: ApiContext, { body }: ApiRequest): Promise<ApiResponse> {
+const HAND_BACKS: Readonly<Record<HandBack, WorkerEnd>> = {
+  unstarted: { result: null, error: 'its worker did not start it', isUnstarted: true },
+  shutdown: { result: null, error: 'its worker was closed', excuse: 'shutdown' },
+  'lease-expired': { result: null, error: 'its lease expired', excuse: 'shared-loss' },
+};
+
+export async function handleWorkerPoll(context: ApiContext, { body, closed }: ApiRequest): Promise<ApiResponse> {
   const { workers, backend } = context;
   if (workers === null) throw new CodedError('internal', 'this server has no worker registry');
-  const call = readWorkerCall(parseJson(body), decodeText(body, 'the body'));
+  const call = { ...readWorkerCall(parseJson(body), decodeText(body, 'the body')), id: context.makeRequestId() };
   for (const name of call.jobs) {
     // A rejection stops the worker, so catch up before rejecting: the job may have just been saved elsewhere.
     if ((await backend.jobToRun(name, false))?.job.executor === 'worker') continue;
@@ -43,7 +52,17 @@ export async function handleWorkerPoll(context: ApiContext, { body }: ApiRequest
     const advice = 'set its executor to worker, so that workers can process it';
     throw new CodedError('conflict', `job ${name} has the executor ${job.executor}: ${advice}`);
   }
-  return { status: 200, headers: {}, body: writeWorkerResponse(await awaitWork(context, workers, call)) };
+  try {
+    const answer = await Promise.race([closed ?? new Promise<void>(() => {}), awaitWork(context, workers, call)]);
+    if (answer === undefined) throw new CodedError('conflict', 'the worker has closed its connection');
+    return { status: 200, headers: {}, body: writeWorkerResponse(answer) };
+  } catch (error) {
+    workers.abandon(call);
+    // Deregister a rejected worker now, instead of when it times out.
+    if (error instanceof CodedError && (error.code === 'unauthorized' || error.code === 'forbidden'))
+      await workers.call({ ...withoutOutput(call), waitMs: 0, isLeaving: true }).catch(() => {});
+    throw error;
+  }
 }
 
 /** The token may be revoked, or a job may leave its scope, during the wait. */
@@ -54,19 +73,10 @@ async function awaitWork(
 ): Promise<WorkerAnswer> {
   const waiting = workers.call(call);
   if (unlessRevoked === undefined) return waiting;
-  try {
-    const answer = await unlessRevoked(waiting);
-    // Throws if the job is no longer in the token's scope.
-    for (const job of new Set(answer.start.map((task) => task.job))) await backend.jobToRun(job, false);
-    return answer;
-  } catch (error) {
-    if (error instanceof CodedError && (error.code === 'unauthorized' || error.code === 'forbidden')) {
-      // Deregister the worker, or runs would be assigned to it and lost until it times out.
-      const runs = call.runs.map((run) => ({ ...run, output: '' }));
-      await workers.call({ ...call, runs, waitMs: 0, isLeaving: true }).catch(() => {});
-    }
-    throw error;
-  }
+  const answer = await unlessRevoked(waiting);
+  // Throws if the job is no longer in the token's scope.
+  for (const job of new Set(answer.start.map((task) => task.job))) await backend.jobToRun(job, false);
+  return answer;
 }
 
 type Document = Readonly<Record<string, Json>>;
@@ -134,12 +144,21 @@ function readRun(
 }
 
 function readEnd(
-  { result, error = null, retry }: Document,
+  { result, error = null, retry, snooze = null, hand_back: handBack = null }: Document,
   written: string,
   field: string,
   wrong: (field: string, found: Json | undefined, allowed: string) => void,
 ): WorkerEnd {
   if (error !== null && typeof error !== 'string') wrong(`${field}.error`, error, 'a string');
+  if (snooze !== null) {
+    const delayMs = readRetryHint(snooze);
+    if (typeof delayMs !== 'number') wrong(`${field}.snooze`, snooze, 'a duration such as 5m');
+    return { result: null, error: SNOOZED, retryInMs: delayMs ?? 0, excuse: 'snooze' };
+  }
+  if (handBack !== null) {
+    if (typeof handBack === 'string' && Object.hasOwn(HAND_BACKS, handBack)) return HAND_BACKS[handBack as HandBack];
+    wrong(`${field}.hand_back`, handBack, Object.keys(HAND_BACKS).join(', '));
+  }
   const retryInMs = readRetryHint(retry);
   if (retry !== undefined && retry !== null && retryInMs === undefined)
     wrong(`${field}.retry`, retry, RETRY_HINT_SYNTAX);
@@ -177,5 +196,6 @@ function writeTask(task: WorkerTask): JsonOut {
     parents: parents.map((parent) => ({ ...parent, result: readResult(parent.result) })),
     timeout_ms: timeoutMs,
     again: isTriedAgain,
+    lease_ms: task.leaseMs,
   };
 }

@@ -7,7 +7,7 @@ import { getHeapStatistics } from 'node:v8';
 import { parentPort } from 'node:worker_threads';
 import { stackOf } from '../../base/errors.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
-import { AttemptFailure, failWork } from '../attempt-failure.ts';
+import { AttemptFailure, failWork, snoozeWork } from '../attempt-failure.ts';
 import {
   GAUGE,
   MEMORY_EXIT_CODE,
@@ -156,6 +156,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       },
       log,
       fail: failWork,
+      snooze: snoozeWork,
       /** The latest value is sent with the next heartbeat. */
       progress(percent: number, text?: string) {
         callSink.progress = progressOf(percent, text);

@@ -105,7 +105,7 @@ export interface ThreadResult {
   /** Exit code of a program that the call waited for. */
   readonly exitCode?: number | null;
   /** As in `AttemptFailure`. */
-  readonly how?: 'failed' | 'lost' | 'held';
+  readonly how?: 'failed' | 'lost' | 'held' | 'snoozed';
   readonly retryInMs?: RetryHint;
   readonly output: string;
   /** Number of output messages already sent. They may arrive after this result. */

@@ -1,8 +1,15 @@
-/** The executor for one worker (an external program that polls for work): tracks attempts from its reports. */
+/**
+ * The executor for one worker (an external program that polls for work): tracks attempts from its reports.
+ *
+ *   undelivered ──in a response──► delivered ──► the worker's result · lost, if the worker stays silent
+ *        │  ▲                          │
+ *        │  └──the response is not sent┘
+ *        └──► refused, if the worker is away or leaving: the run is queued again without using up a retry
+ */
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { Mask } from '../../base/text/mask.ts';
-import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
+import { REASON_CHARACTERS_MAX, RETURN_WAIT_MS, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { readWorkerOptions } from '../../jobs/options/function-options.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
@@ -15,23 +22,36 @@ import type { WorkerRun, WorkerTask } from './worker-call.ts';
 interface RemoteRun {
   /** Null if the attempt started while the worker was attached to another server. */
   readonly task: WorkerTask | null;
-  readonly isTriedAgain: boolean;
+  readonly terms: Resuming;
   readonly tail: Tail;
   readonly mask: Mask;
   readonly ended: (ending: Ending) => void;
   /** Why the attempt is being stopped. The first reason wins. */
   stop: Stop | null;
   readonly timers: Timer[];
+  /** The requests whose responses carried the task; `received` once the attempt can no longer count as undelivered. */
+  deliveries: Set<string> | 'received';
+  hasTimeLimit: boolean;
+  /** The worker had other attempts when it fell silent. */
+  hadNeighbours: boolean;
 }
 
-export interface Resuming extends Pick<Task, 'execution' | 'graceMs' | 'outputBytesMax' | 'masked'> {
+export interface Resuming
+  extends Pick<Task, 'execution' | 'graceMs' | 'outputBytesMax' | 'masked' | 'isTriedAgain' | 'leaseMs' | 'isSuspect'> {
   readonly startedAtMs: number;
   /** Null for no timeout. */
   readonly timeoutMs: number | null;
+  /** The attempt is recorded as lost, but its success still counts because no other attempt has followed. */
+  readonly isLate?: true;
 }
 
-const GONE: Pick<Ending, 'outcome' | 'reason'> = { outcome: 'lost', reason: 'its worker is gone' };
-const FORGOTTEN: typeof GONE = { outcome: 'lost', reason: 'its worker has it no longer' };
+type End = Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>;
+
+const GONE: End = { outcome: 'lost', reason: 'its worker is gone' };
+const FORGOTTEN: End = { outcome: 'lost', reason: 'its worker has it no longer' };
+const UNDELIVERED: End = { outcome: 'refused', reason: 'undelivered' satisfies RefusalReason };
+/** A task that was in more responses than this counts as received. */
+const DELIVERIES_MAX = 8;
 
 export class RemoteRuns implements Executor {
   readonly #clock: Clock;
@@ -46,17 +66,32 @@ export class RemoteRuns implements Executor {
     this.#onChange = onChange;
   }
 
+  /** The tasks that the worker may have. A suspect waits until the suspects before it have ended. */
   get tasks(): readonly WorkerTask[] {
-    return [...this.#runs.values()].flatMap(({ task, stop }) => (task === null || stop !== null ? [] : [task]));
+    const runs = [...this.#runs.values()];
+    const suspect = runs.find(({ terms }) => terms.isSuspect === true);
+    return runs.flatMap((run) =>
+      run.task === null || run.stop !== null || (run.terms.isSuspect === true && run !== suspect) ? [] : [run.task],
+    );
   }
 
   get stopped(): readonly string[] {
-    return [...this.#runs].flatMap(([execution, { stop }]) => (stop === null ? [] : [execution]));
+    return [...this.#runs].flatMap(([execution, { stop, terms }]) =>
+      stop === null && terms.isLate !== true ? [] : [execution],
+    );
   }
 
   /** True if a running attempt would be retried elsewhere should the worker become unreachable. */
   get isTriedAgain(): boolean {
-    return [...this.#runs.values()].some(({ isTriedAgain }) => isTriedAgain);
+    return [...this.#runs.values()].some(({ task }) => task?.isTriedAgain ?? true);
+  }
+
+  get hasLate(): boolean {
+    return [...this.#runs.values()].some(({ terms }) => terms.isLate === true);
+  }
+
+  get size(): number {
+    return this.#runs.size;
   }
 
   has(execution: string): boolean {
@@ -71,17 +106,43 @@ export class RemoteRuns implements Executor {
     }
     const { execution, run, job, attempt, fence, scheduledAtMs, parents = [], isTriedAgain = false } = task;
     const work = { execution, run, job, attempt, fence, scheduledAtMs, parents, isTriedAgain, ...read.options };
-    const { timeoutMs } = read.options;
-    this.#add({ ...task, startedAtMs: this.#clock.now(), timeoutMs }, { task: work, isTriedAgain }, ended);
+    const terms = { ...task, startedAtMs: this.#clock.now(), timeoutMs: read.options.timeoutMs };
+    this.#add(terms, { ...work, leaseMs: task.leaseMs ?? null }, ended);
     this.#onChange();
   }
 
   /**
-   * Tracks an attempt that is already running. Only the worker knows whether it would be retried elsewhere, and it
-   * stops such an attempt when responses cease, so assume that it would.
+   * Tracks an attempt that is already running. The worker may stop it when responses cease, so it counts for
+   * `isTriedAgain`.
    */
   follow(resuming: Resuming): Promise<Ending> {
-    return new Promise((resolve) => this.#add(resuming, { task: null, isTriedAgain: true }, resolve));
+    return new Promise((resolve) => {
+      const { execution, startedAtMs, graceMs, isLate } = resuming;
+      const run = this.#add(resuming, null, resolve);
+      if (isLate === true) run.timers.push(this.#clock.after(graceMs, () => this.#end(execution, GONE)));
+      else this.#limitTime(run, startedAtMs);
+    });
+  }
+
+  /** Records that the response to a request carries these tasks. Their time limits start now. */
+  delivered(tasks: readonly WorkerTask[], request: string | undefined): void {
+    for (const { execution } of tasks) {
+      const run = this.#runs.get(execution);
+      if (run === undefined || run.deliveries === 'received') continue;
+      if (request === undefined || run.deliveries.size >= DELIVERIES_MAX) run.deliveries = 'received';
+      else run.deliveries.add(request);
+      this.#limitTime(run, this.#clock.now());
+    }
+  }
+
+  /** Records that the response to a request was not sent after all. */
+  notDelivered(request: string): void {
+    for (const { deliveries } of this.#runs.values()) if (deliveries !== 'received') deliveries.delete(request);
+  }
+
+  /** Refuses the attempts that were in no response. */
+  refuseUndelivered(): void {
+    for (const [execution, run] of this.#runs) if (!isDelivered(run)) this.#end(execution, UNDELIVERED);
   }
 
   cancel(execution: string, graceMs: number): void {
@@ -99,20 +160,23 @@ export class RemoteRuns implements Executor {
   }
 
   async close(): Promise<void> {
-    this.loseAll();
+    for (const execution of [...this.#runs.keys()]) this.#end(execution, GONE);
   }
 
   /** Applies the worker's report about one attempt. */
   applyReport({ execution, output, progress, end }: WorkerRun): void {
     const run = this.#runs.get(execution);
     if (run === undefined) return;
+    if (end?.isUnstarted === true) return this.#finish(execution, run, UNDELIVERED);
+    run.deliveries = 'received';
     if (output !== '') run.tail.write(Buffer.from(output));
     if (progress !== null) run.tail.progress = { ...progress, text: run.mask.text(progress.text) };
     if (end === null) return;
-    const { result, error, retryInMs } = end;
+    const { result, error, retryInMs, excuse } = end;
     if (error !== null) {
-      const retry = retryInMs === undefined ? {} : { retryInMs };
-      return this.#end(execution, { outcome: 'failed', reason: error.slice(0, REASON_CHARACTERS_MAX), ...retry });
+      const retry = { ...(retryInMs === undefined ? {} : { retryInMs }), ...(excuse === undefined ? {} : { excuse }) };
+      const outcome = excuse === 'shared-loss' ? 'lost' : 'failed';
+      return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), ...retry });
     }
     const { note, ...kept } = result === null ? NO_RESULT : keepRawResult(result);
     if (note !== '') run.tail.write(Buffer.from(`\n${note}`));
@@ -126,20 +190,37 @@ export class RemoteRuns implements Executor {
     }
   }
 
-  /** Ends all attempts as lost because the worker is gone. */
-  loseAll(): void {
-    for (const execution of [...this.#runs.keys()]) this.#end(execution, GONE);
+  /**
+   * Ends the attempts whose leases have expired as lost, and returns true if there were any. Without a `lease`, an
+   * attempt that nothing would replace waits longer for its result, unless the worker has closed its connection.
+   */
+  loseExpired(silentMs: number, hasDisconnected: boolean): boolean {
+    const delivered = [...this.#runs].filter(([, run]) => isDelivered(run));
+    for (const [execution, run] of delivered) {
+      const { leaseMs, isTriedAgain = false } = run.terms;
+      run.hadNeighbours ||= delivered.length > 1;
+      if (silentMs <= (leaseMs ?? (isTriedAgain || hasDisconnected ? WORKER_TIMEOUT_MS : RETURN_WAIT_MS))) continue;
+      this.#end(execution, run.hadNeighbours ? { ...GONE, excuse: 'shared-loss' } : GONE);
+    }
+    return delivered.some(([execution]) => !this.#runs.has(execution));
   }
 
-  #add(
-    { execution, graceMs, outputBytesMax, masked = [], startedAtMs, timeoutMs }: Resuming,
-    rest: Pick<RemoteRun, 'task' | 'isTriedAgain'>,
-    ended: RemoteRun['ended'],
-  ): void {
-    const mask = new Mask(masked);
-    const run = { ...rest, tail: new Tail(outputBytesMax, mask), mask, ended, stop: null, timers: [] as Timer[] };
-    this.#runs.set(execution, run);
-    if (timeoutMs === null) return;
+  #add(terms: Resuming, task: WorkerTask | null, ended: RemoteRun['ended']): RemoteRun {
+    const mask = new Mask(terms.masked ?? []);
+    const run: RemoteRun = {
+      ...{ task, terms, tail: new Tail(terms.outputBytesMax, mask), mask, ended, stop: null, timers: [] },
+      deliveries: task === null ? 'received' : new Set(),
+      hasTimeLimit: false,
+      hadNeighbours: false,
+    };
+    this.#runs.set(terms.execution, run);
+    return run;
+  }
+
+  #limitTime(run: RemoteRun, startedAtMs: number): void {
+    const { execution, timeoutMs, graceMs } = run.terms;
+    if (timeoutMs === null || run.hasTimeLimit) return;
+    run.hasTimeLimit = true;
     const leftMs = Math.max(0, startedAtMs + timeoutMs - this.#clock.now());
     run.timers.push(this.#clock.after(leftMs, () => this.#stop(execution, timeLimitStop(timeoutMs), graceMs)));
   }
@@ -148,16 +229,25 @@ export class RemoteRuns implements Executor {
   #stop(execution: string, stop: Stop, graceMs: number): void {
     const run = this.#runs.get(execution);
     if (run === undefined) return;
+    if (!isDelivered(run)) return this.#end(execution, UNDELIVERED);
     run.stop ??= stop;
     run.timers.push(this.#clock.after(graceMs, () => this.#end(execution, stop)));
     this.#onChange();
   }
 
-  #end(execution: string, end: Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>): void {
+  #end(execution: string, end: End): void {
     const run = this.#runs.get(execution);
-    if (run === undefined) return;
+    if (run !== undefined) this.#finish(execution, run, isDelivered(run) ? (run.stop ?? end) : UNDELIVERED);
+  }
+
+  #finish(execution: string, run: RemoteRun, end: End): void {
     this.#runs.delete(execution);
     for (const timer of run.timers) timer.cancel();
-    run.ended(endingOf(run.tail.end(), run.stop ?? end, run.mask));
+    run.ended(endingOf(run.tail.end(), end, run.mask));
   }
+}
+
+/** Whether the worker may have started the attempt. */
+function isDelivered({ deliveries }: RemoteRun): boolean {
+  return deliveries === 'received' || deliveries.size > 0;
 }

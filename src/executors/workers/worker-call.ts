@@ -2,11 +2,13 @@
  * The protocol between a worker and a server. Each request carries the worker's full state, so any server can take
  * over. Responses may be lost or duplicated, so the worker ignores attempts that it has already started.
  */
-import type { RetryHint } from '../../jobs/execution.ts';
+import type { Excuse, RetryHint } from '../../jobs/execution.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { ParentRun } from '../executor.ts';
 
 export interface WorkerCall {
+  /** Identifies the request, in case its response is not sent. Older builds omit this. */
+  readonly id?: string;
   /** A random ID, regenerated each time the worker starts. */
   readonly worker: string;
   readonly name: string;
@@ -37,6 +39,9 @@ export interface WorkerEnd {
   /** Null on success. */
   readonly error: string | null;
   readonly retryInMs?: RetryHint;
+  readonly excuse?: Excuse;
+  /** The worker has not started the attempt, and never will. */
+  readonly isUnstarted?: true;
 }
 
 export interface WorkerAnswer {
@@ -64,6 +69,13 @@ export interface WorkerTask {
   readonly parents: readonly ParentRun[];
   readonly timeoutMs: number | null;
   readonly isTriedAgain: boolean;
+  /** The job's `lease`, or null if it has none. Older builds omit this. */
+  readonly leaseMs?: number | null;
+}
+
+/** Returns a request that can be handled a second time without repeating its output. */
+export function withoutOutput(call: WorkerCall): WorkerCall {
+  return { ...call, runs: call.runs.map((run) => ({ ...run, output: '' })) };
 }
 
 /** Limit per response. NATS messages, including those between servers, are limited to 1 MiB. */
@@ -88,6 +100,8 @@ export type WorkerRelayMessage =
       /** The worker's latest incarnation number known to the requesting server. It grows with each takeover. */
       readonly boot: number;
       readonly call: WorkerCall;
+      /** The response to the request `call.id` was not sent. Older builds take this for a request, which is harmless. */
+      readonly isAbandoned?: true;
     }
   /** The worker is attached here, and the response follows within `heldMs`. */
   | { readonly type: 'worker-heard'; readonly question: number; readonly heldMs: number }

@@ -1,5 +1,5 @@
 /** Human-readable descriptions of outcomes, shared by the API, the command line and the web UI. */
-import { BLACKOUT, NODE_STOPPED } from '../execution.ts';
+import { BLACKOUT, NODE_STOPPED, SNOOZED } from '../execution.ts';
 import type { FireReason } from '../fire.ts';
 
 /** Why a scheduled time did not run. */
@@ -76,8 +76,9 @@ export function describeEnding({ outcome, exit_code: code, signal, reason }: Att
     case 'timed-out':
       return `timed out${/^time limit of \d+ ms(: .*)$/s.exec(reason)?.[1] ?? ''}`;
     case 'cancelled':
-      return 'was stopped';
+      return reason === SNOOZED ? 'was snoozed' : 'was stopped';
     case 'refused':
+      if (reason === 'undelivered') return 'was not started by its worker';
       return `was refused by the node${reason === '' ? '' : `: ${reason}`}`;
     default:
       // A specific reason is more informative than the exit status.

@@ -1,6 +1,6 @@
 /** Retry policies: whether, when and on which node a finished attempt is retried. */
 import { unreachable, type ValidationError } from '../../base/errors.ts';
-import type { ExecutionOutcome, RetryHint } from '../execution.ts';
+import type { Excuse, ExecutionOutcome, RetryHint } from '../execution.ts';
 import { parseDuration } from '../schedule/time/duration.ts';
 import { choice, decimal, duration, type FieldType, objectOf, orNumericString, words } from '../values/field-types.ts';
 
@@ -70,6 +70,46 @@ export function decideRetry(
     }
     default:
       return unreachable(outcome);
+  }
+}
+
+/** A snooze or a shutdown is free while a target has had fewer free attempts than this. Each one is a stored row. */
+export const FREE_ATTEMPTS_MAX = 1_000;
+/**
+ * When a worker dies with several attempts, any of them may be the cause. A run's first shared loss is usually a plain
+ * crash. After the second it is a suspect, and a worker gets one suspect at a time, so the culprit no longer takes the
+ * other suspects with it. The third covers a suspect that runs next to a culprit that is not a suspect yet.
+ */
+const FREE_SHARED_LOSSES = 3;
+const SUSPECT_SHARED_LOSSES = 2;
+
+export function isSuspect({ sharedLosses = 0 }: { readonly sharedLosses?: number }): boolean {
+  return sharedLosses >= SUSPECT_SHARED_LOSSES;
+}
+
+interface ExcusedAttempt {
+  readonly excuse: Excuse;
+  /** The number of the target's earlier attempts that used up no retry. */
+  readonly freeAttempts: number;
+  readonly sharedLosses: number;
+  /** Its worker had to stop it when its lease expired. */
+  readonly isTriedAgain: boolean;
+}
+
+/** Whether the attempt is repeated without using up a retry. Only a snooze repeats the work of an at-most-once job. */
+export function isFreeAttempt(
+  job: RetryFields,
+  { excuse, freeAttempts, sharedLosses, isTriedAgain }: ExcusedAttempt,
+): boolean {
+  switch (excuse) {
+    case 'snooze':
+      return freeAttempts < FREE_ATTEMPTS_MAX;
+    case 'shutdown':
+      return freeAttempts < FREE_ATTEMPTS_MAX && isRetriedAfterStop(job, 1);
+    case 'shared-loss':
+      return sharedLosses < FREE_SHARED_LOSSES && isTriedAgain && isRetriedWhenLost(job, 1);
+    default:
+      return unreachable(excuse);
   }
 }
 
