@@ -102,6 +102,7 @@ test('the form joins a job to others, with the end of each, beside a schedule', 
   await tab.getByLabel('Name', { exact: true }).fill('invoices');
   await tab.getByLabel('Schedule', { exact: true }).fill('30 8 * * *');
   await tab.getByLabel('Command', { exact: true }).fill('true');
+  await tab.locator('summary').filter({ hasText: 'Triggers' }).click();
   const another = tab.getByLabel('Add a parent job');
   await another.fill('rat');
   // Offered for what is typed.
@@ -131,6 +132,7 @@ test('the form joins a job to others, with the end of each, beside a schedule', 
 test('a job with a parent as Dkron has it gets a second one in the form, and loses a parent there', async () => {
   await put('dkron', { parent_job: 'extract', schedule: '@daily' });
   const tab = await openTab('jobs/dkron/edit');
+  await tab.locator('summary').filter({ hasText: 'Triggers' }).click();
   await tab.getByLabel('Add a parent job').fill('rates');
 
   await tab.getByRole('button', { name: 'Remove parent extract' }).click();

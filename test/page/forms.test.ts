@@ -40,6 +40,10 @@ async function documentOf(tab: Tab): Promise<Readonly<Record<string, unknown>>> 
   return JSON.parse(await tab.getByLabel('The job as JSON').inputValue());
 }
 
+async function expandAll(tab: Tab): Promise<void> {
+  await tab.getByRole('button', { name: 'Expand all' }).click();
+}
+
 async function save(tab: Tab, name: string): Promise<void> {
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
@@ -49,7 +53,7 @@ async function save(tab: Tab, name: string): Promise<void> {
 test('a form reads what people type as it is meant', async () => {
   const tab = await openTab('new');
   await tab.getByRole('group', { name: 'Form' }).waitFor();
-  await tab.getByText('Advanced settings').click();
+  await expandAll(tab);
   const cases = [
     ['Node tags', 'role:db2', { tags: { role: 'db2' } }],
     ['Node tags', ' role = web:1 ; zone=a', { tags: { role: 'web:1', zone: 'a' } }],
@@ -63,11 +67,11 @@ test('a form reads what people type as it is meant', async () => {
     ['Timeout', '1 day, 2 hours', { timeout: '24h2h' }],
     ['Retries', ' 3 ', { retries: 3 }],
     ['Number of nodes', 'ALL', { targets: 'all' }],
-    ['memory', '512 MiB', { memory: '512MB' }],
-    ['keep_output', '64,000', { keep_output: 64_000 }],
-    ['limits', 'db-prod: 2', { limits: { 'db-prod': 2 } }],
+    ['Memory', '512 MiB', { memory: '512MB' }],
+    ['Keep output', '64,000', { keep_output: 64_000 }],
+    ['Shared limits', 'db-prod: 2', { limits: { 'db-prod': 2 } }],
     ['Calendars', 'holidays, inventory', { calendars: ['holidays', 'inventory'] }],
-    ['nats_subjects', 'orders.created stock.*', { nats_subjects: ['orders.created', 'stock.*'] }],
+    ['NATS subjects', 'orders.created stock.*', { nats_subjects: ['orders.created', 'stock.*'] }],
     ['Name', ' report ', { name: 'report' }],
   ] as const;
 
@@ -83,6 +87,7 @@ test('a form says beside the field what it cannot read, keeps the text, and stor
   await tab.getByLabel('Name', { exact: true }).fill('unread');
   await tab.getByLabel('Schedule', { exact: true }).fill('@manually');
   await tab.getByLabel('Command', { exact: true }).fill('true');
+  await expandAll(tab);
   const cases = [
     ['Node tags', 'role', /“role” has no value. Allowed: name=value/],
     ['Node tags', 'role=web zone=a', /looks like more than one pair/],
@@ -123,13 +128,42 @@ test('what is wrong with a field stays in sight while the server looks at the ne
 
 test('the other fields stay open while one of them is emptied', async () => {
   const tab = await openTab('new');
-  await tab.getByText('Advanced settings').click();
-  const grace = tab.getByLabel('grace', { exact: true });
+  await expandAll(tab);
+  const grace = tab.getByLabel('Grace', { exact: true });
 
   await grace.fill('3s');
   await grace.fill('');
 
   assert(await grace.isVisible());
+});
+
+test('the form of a job with many options fits on two screens, and its sections say what is set', async () => {
+  await put({ name: 'summed', retries: 3, retry: { delay: '5s' }, priority: 4, max_backlog: 500 });
+
+  const tab = await openTab('jobs/summed/edit');
+
+  await tab.locator('summary').filter({ hasText: 'Retries: 3 · Retry policy: delay=5s' }).waitFor();
+  await tab.locator('summary').filter({ hasText: 'Queue Priority: 4 · Max backlog: 500' }).waitFor();
+  assert(Number(await tab.evaluate('document.body.scrollHeight')) < 1_440);
+  assert(!(await tab.getByLabel('Max backlog').isVisible()));
+  await tab
+    .locator('summary')
+    .filter({ hasText: /^Queue/ })
+    .press('Enter');
+  assert.equal(await tab.getByLabel('Max backlog').inputValue(), '500');
+});
+
+test('an error opens its section, and saving moves the focus to the field even if the section was closed', async () => {
+  const tab = await openTab('new');
+  const job = { name: 'wrong', schedule: '@manually', command: 'true', timeout: 'soon' };
+  await tab.getByLabel('The job as JSON').fill(JSON.stringify(job));
+  await tab.getByText(/is not a duration/).waitFor();
+  await tab.locator('summary').filter({ hasText: 'Execution 1 error' }).click();
+
+  await tab.getByRole('button', { name: 'Save', exact: true }).click();
+
+  await tab.locator('input:focus[aria-invalid="true"]').waitFor();
+  assert.equal(await tab.evaluate('document.activeElement.value'), 'soon');
 });
 
 test('every value of a job is shown, and stays as it is when the form is saved', async () => {
@@ -162,11 +196,11 @@ test('every value of a job is shown, and stays as it is when the form is saved',
   for (const job of jobs) {
     const before = await put(job);
     const tab = await openTab(`jobs/${job.name}/edit`);
-    await tab.getByLabel('Schedule', { exact: true }).waitFor();
+    await expandAll(tab);
     if (job.name === 'full') {
       assert.equal(await tab.getByLabel('Timeout', { exact: true }).inputValue(), '5s');
       assert.equal(await tab.getByLabel('Environment variables', { exact: true }).inputValue(), 'X=a,b\nY="l1\\nl2"');
-      assert.equal(await tab.getByLabel('starts_at', { exact: true }).inputValue(), '2026-12-24 18:00');
+      assert.equal(await tab.getByLabel('Starts at', { exact: true }).inputValue(), '2026-12-24 18:00');
       await tab.locator('[aria-pressed="true"]').filter({ hasText: 'queue the new run' }).waitFor();
     }
 
@@ -206,14 +240,14 @@ test('what was typed stays while another executor is tried, on other pages and a
 test('times are typed and shown by the clocks of the job, whatever clock the reader has', async () => {
   const tab = await openTab('new');
   await tab.getByLabel('Schedule', { exact: true }).fill('0 3 * * *');
+  await expandAll(tab);
   await tab.getByLabel('Time zone', { exact: true }).fill('Europe/Berlin');
   await tab.getByText(/Next: .*03:00.*Europe\/Berlin/).waitFor();
-  await tab.getByText('Advanced settings').click();
   await tab
     .getByText(/time zone: Europe\/Berlin/)
     .first()
     .waitFor();
-  await tab.getByLabel('starts_at', { exact: true }).fill('2030-07-01 6:00');
+  await tab.getByLabel('Starts at', { exact: true }).fill('2030-07-01 6:00');
 
   assert.equal((await documentOf(tab))['starts_at'], '2030-07-01T04:00:00Z');
 });
@@ -228,6 +262,7 @@ test('the next times of a stored job count from its first put', async () => {
 
   await tab.locator('.next-times').filter({ hasText: next }).waitFor();
   // Another fault of the job does not change its times.
+  await expandAll(tab);
   await tab.getByLabel('Timeout', { exact: true }).fill('soon');
   await tab.getByText(/is not a duration/).waitFor();
   await tab.locator('.next-times').filter({ hasText: next }).waitFor();
@@ -355,6 +390,7 @@ test('of two people who edit one job the second sees both versions, and chooses 
   await put(job);
   const tab = await openTab('jobs/shared/edit');
   await tab.getByLabel('Command', { exact: true }).fill('echo mine');
+  await expandAll(tab);
   await tab.getByLabel('Owner', { exact: true }).fill('Mine');
   await put({ ...job, owner: 'Theirs', retries: 4, tags: { server: 'true', role: 'web' } });
 
@@ -378,6 +414,7 @@ test('of two people who edit one job the second sees both versions, and chooses 
 test('a job that is deleted while somebody edits it can be made again as it was written', async () => {
   await put({ name: 'deleted' });
   const tab = await openTab('jobs/deleted/edit');
+  await expandAll(tab);
   await tab.getByLabel('Owner', { exact: true }).fill('Mine');
   await node.call('DELETE', '/v1/jobs/deleted');
   const panel = tab.getByRole('alertdialog').filter({ hasText: 'deleted was deleted while you were editing it' });

@@ -19,33 +19,9 @@ import {
 import { type Document, isDocument } from '../format/job-document.ts';
 import { executorOf, usesShorthand } from './job-draft.ts';
 
-type Field = (typeof DOCUMENT_FIELDS)[number];
+export type Field = (typeof DOCUMENT_FIELDS)[number];
 
-/** Fields with dedicated inputs in the form. */
-const MAIN_FIELDS = [
-  'name',
-  'schedule',
-  'parent_job',
-  'after',
-  'after_any',
-  'calendars',
-  'on_closed',
-  'timezone',
-  'tags',
-  'targets',
-  'retries',
-  'concurrency',
-  'timeout',
-  'owner',
-  'metadata',
-];
-const SHELL_FIELDS = ['env', 'pipefail', 'processes', 'background'];
 const EXECUTOR_FIELDS = ['command', 'executor', 'executor_config'];
-
-export function otherFields(document: Document): readonly Field[] {
-  const placed = [...MAIN_FIELDS, ...EXECUTOR_FIELDS, ...(executorOf(document) === 'shell' ? SHELL_FIELDS : [])];
-  return DOCUMENT_FIELDS.filter(({ json }) => !placed.includes(json));
-}
 
 /** Picks a format by the field's documented type. If the job's `zone` is unknown, times are sent as typed. */
 export function formatOf({ kind: { type } }: Field, zone: string | undefined): Format {
@@ -67,7 +43,7 @@ const FORMATS: ReadonlyMap<string, Format> = new Map([
 
 /** Returns the values of an enum field, or an empty list for other fields. */
 export function enumValuesOf({ kind: { type } }: Field): readonly string[] {
-  return /^`\w+`(, `\w+`)+$/.test(type) ? type.replaceAll('`', '').split(', ') : [];
+  return /^`[\w-]+`(, `[\w-]+`)+$/.test(type) ? type.replaceAll('`', '').split(', ') : [];
 }
 
 /** Returns the field's description without Markdown. */

@@ -1,6 +1,6 @@
 /** The job editor: a form and its JSON side by side, validated by the server as the user types. */
 import { keepPreviousData, useMutation, useQuery } from '@tanstack/react-query';
-import { type FormEvent, useState } from 'react';
+import { type FormEvent, useEffect, useRef, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
 import type { Check, Job } from '../../src/api/job-schemas.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
@@ -70,6 +70,10 @@ function Editor({ page, first, name }: EditorProps) {
   const refused = saving.error instanceof ApiError ? saving.error : check.refusal;
   // Do not flag empty fields until the user tries to save.
   const faults = (refused?.faults ?? []).filter(({ field }) => isSubmitted || !isEmpty(valueAt(document, field)));
+  const form = useRef<HTMLFormElement>(null);
+  useEffect(() => {
+    if (saving.error !== null) focusFirstError(form.current);
+  }, [saving.error]);
   const edit =
     <Values extends readonly unknown[]>(change: (...values: Values) => void) =>
     (...values: Values) => {
@@ -103,7 +107,7 @@ function Editor({ page, first, name }: EditorProps) {
   };
   const isNew = isNewJob(document, base);
   return (
-    <form className="editor" onSubmit={submit} noValidate>
+    <form ref={form} className="editor" onSubmit={submit} noValidate>
       <PageHeader
         title={name === undefined ? 'New job' : isReadOnly ? `Definition of ${name}` : `Edit ${name}`}
         actions={
@@ -158,9 +162,11 @@ function Editor({ page, first, name }: EditorProps) {
       )}
       <div className="cols even">
         <FormContext value={{ document, faults, timing, change: edit(job.change) }}>
-          <fieldset disabled={draft.type === 'broken' || isReadOnly} aria-label="Form">
-            <JobForm isNew={name === undefined} onExecutor={edit(job.chooseExecutor)} />
-          </fieldset>
+          <JobForm
+            isNew={name === undefined}
+            isDisabled={draft.type === 'broken' || isReadOnly}
+            onExecutor={edit(job.chooseExecutor)}
+          />
         </FormContext>
         <JsonCard
           text={job.text}
@@ -173,6 +179,13 @@ function Editor({ page, first, name }: EditorProps) {
       </div>
     </form>
   );
+}
+
+/** Also reopens the section of the field, in case the user has closed it. */
+function focusFirstError(form: HTMLFormElement | null): void {
+  const field = form?.querySelector('.field:has(.fault)');
+  field?.closest('details')?.setAttribute('open', '');
+  field?.querySelector<HTMLElement>('input, textarea, button')?.focus();
 }
 
 function isEmpty(value: unknown): boolean {
