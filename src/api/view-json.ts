@@ -5,6 +5,7 @@ import { formatCaller } from '../jobs/caller.ts';
 import type { ExecutionState } from '../jobs/execution.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';
 import { isFinished, nameOfCause } from '../jobs/run.ts';
+import { payloadJson } from '../jobs/runs/follow-executor.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import { unescapeKey } from '../jobs/runs/repeat-key.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
@@ -83,11 +84,13 @@ export function writeArrival({ job, run, state, atMs }: ParentRunEnd) {
   return { job, run, state, at: writeInstant(atMs) } satisfies JsonOut;
 }
 
-/** The run's overrides, under their job field names. They can be large, so lists omit them. */
+/** The run's payload, and its overrides under their job field names. They can be large, so lists omit them. */
 export function writeOverrides({ change }: RunView): Readonly<Record<string, JsonOut>> {
   if (change === undefined) return {};
   const { executorConfig, tags } = change;
+  const payload = payloadJson(change);
   return {
+    ...(payload === undefined ? {} : { payload: new RawJson(payload) }),
     given: { ...(executorConfig ? { executor_config: writeOptions(executorConfig) } : {}), ...(tags ? { tags } : {}) },
   };
 }

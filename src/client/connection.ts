@@ -18,6 +18,7 @@ import {
   warningOf,
 } from './client.ts';
 import { everyItem, fetchList } from './pagination.ts';
+import { Queue, type QueueOptions } from './queue.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
 import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
 import {
@@ -72,6 +73,16 @@ export class Connection {
   /** Creates a job, or replaces the job with the same name. */
   put(job: BodyOf<'put'>): Promise<Job> {
     return this.call('put', { body: job });
+  }
+
+  /**
+   * Returns a handle to a queue, which is created with queue defaults if it does not exist. Of an existing queue, only
+   * the fields in `options` are changed. Every producer and worker can call this when it starts: unless something
+   * changes, the role `runner` is enough.
+   */
+  async queue(name: string, options: QueueOptions = {}): Promise<Queue> {
+    await this.call('queue-put', { name, body: { ...options, name } });
+    return new Queue(this, name);
   }
 
   /** Runs a job and waits for the run to finish. `given` overrides the job's settings for this run. */

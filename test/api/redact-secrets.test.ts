@@ -56,3 +56,11 @@ test('a viewer cannot find out a password by plans with guesses', async () => {
   assert.deepEqual([await plan('viewer', 'guess'), await plan('viewer', 'hunter2')], ['unchanged', 'unchanged']);
   assert.deepEqual([await plan('operator', 'guess'), await plan('operator', 'hunter2')], ['changed', 'unchanged']);
 });
+
+test('the payload of a run is redacted like the option that stores it', () => {
+  const answer = { status: 200, headers: {}, body: { payload: new RawJson('{"to":"ann","password":"hunter2"}') } };
+
+  const { body } = redactSecrets({ role: 'viewer' }, answer);
+
+  assert.equal(writeJson(body), '{"payload":{"to":"ann","password":"***"}}');
+});

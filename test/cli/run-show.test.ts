@@ -29,3 +29,9 @@ test('a run that waits says what it waits for', () => {
 
   assert.equal(text, 'run 0-2a-h1 of load: pending: waits for a free slot\n');
 });
+
+test('a run is shown with its payload', () => {
+  const text = shown({ state: 'pending', payload: { customer: 7 } });
+
+  assert.equal(text, 'run 0-2a-h1 of load: pending\npayload {"customer":7}\n');
+});

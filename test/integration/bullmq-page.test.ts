@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type Connection, connect, type Worker } from '../../src/client/connect.ts';
+import { type Connection, connect, type Queue, type Worker } from '../../src/client/connect.ts';
 import { startDevNode } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
@@ -14,14 +14,16 @@ const AsyncFunction = (async () => {}).constructor as new (...names: string[]) =
 test('the example and the calls on the page for users of BullMQ work', { timeout: 120_000 }, async () => {
   const node = await startDevNode({});
   const [, example = ''] = /^```js\nimport \{ connect \} from 'carillon';\n([\s\S]*?)^```/m.exec(PAGE) ?? [];
-  const calls = [...PAGE.matchAll(/`(\(?(?:await )?carillon\.(?!events)[^`]*)`/g)].map(([, call = '']) => call);
+  const calls = [...PAGE.matchAll(/`(\(?(?:await )?(?:carillon|queue)\.(?!events|retryJobs)[^`]*)`/g)].map(
+    ([, call = '']) => call,
+  );
   assert.ok(calls.length >= 9, calls.join('\n'));
 
-  const run = new AsyncFunction('connect', `${example.replace(PORT, node.url)}\nreturn { carillon, worker };`);
-  const { carillon, worker } = (await run(connect)) as { carillon: Connection; worker: Worker };
+  const run = new AsyncFunction('connect', `${example.replace(PORT, node.url)}\nreturn { carillon, queue, worker };`);
+  const { carillon, queue, worker } = (await run(connect)) as { carillon: Connection; queue: Queue; worker: Worker };
   try {
     for (const call of calls) {
-      const answer = await new AsyncFunction('carillon', `return ${call}`)(carillon);
+      const answer = await new AsyncFunction('carillon', 'queue', `return ${call}`)(carillon, queue);
       if (call.includes('.run(')) assert.ok(answer, 'the worker gives a result');
     }
   } finally {

@@ -44,7 +44,7 @@ const NOTES: Readonly<Record<string, readonly Note[]>> = {
     { begins: 'carillon job put --name resize', before: 'carillon dev; until_up' },
     { begins: 'carillon job put --name greet', before: 'carillon dev --executors-dir executors; until_up' },
   ],
-  'docs/queue.md': [{ begins: 'carillon job put --name remind', before: 'carillon dev; until_up' }],
+  'docs/queue.md': [{ begins: 'carillon queue create mail', before: 'carillon dev; until_up' }],
   'docs/recipes.md': [
     { begins: 'carillon job put --name dump', before: 'carillon dev --tag my_role=web --tag db=main; until_up' },
     { begins: 'carillon job put --name migrate', before: "echo '#!/bin/sh' >migrate; chmod +x migrate" },

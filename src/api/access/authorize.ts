@@ -213,20 +213,27 @@ function redactIn(value: JsonOut): JsonOut {
   if (Array.isArray(value)) return value.map(redactIn);
   if (value === null || typeof value !== 'object' || value instanceof RawJson) return value;
   const fields = Object.entries(value as Readonly<Record<string, JsonOut>>);
-  return Object.fromEntries(
-    fields.map(([name, own]) => [name, SENSITIVE_FIELDS.has(name) ? redactOptions(name, own) : redactIn(own)]),
-  );
+  return Object.fromEntries(fields.map(([name, own]) => [name, redactField(name, own)]));
+}
+
+function redactField(name: string, value: JsonOut): JsonOut {
+  if (name === 'payload' && value instanceof RawJson) return redactRaw(name, value);
+  return SENSITIVE_FIELDS.has(name) ? redactOptions(name, value) : redactIn(value);
 }
 
 function redactOptions(path: string, value: JsonOut): JsonOut {
   if (value === null || typeof value !== 'object' || Array.isArray(value))
     return withoutPlainSecrets(path, value as Json);
   const options = Object.entries(value as Readonly<Record<string, JsonOut>>).map(([name, own]) => {
-    if (!(own instanceof RawJson)) return [name, withoutPlainSecrets(`${path}.${name}`, own as Json)];
-    const read = JSON.parse(own.text) as Json;
-    const hidden = withoutPlainSecrets(`${path}.${name}`, read);
-    // Keep the original JSON text unless something was redacted.
-    return [name, JSON.stringify(hidden) === JSON.stringify(read) ? own : hidden];
+    const ownPath = `${path}.${name}`;
+    return [name, own instanceof RawJson ? redactRaw(ownPath, own) : withoutPlainSecrets(ownPath, own as Json)];
   });
   return Object.fromEntries(options);
+}
+
+/** Keeps the original JSON text unless something is redacted. */
+function redactRaw(path: string, value: RawJson): JsonOut {
+  const read = JSON.parse(value.text) as Json;
+  const hidden = withoutPlainSecrets(path, read);
+  return JSON.stringify(hidden) === JSON.stringify(read) ? value : hidden;
 }

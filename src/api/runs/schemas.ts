@@ -115,6 +115,7 @@ export const WHOLE_RUN = object(
     ...RUN_FIELDS,
     why: WHY,
     blocked_by: BLOCKED_BY,
+    payload: optional(anything('the payload that it was enqueued with')),
     given: optional(mapOf(anything(), 'the per-run overrides')),
     next_try_at: orNull(time('when the next attempt starts, if the run is waiting to retry')),
     executions: listOf(EXECUTION, 'its attempts'),

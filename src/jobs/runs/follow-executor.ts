@@ -70,7 +70,7 @@ function inputsOf({ inputs }: Destination, { executorConfig, supplied }: Supplie
 }
 
 /** Returns the JSON text of the payload that the caller sent, if any. */
-function payloadJson({ executor = '', executorConfig, supplied }: SuppliedOverrides): string | undefined {
+export function payloadJson({ executor = '', executorConfig, supplied }: SuppliedOverrides): string | undefined {
   const source = payloadOptionOf(executor);
   const value = source === null ? undefined : executorConfig?.[source.option];
   if (source === null || value === undefined || supplied?.isJobInput === true) return undefined;

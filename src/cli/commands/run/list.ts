@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { type JsonOut, writeJson } from '../../../api/json.ts';
 import type { Execution, WholeRun } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
@@ -118,7 +119,7 @@ function nodesText(nodes: readonly string[]): string {
 export function addRunShow(run: Command): void {
   const show = run
     .command('show')
-    .description('show a run with its attempts, progress and result')
+    .description('show a run with its payload, attempts, progress and result')
     .argument('<run>', 'run ID, as shown by carillon run list');
   sessionAction(show, async (session, _flags, id = '') => {
     const reply = await session.ask({ operation: 'run-get', id });
@@ -140,7 +141,8 @@ export function runText(run: WholeRun, nowMs: number): string {
   const results = executions.flatMap(({ result }) => (result === null ? [] : [resultLine(result)]));
   const attempts = rows.length === 0 ? '' : `\n${table(['NODE', 'ATTEMPT', 'STARTED', 'STATE'], rows, '')}`;
   const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
-  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${updated}${attempts}${results.join('')}`;
+  const payload = run.payload === undefined ? '' : `payload ${writeJson(run.payload as JsonOut)}\n`;
+  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${updated}${payload}${attempts}${results.join('')}`;
 }
 
 function stateOf({ outcome, reason, progress }: Execution): string {

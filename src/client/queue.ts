@@ -1,0 +1,102 @@
+/** The handle that `Connection.queue` returns. It holds no state besides the name, so there is nothing to close. */
+
+import type { Queue as QueueCounts } from '../api/queues/schemas.ts';
+import { CodedError } from '../base/errors.ts';
+import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
+import type { BatchRun, Connection, EndedRun } from './connection.ts';
+import { RefusedRunsError } from './refused-runs-error.ts';
+import type { AnswerOf, BodyOf } from './typed-call.ts';
+import type { Work, Worker, WorkOptions } from './worker.ts';
+
+/** Job fields, such as `retries` or `limits`. */
+export type QueueOptions = Partial<Omit<BodyOf<'put'>, 'name'>>;
+
+/** Options of one run, such as `delay`, `key` or `priority`. */
+export type EnqueueOptions = Omit<BodyOf<'run'>, 'payload'>;
+
+type Outcome = AnswerOf<'run-many'>['runs'][number];
+
+/** The limits of one `run-many` request, with room for its envelope. */
+const RUNS_MAX = 10_000;
+const BYTES_MAX = 900_000;
+
+const NOT_SENT: RunProblem = { code: 'stopped', detail: 'not sent, because an earlier run was refused' };
+
+export class Queue {
+  readonly name: string;
+  readonly #connection: Connection;
+
+  constructor(connection: Connection, name: string) {
+    this.#connection = connection;
+    this.name = name;
+  }
+
+  /** Enqueues a run and returns its ID. If an active run has the same `key`, returns the ID of that run. */
+  enqueue(payload?: unknown, options: EnqueueOptions = {}): Promise<string> {
+    return this.#connection.start(this.name, { ...options, payload });
+  }
+
+  /**
+   * Enqueues any number of runs, in as many requests as needed, and returns their IDs. If only some are accepted, stops
+   * and throws a `RefusedRunsError`, which says which.
+   */
+  async enqueueMany(runs: readonly BatchRun[]): Promise<readonly string[]> {
+    const outcomes: Outcome[] = [];
+    let batch = '';
+    const refused = (problem: RunProblem): RefusedRunsError =>
+      new RefusedRunsError({ batch, runs: runs.map((_, at) => outcomes[at] ?? { problem }) });
+    for (const part of partsOf(runs)) {
+      const answer = await this.#connection
+        .call('run-many', { name: this.name, body: { runs: part } })
+        .catch((error: unknown) => {
+          const isPartial = outcomes.length > 0 && error instanceof CodedError;
+          throw isPartial ? refused({ code: error.code, detail: error.message }) : error;
+        });
+      batch = answer.batch;
+      outcomes.push(...answer.runs);
+      if (answer.runs.some(({ id }) => id === undefined)) throw refused(NOT_SENT);
+    }
+    return outcomes.flatMap(({ id }) => id ?? []);
+  }
+
+  /** Enqueues a run and waits until it has finished, including its retries. */
+  run(payload?: unknown, options: EnqueueOptions = {}): Promise<EndedRun> {
+    return this.#connection.run(this.name, { ...options, payload });
+  }
+
+  /** Starts a worker that calls `work` with the payload of each run; see `Connection.work`. */
+  work(work: Work, options: WorkOptions = {}): Worker {
+    return this.#connection.work(this.name, work, options);
+  }
+
+  /** The number of runs by state, with the age of the oldest, the throughput and the number of workers. */
+  async counts(): Promise<QueueCounts> {
+    const call = { name: this.name, query: { consistent: true } };
+    const { history: _history, worker_list: _workers, ...counts } = await this.#connection.call('queue', call);
+    return counts;
+  }
+
+  /** Running attempts finish. New runs are accepted, and wait until `resume` or `until`. */
+  async pause(options: { readonly reason?: string; readonly until?: string } = {}): Promise<void> {
+    await this.#connection.call('pause', { name: this.name, query: options });
+  }
+
+  async resume(): Promise<void> {
+    await this.#connection.call('resume', { name: this.name });
+  }
+}
+
+function* partsOf(runs: readonly BatchRun[]): Iterable<readonly BatchRun[]> {
+  let part: BatchRun[] = [];
+  let bytes = 0;
+  for (const run of runs) {
+    const size = Buffer.byteLength(JSON.stringify(run)) + 1;
+    if (part.length === RUNS_MAX || (part.length > 0 && bytes + size > BYTES_MAX)) {
+      yield part;
+      [part, bytes] = [[], 0];
+    }
+    part.push(run);
+    bytes += size;
+  }
+  if (part.length > 0) yield part;
+}

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BODY_BYTES_MAX } from '../../src/api/json.ts';
+import type { Client, ClientCall } from '../../src/client/client.ts';
+import { Connection } from '../../src/client/connection.ts';
+import { RefusedRunsError } from '../../src/client/refused-runs-error.ts';
+
+/** A server that numbers the runs it accepts, until it has `capacity` of them. */
+async function world({ capacity = Number.POSITIVE_INFINITY, requestsMax = Number.POSITIVE_INFINITY } = {}) {
+  const bodies: string[] = [];
+  let accepted = 0;
+  const reply = (status: number, body: object) => ({ status, header: () => undefined, text: JSON.stringify(body) });
+  const call = async ({ operation, body = '' }: ClientCall) => {
+    if (operation !== 'run-many') return reply(200, {});
+    if (bodies.push(body) > requestsMax) return reply(404, { code: 'not-found', detail: 'the job is gone' });
+    const { runs } = JSON.parse(body) as { readonly runs: readonly unknown[] };
+    const outcome = () => (accepted < capacity ? { id: `r${accepted++}` } : { problem: { code: 'overloaded' } });
+    return reply(202, { batch: 'm1', runs: runs.map(outcome) });
+  };
+  return { queue: await new Connection({ call } as unknown as Client).queue('mail'), bodies };
+}
+
+function runsOf(count: number, payload = 'x') {
+  return Array.from({ length: count }, () => ({ payload }));
+}
+
+test('many runs are split into requests that a server accepts, by number and by size', async () => {
+  const { queue, bodies } = await world();
+
+  const ids = await queue.enqueueMany([...runsOf(25_000), ...runsOf(40, 'ü'.repeat(30_000))]);
+
+  assert.deepEqual([ids.length, ids[0], ids.at(-1)], [25_040, 'r0', 'r25039']);
+  assert.equal(bodies.length, 5);
+  assert.ok(bodies.every((body) => Buffer.byteLength(body) <= BODY_BYTES_MAX));
+});
+
+test('after a refusal nothing more is sent, and the error says which runs were accepted', async () => {
+  const { queue, bodies } = await world({ capacity: 10_001 });
+
+  const error = await queue.enqueueMany(runsOf(25_000)).catch((thrown: unknown) => thrown);
+
+  assert.ok(error instanceof RefusedRunsError);
+  assert.deepEqual([error.code, bodies.length, error.refused.length], ['overloaded', 2, 14_999]);
+  assert.deepEqual(error.ids.slice(10_000, 10_002), ['r10000', null]);
+});
+
+test('if a later request fails, the error still has the IDs of the earlier ones', async () => {
+  const { queue } = await world({ requestsMax: 1 });
+
+  const error = await queue.enqueueMany(runsOf(10_001)).catch((thrown: unknown) => thrown);
+
+  assert.ok(error instanceof RefusedRunsError);
+  assert.deepEqual([error.code, ...error.ids.slice(-2)], ['not-found', 'r9999', null]);
+});
