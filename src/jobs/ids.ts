@@ -4,7 +4,7 @@
  *   uid         <position>-<index>           the job's position in the log entry that created it, and the entry's
  *                                            index; both in lower-case base 36
  *   run         <uid>-s<scheduled ms>        scheduled run
- *               <uid>-h<hash>                manual run; likewise p (parent), b (backfill) and e (event)
+ *               <uid>-h<26 characters>       manual run; likewise p (parent), b (backfill) and e (event)
  *   execution   <run>-<target ordinal>-<attempt>
  */
 import assert from 'node:assert/strict';
@@ -78,6 +78,26 @@ export function runIdOf(uid: string, cause: Cause, key: number | string): string
   if (typeof key === 'string') return `${uid}-${cause}${hashKey(key)}`;
   assert(isIndex(key, TIME_MS_MAX), `not a scheduled time: ${key}`);
   return `${uid}-${cause}${key}`;
+}
+
+/** What makes a run's key unique: its creation time and a tie-breaker within the job, and its log entry's index. */
+export interface RunOrder {
+  readonly createdMs: number;
+  readonly ordinal: number;
+  readonly index: number;
+}
+
+/** Returns an id that sorts by creation time, so that neighbours in a queue are also neighbours on disk. */
+export function orderedRunIdOf(uid: string, cause: Cause, { createdMs, ordinal, index }: RunOrder): string {
+  const order = `${sortable(createdMs, TIME_LENGTH)}${sortable(ordinal, ORDINAL_LENGTH)}`;
+  // The hash keeps a mistyped id from being that of another run.
+  return `${uid}-${cause}${order}${hashKey(`${index} ${order}`).slice(order.length)}`;
+}
+
+function sortable(value: number, length: number): string {
+  let text = '';
+  for (let rest = value; text.length < length; rest = Math.floor(rest / 32)) text = SORTED_BASE32[rest % 32] + text;
+  return text;
 }
 
 export function parseRunId(text: string): RunIdParts | undefined {
@@ -154,6 +174,9 @@ export function isJobName(text: string): boolean {
 const JOB_NAME_BYTES_MAX = 255;
 const HASH_LENGTH = 26;
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567';
+const SORTED_BASE32 = '234567abcdefghijklmnopqrstuvwxyz';
+const TIME_LENGTH = 9;
+const ORDINAL_LENGTH = 4;
 /** The latest time that a `Date` can represent. */
 const TIME_MS_MAX = 8_640_000_000_000_000;
 const ORDINAL_MAX = 0xffff_ffff;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import type { RunOverrides } from '../../src/jobs/run.ts';
-import { priorityOf } from '../../src/scheduler/leader/cache/wait-queue.ts';
+import type { Cause, RunOverrides } from '../../src/jobs/run.ts';
+import { priorityOfCause } from '../../src/scheduler/leader/cache/priorities.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
@@ -23,7 +23,7 @@ test('a run that makes up for a past time waits for its turn behind all others, 
   machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [node] }] });
   machine.finish(executionIdOf(run, 0, 1), 'succeeded');
 
-  assert.deepEqual([cause, state, priorityOf(run)], ['b', 'pending', 1]);
+  assert.deepEqual([cause, state, priorityOfCause(cause as Cause)], ['b', 'pending', 1]);
   assert.deepEqual([machine.run(run)?.state, machine.run(run)?.scheduledAtMs], ['succeeded', scheduledAtMs]);
   const finished = machine.events.find((event) => event.type === 'finished');
   assert.equal(finished?.latenessMs, null);

@@ -21,12 +21,14 @@ import {
 } from '../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { type Machine, makeJob } from './machine.ts';
+import { checkQueues } from './queue-invariants.ts';
 
 /** What must hold of the rows after every entry. Throws at the first thing that does not. */
 export function checkState(machine: Machine): void {
   const rows = machine.rows();
   checkHash(machine, rows);
   checkCounts(machine, rows);
+  checkQueues(machine.state.meta, rows);
   checkChildren(rows);
   checkEnded(rows);
   checkListed(rows);

@@ -7,6 +7,7 @@ import { countInstants } from '../../src/jobs/schedule/next.ts';
 import { LeaderCache } from '../../src/scheduler/leader/cache/leader-cache.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { waitsOfLane } from '../../src/scheduler/state/queue/lanes.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NOON_MS, SECOND_MS, schedules } from './machine.ts';
@@ -202,7 +203,8 @@ function contentsOf({ roster, open, waiting, due }: LeaderCache, machine: Machin
     open: [...open].map(([execution, { node, session }]) => `${execution} ${node} ${session}`).sort(),
     waits: waiting
       .priorities(Number.MAX_SAFE_INTEGER)
-      .flatMap((priority) => [...waiting.queued(priority)])
+      .flatMap((priority) => [...waiting.heads(priority)])
+      .flatMap(({ lane }) => [...waiting.old.waitsOf(lane), ...waitsOfLane(machine.state, lane.uid, lane.id)])
       .filter(({ run }) => machine.state.has(keys.job(run.slice(0, run.lastIndexOf('-')))))
       .map(({ run, ordinal, attempt }) => `${run} ${ordinal} ${attempt}`)
       .sort(),

@@ -5,9 +5,9 @@ import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put, type Server } from './server.ts';
 
-function setup(slots?: number): Server {
+function setup(slots?: number, level = KNOWN_LEVEL): Server {
   const server = leadingServer(slots);
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level: KNOWN_LEVEL, version: '' });
+  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level, version: '' });
   put(server, { name: 'remind' });
   return server;
 }
@@ -40,8 +40,8 @@ test('a delayed run begins at its time, also under a leader that was elected mea
   assert.deepEqual([before, stateOf(server, late)], ['delayed', 'running']);
 });
 
-test('of a crowd that is due together no more begin than half of those that may wait', () => {
-  const server = setup();
+test('below feature level 10, a burst of delayed runs is released only up to half of those that may wait', () => {
+  const server = setup(8, 9);
   server.submit({ type: 'set-settings', settings: { pendingRunsMax: 1_000 } });
   const runs = Array.from({ length: 3_000 }, () => delay(server, 10 * MINUTE_MS));
   const waits: number[] = [];

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import { parseExecutionId, parseRunId, runIdOf } from '../../src/jobs/ids.ts';
-import { PriorityTurns, priorityOf } from '../../src/scheduler/leader/cache/wait-queue.ts';
+import { causeOfRun, parseExecutionId, parseRunId, runIdOf } from '../../src/jobs/ids.ts';
+import { PriorityTurns, priorityOfCause } from '../../src/scheduler/leader/cache/priorities.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
@@ -22,7 +22,7 @@ function slots(turns: PriorityTurns, waiting: readonly number[], count: number):
 test('a run has its priority by what caused it', () => {
   const runs = [runIdOf('0-1', 'h', 'x'), runIdOf('0-1', 's', 1), runIdOf('0-1', 'p', 'x'), runIdOf('0-1', 'b', 'x')];
 
-  assert.deepEqual(runs.map(priorityOf), [6, 5, 5, 1]);
+  assert.deepEqual(runs.map(causeOfRun).map(priorityOfCause), [6, 5, 5, 1]);
 });
 
 for (const [waiting, order] of [

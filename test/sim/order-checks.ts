@@ -2,8 +2,8 @@
  * Of the runs of one job that wait, the one with the highest priority begins first, and each minute of waiting counts as much as one
  * step of it: whoever leads, and whatever the job has waited for.
  */
-import { parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
-import { priorityOf } from '../../src/scheduler/leader/cache/wait-queue.ts';
+import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
+import { priorityOfCause } from '../../src/scheduler/leader/cache/priorities.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
@@ -11,6 +11,8 @@ import type { JobRow, RunRow, WaitRow } from '../../src/scheduler/state/model/ro
 import { check } from './violation.ts';
 
 const STEP_MS = 60_000;
+/** Longer than any simulation. */
+const STRICT_STEP_MS = 1e13;
 /** By then a leader has heard of a run that waits. */
 const KNOWN_MS = 10_000;
 
@@ -48,7 +50,10 @@ export class OrderChecks {
       const isKnown = Math.max(other.cameMs, other.fromMs) <= loggedMs - KNOWN_MS;
       const hasPriority = wait.priority !== undefined || other.priority !== undefined;
       if (!isRival || !isKnown || !hasPriority || isChanged(state, other.run)) continue;
-      check(rankOf(wait) <= rankOf(other), () => `${wait.run} begins before ${other.run}, whose priority is higher`);
+      check(
+        rankOf(row, wait) <= rankOf(row, other),
+        () => `${wait.run} begins before ${other.run}, whose priority is higher`,
+      );
     }
   }
 }
@@ -59,6 +64,10 @@ function isChanged(state: State, id: string): boolean {
   return run?.change !== undefined || run?.leftOut !== undefined;
 }
 
-function rankOf({ fromMs, priority = 0 }: WaitRow): number {
-  return fromMs - priority * STEP_MS;
+function priorityOf(run: string): number {
+  return priorityOfCause(causeOfRun(run));
+}
+
+function rankOf({ job }: JobRow, { fromMs, priority = 0 }: WaitRow): number {
+  return fromMs - priority * (job.priorityOrder === 'strict' ? STRICT_STEP_MS : STEP_MS);
 }

@@ -11,7 +11,7 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { BLOCKERS } from '../../jobs/runs/describe-outcome.ts';
+import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { PAUSE } from '../common-schemas.ts';
 
 const COUNTS = {

@@ -11,7 +11,8 @@ import { hasExecutor } from '../../jobs/placement/node-executors.ts';
 import { matchesTags, parseTags } from '../../jobs/placement/placement.ts';
 import { rateAllows, writeRate } from '../../jobs/placement/rate-limit.ts';
 import { CAUSE, type NodeShortage } from '../../jobs/run.ts';
-import { type Blocker, describeEnding, describeReason } from '../../jobs/runs/describe-outcome.ts';
+import type { Blocker } from '../../jobs/runs/blockers.ts';
+import { describeEnding, describeReason } from '../../jobs/runs/describe-outcome.ts';
 import {
   blockerOf,
   describeMiss,

@@ -16,7 +16,7 @@ import {
 } from '../../base/json/shape.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
 import { CAUSE_NAMES, type RunState } from '../../jobs/run.ts';
-import { BLOCKERS } from '../../jobs/runs/describe-outcome.ts';
+import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 
 export const RUN_STATES = [

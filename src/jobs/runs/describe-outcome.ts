@@ -21,12 +21,6 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   shed: 'too many runs were waiting, or disk space was low',
 };
 
-export const BLOCKERS = [
-  ...(['paused', 'disabled', 'blackout', 'quarantined', 'parents', 'overlap'] as const),
-  ...(['limit', 'rate', 'executor', 'node', 'slot'] as const),
-] as const;
-export type Blocker = (typeof BLOCKERS)[number];
-
 /** What a pending run is waiting for, by reason. A run without a reason is waiting for a free slot. */
 export const WAIT_DESCRIPTIONS = {
   overlap: 'for other runs of the job to finish',

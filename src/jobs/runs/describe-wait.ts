@@ -2,7 +2,8 @@
 import type { LiveNode } from '../job-check.ts';
 import { matchesTags, parseTags, type Tags } from '../placement/placement.ts';
 import type { NodeShortage } from '../run.ts';
-import { type Blocker, describeReason, WAIT_DESCRIPTIONS } from './describe-outcome.ts';
+import type { Blocker } from './blockers.ts';
+import { describeReason, WAIT_DESCRIPTIONS } from './describe-outcome.ts';
 
 /** What the leader recorded when no node could take the run (`lack`), plus the context needed to explain it. */
 export interface WaitContext {

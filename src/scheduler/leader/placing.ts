@@ -1,14 +1,12 @@
 /**
- * Placement: assigns waiting work to free slots on nodes, taking turns by priority (`wait-queue.ts`). A "wait" is a
- * queue entry for a whole run, or for one target (one node's share of a run) that must be tried again. If a job finds
- * no slot, its other waits are skipped. After a pass that ends early the next one continues, so every wait is reached.
+ * Placement: assigns waiting work to free slots on nodes. A "wait" is a queue entry for a whole run, or for one target
+ * (one node's share of a run) that must be tried again. A pass examines only the first wait of each lane, in the order
+ * that `wait-queue.ts` gives. After a pass that ends early the next one continues, so every lane is reached.
  */
 import type { Random } from '../../base/random.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import type { Job } from '../../jobs/job.ts';
 import {
   hasFreeUnits,
-  hasUnits,
   limitTooSmall,
   ratesAllow,
   ratesAllowAtMs,
@@ -19,22 +17,22 @@ import {
   withUnitsAcquired,
 } from '../../jobs/placement/concurrency-limit.ts';
 import { isCandidate, runsOnAllNodes } from '../../jobs/placement/placement.ts';
-import { jobOfRun, jobRow, overridesOfRun } from '../state/core/apply-context.ts';
+import type { JobOfRun } from '../../jobs/run.ts';
+import type { Blocker } from '../../jobs/runs/blockers.ts';
+import { jobOfRun, jobRow, runRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
-import { awaitsParents } from '../state/dependencies/parent-runs.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
-import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../state/model/command.ts';
-import { isAtLevel } from '../state/model/feature-level.ts';
+import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type Target } from '../state/model/command.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { RunRow, WaitRow } from '../state/model/rows.ts';
-import type { PauseView } from '../state/model/views.ts';
+import type { JobRow, WaitRow } from '../state/model/rows.ts';
+import { blockerOf, needsUnits } from '../state/queue/blocker.ts';
 import { forbidsOverlapPerNode, placeAfterWait } from '../state/queue/busy-nodes.ts';
 import { isAnyRunning, mustStartAlone } from '../state/queue/long-waits.ts';
-import { activePauses, deferringPause } from '../state/queue/pauses.ts';
 import { RESTART_MS } from '../state/queue/start-deadlines.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
+import { DUE_PRIORITY, PriorityTurns } from './cache/priorities.ts';
 import type { Placed } from './cache/roster.ts';
-import { DUE_PRIORITY, PriorityTurns } from './cache/wait-queue.ts';
+import type { Lane } from './cache/wait-queue.ts';
 import type { Schedules } from './planning/schedules.ts';
 import { TargetSpread } from './target-spread.ts';
 
@@ -53,16 +51,9 @@ export interface PlacementResult {
   readonly leftForDue: number;
 }
 
-/** Identifies waits that need the same nodes. Once one of them cannot be placed, the pass skips the others. */
-type Group = string;
-
 interface PlacementPass {
   readonly nowMs: number;
   readonly queues: number;
-  /** Groups that cannot be placed now. */
-  readonly unplaceable: Set<Group>;
-  /** Active pauses by job uid. */
-  readonly pauses: Map<string, readonly PauseView[]>;
   /** By job uid: whether the job is in a blackout. */
   readonly blackouts: Map<string, boolean>;
   /** By job uid, for jobs that forbid overlap: whether a run is running or was placed by this pass. */
@@ -71,21 +62,31 @@ interface PlacementPass {
   limits: readonly SharedLimit[];
   /** When a rate limit next admits a waiting run; infinite if none is waiting for that. */
   rateMs: number;
-  /** A queue was too long to scan to its end. */
-  isTruncated: boolean;
-  /** Waits examined after `FAILED_STREAK_MAX` consecutive ones could not be placed. */
+  /** When to continue with the lanes that this pass did not reach; infinite if it reached all. */
+  continueMs: number;
+  /** Lanes examined after `FAILED_STREAK_MAX` consecutive ones were blocked. */
   fruitless: number;
 }
 
-/** Per-pass limits on placements tried and waits examined. */
+interface Placement extends AssignItem {
+  readonly lane: Lane;
+}
+
+/** Whether a lane with this blocker sleeps. It does not if the end of any attempt can unblock it. */
+const SLEEPS: Readonly<Record<Blocker, boolean>> = {
+  ...{ time: true, concurrency_key: true, backoff: false, quarantined: true, blackout: true, paused: true },
+  ...{ disabled: true, parents: false, overlap: false, limit: false, rate: false, node: true, executor: true },
+  slot: false,
+};
+
+/** Lanes examined per pass. */
 const PLACEMENTS_PER_PASS = 1_000;
-const WAITS_EXAMINED_PER_PASS = 10_000;
-const NEXT_WAITS_MS = 250;
-/** After this many unplaceable waits in a row, the scan continues only occasionally, not for every freed slot. */
+const NEXT_LANES_MS = 250;
+/** The same if lanes were put to sleep, which makes the next pass cheaper. */
+const AFTER_SLEEP_MS = 10;
+/** After this many blocked lanes in a row, the scan continues only occasionally, not for every freed slot. */
 const FAILED_STREAK_MAX = 50;
-const WAITS_PAUSE_MS = 50;
-/** Limits the time spent on waits that cannot be placed to a few percent of the thread. */
-const FRUITLESS_WAITS_PER_MS = 100;
+const FRUITLESS_PAUSE_MS = 50;
 /** A node silent for this long has lost its session. If it still has one and takes no work, it is draining. */
 const SILENT_MS = 10_000;
 
@@ -93,9 +94,7 @@ export class Placing {
   readonly #options: PlacingOptions;
   readonly #spread: TargetSpread;
   readonly #turns = new PriorityTurns();
-  /** Cached placement keys: a long queue is scanned often, and its runs do not change while they wait. */
-  readonly #placementKeys = new WeakMap<WaitRow, string>();
-  /** Before this time, a pass stops after `FAILED_STREAK_MAX` consecutive waits that cannot be placed. */
+  /** Before this time, a pass stops after `FAILED_STREAK_MAX` consecutive blocked lanes. */
   #fromMs = 0;
 
   constructor(options: PlacingOptions) {
@@ -115,13 +114,11 @@ export class Placing {
     const search: PlacementPass = {
       nowMs,
       queues: priorities.length,
-      unplaceable: new Set(),
-      pauses: new Map(),
       blackouts: new Map(),
       running: new Map(),
       limits: state.limits,
       rateMs: Number.POSITIVE_INFINITY,
-      isTruncated: false,
+      continueMs: Number.POSITIVE_INFINITY,
       fruitless: 0,
     };
     const queues = new Map(priorities.map((priority) => [priority, this.#search(priority, search)]));
@@ -147,112 +144,92 @@ export class Placing {
       this.#turns.took(priority, [...queues.keys()]);
       targets += found.targets.length;
       free -= found.targets.length;
-      reservations.hold(keys.wait(found.run, found.ordinal), found.targets, monotonicMs);
-      items.push(found);
+      const { lane, ...item } = found;
+      reservations.hold(keys.wait(item.run, item.ordinal), item.targets, monotonicMs);
+      waiting.endTurn(lane);
+      items.push(item);
     }
     const isShort = search.fruitless > 0 && nowMs < this.#fromMs;
     // Keep the shared-limit units that were reserved for waits that this pass did not reach.
     if (isShort) roster.keptUnits = keptUnits;
-    const againMs = Math.min(
-      search.rateMs,
-      search.isTruncated ? nowMs + NEXT_WAITS_MS : Number.POSITIVE_INFINITY,
-      isShort ? this.#fromMs : Number.POSITIVE_INFINITY,
-    );
-    if (search.fruitless > 0 && !isShort)
-      this.#fromMs = nowMs + Math.max(WAITS_PAUSE_MS, search.fruitless / FRUITLESS_WAITS_PER_MS);
+    const againMs = Math.min(search.rateMs, search.continueMs, isShort ? this.#fromMs : Number.POSITIVE_INFINITY);
+    if (search.fruitless > 0 && !isShort) this.#fromMs = nowMs + FRUITLESS_PAUSE_MS;
     return { items, againMs: againMs === Number.POSITIVE_INFINITY ? null : againMs, leftForDue };
   }
 
   /** Lazily places the waits of one priority, each against the slots that are free when it is requested. */
-  *#search(priority: number, search: PlacementPass): Generator<AssignItem, undefined> {
-    const { waiting, roster, reservations } = this.#options.cache;
-    const { nowMs, unplaceable } = search;
-    const triedMax = Math.ceil(Math.min(PLACEMENTS_PER_PASS, roster.placementsPerTurn) / search.queues);
-    const examinedMax = WAITS_EXAMINED_PER_PASS / search.queues;
-    const hasRates = search.limits.some(({ rate }) => rate !== undefined);
-    let examined = 0;
-    let tried = 0;
+  *#search(priority: number, search: PlacementPass): Generator<Placement, undefined> {
+    const { waiting, roster } = this.#options.cache;
+    const { nowMs } = search;
+    let left = Math.ceil(Math.min(PLACEMENTS_PER_PASS, roster.placementsPerTurn) / search.queues);
     let failedStreak = 0;
-    for (const wait of waiting.queued(priority)) {
-      if (tried >= triedMax || examined >= examinedMax) {
-        // Rotate the queue so that the next pass reaches the rest.
-        waiting.postpone(priority, examined);
-        search.isTruncated = true;
-        return;
-      }
-      examined += 1;
+    let pauseMs = NEXT_LANES_MS;
+    for (const { lane, wait } of waiting.heads(priority)) {
       if (failedStreak > FAILED_STREAK_MAX) {
         search.fruitless += 1;
         if (nowMs < this.#fromMs) return;
       }
-      failedStreak += 1;
-      const { run, ordinal } = wait;
-      const node = this.#nodeOf(wait, nowMs);
-      const group = this.#groupOf(wait, node);
-      if (unplaceable.has(group)) continue;
-      if (wait.isBehind === true || reservations.has(keys.wait(run, ordinal))) {
-        failedStreak -= 1;
-        continue;
-      }
-      if (this.#isDeferred(run, search)) continue;
-      const isAlone = mustStartAlone(this.#options.state, run);
-      if (isAlone && this.#isAnyRunning(run, search)) continue;
-      const isWhole = ordinal === null;
-      const job = isWhole || hasRates ? jobOfRun(this.#options.state, run) : undefined;
-      if (isWhole && job !== undefined && this.#lacksParents(run, job)) continue;
-      const units = job?.limits ?? null;
-      if (!(isWhole ? hasUnits : ratesAllow)(search.limits, units, nowMs)) {
-        // Count this as a placement, because the job lookup costs as much.
-        tried += 1;
-        unplaceable.add(group);
-        if (isWhole) this.#reserveUnits(wait, units, search);
-        else if (units !== null) search.rateMs = Math.min(search.rateMs, ratesAllowAtMs(search.limits, units, nowMs));
-        continue;
-      }
-      const found = this.#find(wait, node, nowMs);
-      if (found === undefined) continue;
-      tried += 1;
-      if (found.type !== 'placed') {
-        unplaceable.add(group);
-        continue;
-      }
-      const attempts = found.targets.length;
-      if (!ratesAllow(search.limits, units, nowMs, attempts)) {
-        unplaceable.add(group);
-        this.#reserveUnits(wait, units, search);
-        continue;
-      }
-      failedStreak = 0;
-      if (isAlone) search.running.set(partsOfRun(run)[0], true);
-      if (units !== null)
-        search.limits = (isWhole ? withRunStarted : withAttemptsStarted)(search.limits, units, nowMs, attempts);
-      yield { run, ordinal, targets: found.targets };
+      const found = this.#try(wait, search);
+      if (typeof found !== 'string') {
+        failedStreak = 0;
+        yield { lane, run: wait.run, ordinal: wait.ordinal, targets: found };
+      } else if (SLEEPS[found]) {
+        waiting.sleep(lane);
+        pauseMs = AFTER_SLEEP_MS;
+      } else failedStreak += 1;
+      left -= 1;
+      if (left > 0) continue;
+      waiting.continueAfter(lane);
+      search.continueMs = Math.min(search.continueMs, nowMs + pauseMs);
+      return;
     }
   }
 
-  #lacksParents(run: string, job: Job): boolean {
+  /** Returns the nodes for a wait and counts it as started in this pass, or returns what blocks it. */
+  #try(wait: WaitRow, search: PlacementPass): readonly Target[] | Blocker {
     const { state } = this.#options;
-    const [uid, key] = partsOfRun(run);
-    return job.after !== null && awaitsParents(state, { uid, job }, state.get<RunRow>(keys.run(uid, key)) as RunRow);
+    const { nowMs } = search;
+    const [uid] = partsOfRun(wait.run);
+    const row = jobRow(state, uid) as JobRow;
+    const units = row.job.limits;
+    const blocker = blockerOf(state, runRow(state, wait.run), wait, {
+      nowMs,
+      limits: search.limits,
+      isBlackout: this.#isBlackout(row, search),
+      isAnyRunning: () => this.#isAnyRunning(uid, search),
+    });
+    if (blocker === 'limit' || blocker === 'rate') this.#awaitLimits(wait, units, search);
+    if (blocker !== null) return blocker;
+    const found = this.#find(wait, nowMs);
+    if (found.type !== 'placed') return found.type === 'no-slot' ? 'slot' : 'node';
+    const attempts = found.targets.length;
+    // A run on several nodes counts against a rate once for each.
+    if (!ratesAllow(search.limits, units, nowMs, attempts)) {
+      this.#awaitLimits(wait, units, search);
+      return 'rate';
+    }
+    if (mustStartAlone(state, wait.run)) search.running.set(uid, true);
+    if (units !== null)
+      search.limits = (needsUnits(wait) ? withRunStarted : withAttemptsStarted)(search.limits, units, nowMs, attempts);
+    return found.targets;
   }
 
-  #isAnyRunning(run: string, { running }: PlacementPass): boolean {
-    const [uid] = partsOfRun(run);
+  #isAnyRunning(uid: string, { running }: PlacementPass): boolean {
     const isRunning = running.get(uid) ?? isAnyRunning(this.#options.state, uid);
     running.set(uid, isRunning);
     return isRunning;
   }
 
-  #isDeferred(run: string, { pauses, blackouts, nowMs }: PlacementPass): boolean {
-    const { state, schedules } = this.#options;
-    if (!isAtLevel(state, 9)) return false;
-    const [uid] = partsOfRun(run);
-    const row = blackouts.has(uid) ? undefined : jobRow(state, uid);
-    if (row !== undefined) blackouts.set(uid, schedules.isBlackout(row, nowMs));
-    if (blackouts.get(uid) === true) return true;
-    const known = pauses.get(uid) ?? activePauses(state, uid, nowMs);
-    pauses.set(uid, known);
-    return deferringPause(state, run, known) !== null;
+  #isBlackout(row: JobRow, { blackouts, nowMs }: PlacementPass): boolean {
+    const isBlackout = blackouts.get(row.uid) ?? this.#options.schedules.isBlackout(row, nowMs);
+    blackouts.set(row.uid, isBlackout);
+    return isBlackout;
+  }
+
+  #awaitLimits(wait: WaitRow, units: Units | null, search: PlacementPass): void {
+    if (needsUnits(wait)) this.#reserveUnits(wait, units, search);
+    else if (units !== null)
+      search.rateMs = Math.min(search.rateMs, ratesAllowAtMs(search.limits, units, search.nowMs));
   }
 
   /** Reserves shared-limit units for a run that lacks nothing else, so that runs needing fewer cannot starve it. */
@@ -260,10 +237,10 @@ export class Placing {
     const { roster } = this.#options.cache;
     if (units === null || limitTooSmall(search.limits, units) !== undefined) return;
     const { limits, nowMs } = search;
-    const found = this.#find(wait, null, nowMs);
-    const attempts = found?.type === 'placed' ? found.targets.length : 1;
+    const found = this.#find(wait, nowMs);
+    const attempts = found.type === 'placed' ? found.targets.length : 1;
     search.rateMs = Math.min(search.rateMs, ratesAllowAtMs(limits, units, nowMs, attempts));
-    if (found?.type !== 'placed') return;
+    if (found.type !== 'placed') return;
     const isLate = hasFreeUnits(limits, units);
     // Reserve no rate for a run that waits for units: their holders may need the rate for a retry before they can end.
     const has = (wanted: Units) =>
@@ -296,43 +273,21 @@ export class Placing {
     return mayReturn && runsOnAllNodes(job, state.meta.settings.defaultTargets) ? node : null;
   }
 
-  #groupOf(wait: WaitRow, node: string | null): Group {
-    const { run, ordinal, tries, avoid } = wait;
-    const job = this.#placementKeyOf(wait);
-    if (ordinal === null) return job;
-    if (node !== null) return `${job} node ${node}`;
-    if (avoid !== undefined) return `${run} target ${ordinal}`;
-    if (!this.#spread.hasSeveral(run)) return `${job} any`;
-    // A node on which this target was tried is excluded only for the other targets.
-    return tries > 0 ? `${run} target ${ordinal}` : `${run} any`;
-  }
-
-  /** Returns a key shared by runs that need the same nodes: a job's runs, unless they override the placement. */
-  #placementKeyOf(wait: WaitRow): string {
-    const known = this.#placementKeys.get(wait);
-    if (known !== undefined) return known;
-    const [uid] = partsOfRun(wait.run);
-    const { executor, node, tags, targets } = overridesOfRun(this.#options.state, wait.run) ?? {};
-    const isOwn = node !== undefined || tags !== undefined || targets !== undefined;
-    const kind = isOwn ? `${uid} ${JSON.stringify([executor, node, tags, targets])}` : `${uid} ${executor ?? ''}`;
-    this.#placementKeys.set(wait, kind);
-    return kind;
-  }
-
-  /** Returns undefined if the job is gone, or if the answer must wait for the next pass. */
-  #find({ run, ordinal, avoid }: WaitRow, node: string | null, nowMs: number): Placed | undefined {
+  #find(wait: WaitRow, nowMs: number): Placed {
     const { state, cache, random } = this.#options;
     const { roster } = cache;
-    const job = jobOfRun(state, run);
-    if (job === undefined) return undefined;
+    const { run, ordinal, avoid } = wait;
+    const job = jobOfRun(state, run) as JobOfRun;
     if (ordinal === null) {
       const placed = roster.place(job, state.meta.settings.defaultTargets, random);
       const isAllBusy = placed.type === 'placed' && placeAfterWait(state, run, placed.targets).targets.length === 0;
       return isAllBusy ? { type: 'no-slot' } : placed;
     }
+    const node = this.#nodeOf(wait, nowMs);
     if (node !== null) return roster.placeOne(job, node, random);
     const takenByOwn = this.#spread.taken(run, ordinal, nowMs);
-    if (takenByOwn === null) return undefined;
+    // Another target of the run is being assigned, so the answer must wait for the next pass.
+    if (takenByOwn === null) return { type: 'no-slot' };
     // Runs of such a job may overlap, but only on different nodes (`busy-nodes.ts`).
     const isAlone = forbidsOverlapPerNode(state, job);
     const taken = (other: string) => takenByOwn(other) || (isAlone && roster.hasOtherRunOn(run, other));

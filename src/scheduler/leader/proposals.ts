@@ -15,6 +15,8 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'start-children',
   'assign',
   'end-delays',
+  'end-backoffs',
+  'index-waits',
   'open-session',
   'close-session',
   'note-executors',

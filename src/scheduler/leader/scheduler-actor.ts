@@ -18,20 +18,20 @@ import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { pendingTriggers } from '../state/dependencies/children.ts';
-import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
+import type { Command } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { NodeRow, WaitRow } from '../state/model/rows.ts';
+import type { NodeRow } from '../state/model/rows.ts';
 import type { ClusterSettings } from '../state/model/settings.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
-import { LeaderCache, type SweepResult, scanAll } from './cache/leader-cache.ts';
-import { nodeShortageLookup } from './cache/roster.ts';
+import { LeaderCache, type SweepResult } from './cache/leader-cache.ts';
 import { ClientRequests, type ClientRequestsOptions, isAppended } from './client-requests.ts';
 import type { ClusterTime } from './cluster-time.ts';
 import { Firing } from './firing.ts';
 import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
 import { NotificationDispatcher } from './notification-dispatcher.ts';
+import { OldWaitIndexer } from './old-wait-indexer.ts';
 import { Placing } from './placing.ts';
 import type { Schedules } from './planning/schedules.ts';
 import { Proposals } from './proposals.ts';
@@ -39,6 +39,7 @@ import { Replanner } from './replanner.ts';
 import { Report } from './report.ts';
 import { RestoreFinisher } from './restore-finisher.ts';
 import { TimerPoller } from './timer-poller.ts';
+import { WaitDeadlines } from './wait-deadlines.ts';
 
 export interface SchedulerOptions<NodeMessage> {
   readonly state: State;
@@ -99,6 +100,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   readonly #notifications: NotificationDispatcher;
   readonly #restoring: RestoreFinisher;
   readonly #timers: TimerPoller;
+  readonly #deadlines: WaitDeadlines;
+  readonly #indexer: OldWaitIndexer;
   readonly #dispatcher: Dispatching<NodeMessage>;
   readonly #pace: Pace;
   #isLeading = false;
@@ -155,6 +158,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#replanner = new Replanner({ state, schedules, leader: this, log });
     this.#restoring = new RestoreFinisher(state, this);
     this.#timers = new TimerPoller(state, this);
+    this.#deadlines = new WaitDeadlines(state, this);
+    this.#indexer = new OldWaitIndexer(state, this);
     this.#notifications = new NotificationDispatcher({
       state,
       leader: this,
@@ -198,6 +203,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#notifications.restart();
     this.#restoring.restart();
     this.#timers.restart();
+    this.#deadlines.restart();
+    this.#indexer.restart();
     this.#dispatcher.restart(isLeading);
     if (!isLeading) return;
     this.#leadingSinceMs = this.#context.clock.monotonic();
@@ -220,10 +227,11 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     for (const event of events) {
       this.cache.onEvent(event);
       this.#timers.onEvent(event);
+      this.#deadlines.onEvent(event);
+      this.#indexer.onEvent(event);
       if (event.type === 'answered') this.#calls.ended(event.scope);
       else if (event.type === 'job-deleted') this.#firing.forget(event.uid);
       else if (event.type === 'purge-left') this.#purge(event.uid);
-      else if (event.type === 'quarantine-ended') this.#reloadWaits(event.uid);
       else if (event.type === 'restore-complete') this.#restoring.poll();
       // Reload everything: the cache describes the empty cluster before the restore.
       else if (event.type === 'restored')
@@ -240,21 +248,6 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.propose({ type: 'purge', nowMs: this.nowMs, uid });
   }
 
-  /** Reloads a released job's waits, which the cache dropped during its quarantine. */
-  #reloadWaits(uid: string): void {
-    const { state } = this.#options;
-    const found: string[] = [];
-    const reload = afterRead(this, () => {
-      for (const key of found) {
-        // Read again: the wait may have changed during the scan.
-        const wait = state.get<WaitRow>(key);
-        if (wait !== undefined) this.cache.waiting.add(wait);
-      }
-      this.#poll();
-    });
-    scanAll(state, [keys.waitsOfJob(uid)], ({ key }) => found.push(key), reload);
-  }
-
   isBlackout(uid: string): boolean {
     const { state, schedules } = this.#options;
     const row = jobRow(state, uid);
@@ -268,7 +261,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   fillSlots(): void {
     const { nowMs } = this;
     if (isRestoring(this.#options.state)) return;
-    if (this.cache.waiting.size > 0 || this.#firing.wantsSlots(nowMs)) this.#fillSlots(nowMs);
+    if (!this.cache.waiting.isEmpty || this.#firing.wantsSlots(nowMs)) this.#fillSlots(nowMs);
   }
 
   #poll(): void {
@@ -278,7 +271,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     const { nowMs } = this;
     this.#timers.poll(nowMs);
     // Expire first, so that an overdue wait cannot block its job's next fire.
-    this.#expireWaiting(nowMs);
+    this.#deadlines.poll(nowMs, this.#ledMs >= this.#options.downMs);
+    this.#indexer.poll(nowMs);
     this.#fillSlots(nowMs);
     this.#scheduleNextPoll(nowMs);
   }
@@ -316,14 +310,6 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     if (items.length === 0) return leftForDue;
     this.#proposals.proposeOr({ type: 'assign', nowMs, items }, () => this.cache.releaseAssignments(items));
     return leftForDue;
-  }
-
-  #expireWaiting(nowMs: number): void {
-    const over = this.cache.waiting.expired(nowMs, COMMAND_ITEMS_MAX, nowMs + SETTLE_MS);
-    if (over.length === 0 || this.#ledMs < this.#options.downMs) return;
-    const shortageOf = nodeShortageLookup(this.#options.state, this.cache.roster);
-    const waits = over.map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? shortageOf(run) : {}) }));
-    this.propose({ type: 'expire', nowMs, waits });
   }
 
   #moment(): ReturnType<ClientRequestsOptions['moment']> {
@@ -387,10 +373,16 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   #scheduleNextPoll(nowMs: number): void {
     const { waiting } = this.cache;
     const nextMs = Math.min(this.#firing.nextMs, this.#timers.nextMs);
+    const waitMs = Math.min(waiting.nextMs, this.#deadlines.nextMs);
     // Nothing is pending, so wait for the next event or sweep.
-    if (nextMs === Number.POSITIVE_INFINITY && waiting.size === 0 && this.#options.state.meta.cluster !== '') return;
+    if (
+      Math.min(nextMs, waitMs) === Number.POSITIVE_INFINITY &&
+      waiting.isEmpty &&
+      this.#options.state.meta.cluster !== ''
+    )
+      return;
     const dueMs = this.#dispatcher.isLeftToNext ? Number.POSITIVE_INFINITY : nextMs;
-    this.#wake(Math.min(dueMs, waiting.nextMs, nowMs + this.#pace.pollMs));
+    this.#wake(Math.min(dueMs, waitMs, nowMs + this.#pace.pollMs));
   }
 
   /** Sets the single timer to the earliest requested time, but not before the retry delay of a rejected proposal. */

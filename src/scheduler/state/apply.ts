@@ -27,6 +27,7 @@ import type { Result } from './model/intent.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { applyChecks } from './notifications/sla-deadlines.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
+import { endBackoff, indexOldWait } from './queue/job-queue.ts';
 import { setPause } from './queue/pauses.ts';
 import { startDeferredChildren, stopRun } from './runs/apply-ends.ts';
 import { runJob, runJobs } from './runs/apply-enqueue.ts';
@@ -198,6 +199,15 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       return;
     case 'end-delays':
       return endDelays(applying, command.ids);
+    case 'end-backoffs':
+      for (const wait of command.waits) applyToWait(applying, wait, () => endBackoff(applying, wait));
+      return;
+    case 'index-waits':
+      for (const wait of command.waits) applyToWait(applying, wait, () => indexOldWait(applying, wait));
+      // Run id collisions may have left the count too high.
+      if (command.waits.length === 0) state.meta = { ...state.meta, waits: state.meta.indexedWaits ?? 0 };
+      events.push({ type: 'waits-indexed' });
+      return;
     case 'expire':
       for (const wait of command.waits) {
         applyToWait(applying, wait, () => {

@@ -1,7 +1,8 @@
 /** Notes on stderr that tell a waiting user why a run has not started or prints nothing. */
 import { parseItems, parseReply } from '../../../client/client.ts';
 import type { OutputHolder } from '../../../executors/executor.ts';
-import { type Blocker, describeOutputHolder } from '../../../jobs/runs/describe-outcome.ts';
+import type { Blocker } from '../../../jobs/runs/blockers.ts';
+import { describeOutputHolder } from '../../../jobs/runs/describe-outcome.ts';
 import { blockerOf, describeWait, type WaitContext } from '../../../jobs/runs/describe-wait.ts';
 import { duration } from '../common/output.ts';
 import { cellText, type Document, type Session } from '../common/session.ts';

@@ -1,5 +1,5 @@
 /**
- * The leader's cache of the rows that it acts on: due jobs, runs waiting for a slot ("waits"), nodes, unfinished
+ * The leader's cache of the rows that it acts on: due jobs, the lanes of waiting runs, nodes, unfinished
  * executions and in-flight proposals. A "sweep" is a periodic scan of the stored rows.
  *
  *   first sweep ──► loads everything from the rows ──┐
@@ -14,21 +14,23 @@ import { holdsOrphanedUnits } from '../../state/limits/shared-limits.ts';
 import type { AssignItem } from '../../state/model/command.ts';
 import type { StateEvent } from '../../state/model/event.ts';
 import type { Result } from '../../state/model/intent.ts';
+import type { LaneRow } from '../../state/model/queue-rows.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { JobRow, NodeRow, OpenRow, StateRow, WaitRow } from '../../state/model/rows.ts';
 import type { StatusRow } from '../../state/model/status-row.ts';
+import { hasOldWaits } from '../../state/queue/job-queue.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 import { Reservations } from './reservations.ts';
 import { Roster } from './roster.ts';
-import { WaitQueue } from './wait-queue.ts';
+import { type Lane, WaitQueue } from './wait-queue.ts';
 
 export class LeaderCache {
   /** Jobs by next scheduled time. Holds only the start of the due index, since there may be a million jobs. */
   readonly due = new DeadlineQueue();
   /** Due jobs that are paused or delayed by jitter, by when to look at them again. Skips are recorded in batches. */
   readonly paused = new DeadlineQueue();
-  readonly waiting = new WaitQueue();
-  readonly roster = new Roster();
+  readonly waiting: WaitQueue;
+  readonly roster = new Roster(() => this.waiting.noteChange());
   readonly reservations = new Reservations(this.roster);
   /** Assigned, unfinished executions whose job exists or that still hold shared-limit units. */
   readonly open = new Map<string, OpenRow>();
@@ -42,7 +44,13 @@ export class LeaderCache {
   constructor(state: State, aheadMs = 10_000) {
     this.#state = state;
     this.#aheadMs = aheadMs;
+    this.waiting = new WaitQueue(state, this.reservations);
     this.due.horizonMs = 0;
+  }
+
+  /** The first sweep has finished. */
+  get isLoaded(): boolean {
+    return this.#isLoaded;
   }
 
   restart(): void {
@@ -72,19 +80,15 @@ export class LeaderCache {
         if (event.hasOpenRuns) this.#orphan(event.uid);
         this.paused.set(event.uid, null);
         return due.set(event.uid, null);
-      case 'waiting': {
-        const key = keys.wait(event.wait.run, event.wait.ordinal);
-        this.#touched?.add(key);
+      case 'waiting':
         // The event is repeated when an assignment fails.
-        reservations.release(key);
+        reservations.release(keys.wait(event.wait.run, event.wait.ordinal));
         return waiting.add(event.wait);
-      }
-      case 'wait-ended': {
-        const key = keys.wait(event.run, event.ordinal);
-        this.#touched?.add(key);
-        reservations.release(key);
-        return waiting.remove(event.run, event.ordinal);
-      }
+      case 'wait-ended':
+        reservations.release(keys.wait(event.run, event.ordinal));
+        return waiting.old.update(event.run, event.ordinal);
+      case 'lane-closed':
+        return waiting.close({ uid: event.uid, id: event.lane });
       case 'children-started':
         return reservations.release('start-children');
       case 'assigned':
@@ -120,6 +124,7 @@ export class LeaderCache {
         return roster.forget(event.node);
       case 'answered':
         this.#decidePaused(event.result);
+        if (event.result.type !== 'run' && event.result.type !== 'runs') waiting.noteChange();
         return reservations.release(event.scope);
       default:
         return;
@@ -135,13 +140,15 @@ export class LeaderCache {
     sweepRows(this.#state, { isFirst: !this.#isLoaded, horizonMs }, done);
   }
 
-  take({ nodes, open, waits, due }: SweepResult): void {
+  take({ nodes, open, lanes, oldWaits, due }: SweepResult): void {
     const touched = this.#touched ?? new Set();
     this.#touched = null;
     for (const [uid, nextMs] of due) if (!touched.has(uid) && !this.paused.has(uid)) this.due.set(uid, nextMs);
     if (this.#isLoaded) return;
     this.#isLoaded = true;
-    for (const [key, wait] of waits) if (!touched.has(key)) this.waiting.add(wait);
+    for (const { run, ordinal } of oldWaits.toSorted(byAge)) this.waiting.old.update(run, ordinal);
+    for (const lane of lanes.toSorted(byAge))
+      if (this.#state.has(keys.lane(lane.uid, lane.id))) this.waiting.open(lane);
     for (const [execution, row] of open) {
       if (touched.has(execution)) continue;
       if (this.#hasJob(execution) || holdsOrphanedUnits(this.#state, execution)) this.open.set(execution, row);
@@ -188,7 +195,9 @@ export class LeaderCache {
 export interface SweepResult {
   readonly nodes: readonly NodeRow[];
   readonly open: ReadonlyMap<string, OpenRow>;
-  readonly waits: ReadonlyMap<string, WaitRow>;
+  readonly lanes: readonly (Lane & Pick<LaneRow, 'fromMs'>)[];
+  /** Waits from below feature level 10. */
+  readonly oldWaits: readonly WaitRow[];
   readonly due: readonly (readonly [string, number])[];
   /** Jobs with rows left to purge. */
   readonly purges: readonly string[];
@@ -198,12 +207,13 @@ type Range = readonly [from: string, to: string];
 
 const PAGE_ROWS = 1_000;
 
-/** Ranges read only by the first sweep. Their size is bounded by nodes, slots and pending runs. */
+/** Ranges read only by the first sweep. Their size is bounded by nodes, slots and `pendingRunsMax`. */
 const FIRST: readonly Range[] = [
   ['node/', 'node0'],
   ['open/', 'open0'],
-  ['wait/', 'wait0'],
+  ['lane/', 'lane0'],
 ];
+const WAITS: Range = ['wait/', 'wait0'];
 
 /** Reads due jobs only up to the horizon, since there may be a million. */
 function sweepRows(
@@ -213,21 +223,28 @@ function sweepRows(
 ): void {
   const nodes: NodeRow[] = [];
   const open = new Map<string, OpenRow>();
-  const waits = new Map<string, WaitRow>();
+  const lanes: SweepResult['lanes'][number][] = [];
+  const oldWaits: WaitRow[] = [];
+  const first = hasOldWaits(state) ? [...FIRST, WAITS] : FIRST;
   const due: [string, number][] = [];
   const purges: string[] = [];
   scanAll(
     state,
-    [...(isFirst ? FIRST : []), ['purge/', 'purge0'], ['due/', keys.endOf('due', horizonMs)]],
+    [...(isFirst ? first : []), ['purge/', 'purge0'], ['due/', keys.endOf('due', horizonMs)]],
     ({ key, row }) => {
       if (row.type === 'node') nodes.push(row);
       else if (row.type === 'open') open.set(key.slice('open/'.length), row);
-      else if (row.type === 'wait') waits.set(key, row);
+      else if (row.type === 'lane') lanes.push({ ...keys.partsOfLane(key), fromMs: row.fromMs });
+      else if (row.type === 'wait' && row.phase === undefined) oldWaits.push(row);
       else if (row.type === 'purge') purges.push(keys.uidAtEnd(key));
       else if (row.type === 'due') due.push(keys.partsOfDue(key));
     },
-    (error) => done(error, { nodes, open, waits, due, purges }),
+    (error) => done(error, { nodes, open, lanes, oldWaits, due, purges }),
   );
+}
+
+function byAge(left: Pick<WaitRow, 'fromMs'>, right: Pick<WaitRow, 'fromMs'>): number {
+  return left.fromMs - right.fromMs;
 }
 
 /** Walks ranges of the state page by page, one after another, and calls `done` at the end or at the first error. */

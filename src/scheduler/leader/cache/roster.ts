@@ -97,7 +97,13 @@ export class Roster {
   readonly #nodes = new Map<string, NodeSlots>();
   /** False until a new leader's first sweep has loaded the registry; nodes may be missing until then. */
   #isLoaded = true;
+  readonly #onChange: () => void;
   keptUnits: readonly ReservedUnits[] = [];
+
+  /** `onChange` is called when the set of nodes that take work, or what they offer, may have changed. */
+  constructor(onChange = (): void => {}) {
+    this.#onChange = onChange;
+  }
 
   /** Adds or updates a node from its row, keeping its open executions and reservations. */
   register(row: NodeRow): void {
@@ -108,6 +114,7 @@ export class Roster {
     entry.isLive &&= entry.mayWork;
     entry.isAwaited &&= entry.mayWork;
     this.#nodes.set(row.node, entry);
+    this.#onChange();
   }
 
   /** Adds the nodes that the first sweep read and no event has updated since. */
@@ -132,7 +139,9 @@ export class Roster {
     entry.isLive = isLive && entry.mayWork;
     entry.isAwaited = isAwaited && entry.mayWork;
     entry.isFull = isFull;
-    return entry.isLive !== wasLive || entry.isAwaited !== wasAwaited;
+    const hasChanged = entry.isLive !== wasLive || entry.isAwaited !== wasAwaited;
+    if (hasChanged) this.#onChange();
+    return hasChanged;
   }
 
   opened(node: string, execution: string): void {

@@ -1,247 +1,229 @@
 /**
- * The leader's queues of "waits": runs, and retries of single targets, that are waiting for a slot. There is one FIFO
- * queue per priority, which retries join after their backoff. Also tracks when waits expire.
+ * The leader's view of the jobs' queues. It holds only the ids of their lanes (`state/queue/lanes.ts`), and reads each
+ * lane's first wait from the state. Within one priority (`priorities.ts`), jobs take turns.
+ *
+ *   priority ──► jobs, in turn ──► lanes, by their first run ──► wait
+ *                                    │ ▲
+ *                                    ▼ │ a node, job or pause has changed
+ *                                  asleep
+ *
+ * A lane that a free slot would not help, such as one without a worker, sleeps, so passes do not look at it.
  */
-
-import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
-import { CAUSE, type Cause } from '../../../jobs/run.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
+import type { Cause } from '../../../jobs/run.ts';
+import { jobRow } from '../../state/core/apply-context.ts';
+import type { State } from '../../state/core/state.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { WaitRow } from '../../state/model/rows.ts';
-import { DeadlineQueue } from './deadline-queue.ts';
+import { priorityOfLane, waitsOfLane } from '../../state/queue/lanes.ts';
+import { OldWaits } from './old-waits.ts';
+import { priorityOfCause, rankOf } from './priorities.ts';
+import type { Reservations } from './reservations.ts';
+
+export interface Lane {
+  readonly uid: string;
+  readonly id: string;
+}
+
+/** The first wait of a lane that is not being assigned. */
+export interface Head {
+  readonly lane: Lane;
+  readonly wait: WaitRow;
+}
+
+interface OpenLane extends Head {
+  readonly rank: number;
+  readonly rest: Iterator<WaitRow, undefined>;
+}
+
+/** A job's runs start in exact order across this many lanes. Further lanes take turns. */
+const ORDERED_LANES_MAX = 200;
+/** Sleeping lanes are examined this often even without a change, since pauses and blackouts end by time. */
+const SLEEP_MS = 250;
+/** Many lanes sleep longer, so that examining them takes a small share of the thread: ms per lane. */
+const SLEEP_MS_PER_LANE = 1;
+const SLEEP_MS_PER_LANE_AFTER_CHANGE = 0.05;
 
 export class WaitQueue {
-  readonly #waits = new Map<string, WaitRow>();
-  readonly #starts = new DeadlineQueue();
-  readonly #ends = new DeadlineQueue();
-  /** Keys of the waits that are ready, by priority, in arrival order. */
-  readonly #queues = new Map<number, Set<string>>();
-  /** By job and priority: the queued runs in arrival order, and in priority order if any has a run priority. */
-  readonly #ofJobs = new Map<string, Set<string>>();
-  readonly #orders = new Map<string, PriorityOrder>();
-  /** Priorities whose queue `postpone` has rotated. Runs must still keep their order within each job. */
-  readonly #rotated = new Set<number>();
-  /** Waits that start after this time are not ready. */
-  #nowMs = 0;
+  readonly old: OldWaits;
+  readonly #state: State;
+  readonly #reservations: Pick<Reservations, 'has'>;
+  /** By priority and job uid, in the order of their turns: the ids of the lanes that are awake. */
+  readonly #awake = new Map<number, Map<string, Set<string>>>();
+  readonly #asleep = new Map<string, Lane>();
+  #wokenMs = 0;
+  #hasChanged = false;
 
-  get size(): number {
-    return this.#waits.size;
+  constructor(state: State, reservations: Pick<Reservations, 'has'>) {
+    this.#state = state;
+    this.#reservations = reservations;
+    this.old = new OldWaits(state, { opened: (lane) => this.open(lane), closed: (lane) => this.close(lane) });
   }
 
+  get isEmpty(): boolean {
+    return this.#awake.size === 0 && this.#asleep.size === 0 && this.old.size === 0;
+  }
+
+  /** Takes note of a new or changed wait. */
   add(wait: WaitRow): void {
-    const key = keys.wait(wait.run, wait.ordinal);
-    const known = this.#waits.get(key);
-    const isKnown = known?.attempt === wait.attempt && known.fromMs === wait.fromMs && known.isBehind === wait.isBehind;
-    if (isKnown && known.untilMs === wait.untilMs) return;
-    this.#waits.set(key, wait);
-    this.#ends.set(key, wait.untilMs);
-    // Only the deadline changed, so the wait keeps its position.
-    if (isKnown) return;
-    const isReady = wait.fromMs <= this.#nowMs;
-    if (known !== undefined) this.#leave(key, known);
-    if (isReady) this.#enter(key, wait);
-    this.#starts.set(key, isReady ? null : wait.fromMs);
+    if (wait.lane !== undefined) this.open({ uid: partsOfRun(wait.run)[0], id: wait.lane });
+    this.old.update(wait.run, wait.ordinal);
   }
 
-  remove(run: string, ordinal: number | null): void {
-    const key = keys.wait(run, ordinal);
-    const known = this.#waits.get(key);
-    if (known !== undefined) this.#leave(key, known);
-    this.#waits.delete(key);
-    this.#starts.set(key, null);
-    this.#ends.set(key, null);
+  open(lane: Lane): void {
+    if (this.#asleep.has(keyOf(lane))) return;
+    const priority = priorityOf(lane);
+    const jobs = this.#awake.get(priority) ?? new Map<string, Set<string>>();
+    this.#awake.set(priority, jobs.set(lane.uid, (jobs.get(lane.uid) ?? new Set<string>()).add(lane.id)));
   }
 
-  /** Returns the priorities that have ready waits, highest first. */
+  /** Forgets a lane if it is empty. */
+  close(lane: Lane): void {
+    if (this.#state.has(keys.lane(lane.uid, lane.id)) || this.old.hasLane(lane)) return;
+    this.#asleep.delete(keyOf(lane));
+    this.#leaveTurns(lane);
+  }
+
+  sleep(lane: Lane): void {
+    this.#leaveTurns(lane);
+    this.#asleep.set(keyOf(lane), lane);
+  }
+
+  /** Something has changed that sleeping lanes may be waiting for. */
+  noteChange(): void {
+    this.#hasChanged = this.#asleep.size > 0;
+  }
+
+  /** Returns the priorities with lanes to examine, highest first. */
   priorities(nowMs: number): number[] {
-    this.#nowMs = nowMs;
-    for (const key of this.#starts.take(nowMs)) this.#enter(key, this.#get(key));
-    const waiting = [...this.#queues].flatMap(([priority, { size }]) => (size > 0 ? [priority] : []));
-    return waiting.sort((left, right) => right - left);
+    this.old.endBackoffs(nowMs);
+    const sleepMs = Math.max(SLEEP_MS, this.#asleep.size * SLEEP_MS_PER_LANE);
+    if (nowMs >= Math.min(this.#wakeMs, this.#wokenMs + sleepMs)) this.#wakeAll(nowMs);
+    return [...this.#awake.keys()].sort((left, right) => right - left);
   }
 
-  /** Yields waits oldest first. If a job's runs have their own priorities, they fill the job's positions by rank. */
-  *queued(priority: number): Iterable<WaitRow> {
-    const hasOrders = this.#orders.size > 0 || this.#rotated.has(priority);
-    const turns = new Map<string, Iterator<WaitRow>>();
-    for (const key of this.#queues.get(priority) ?? []) {
-      const wait = this.#get(key);
-      yield hasOrders && wait.ordinal === null ? this.#next(orderOf(wait), turns) : wait;
-    }
-  }
-
-  #next(job: string, turns: Map<string, Iterator<WaitRow>>): WaitRow {
-    const own = turns.get(job) ?? this.#orders.get(job)?.values() ?? this.#oldestOf(job);
-    turns.set(job, own);
-    return own.next().value;
-  }
-
-  *#oldestOf(job: string): Generator<WaitRow> {
-    for (const key of this.#ofJobs.get(job) ?? []) yield this.#get(key);
-  }
-
-  /** Moves the first `count` waits of a priority to the back of the queue. */
-  postpone(priority: number, count: number): void {
-    const queue = this.#queues.get(priority) ?? new Set();
-    this.#rotated.add(priority);
-    let left = count;
-    for (const key of queue) {
-      if (left <= 0) return;
-      left -= 1;
-      queue.delete(key);
-      queue.add(key);
-    }
-  }
-
-  /** Returns up to `max` expired waits. They stay until an entry ends them, and are returned again at `againMs`. */
-  expired(nowMs: number, max: number, againMs: number): WaitRow[] {
-    const over = this.#ends.take(nowMs, max);
-    for (const key of over) this.#ends.set(key, againMs);
-    return over.map((key) => this.#get(key));
-  }
-
-  /** When the next wait starts or expires; infinite if there is none. */
+  /** When a pass is next needed; infinite if only an event or the regular poll can make one necessary. */
   get nextMs(): number {
-    return Math.min(this.#starts.nextMs, this.#ends.nextMs);
+    return Math.min(this.#wakeMs, this.old.nextMs);
+  }
+
+  /**
+   * Yields the head of each lane. If the caller reserves the wait and calls `endTurn`, the lane's next wait follows in
+   * the job's next turn. Otherwise the lane is blocked, and is skipped for the rest of the pass.
+   */
+  *heads(priority: number): Generator<Head, undefined> {
+    const started = new Map<string, OpenLane[]>();
+    // A job whose turn has ended moves to the end of the map, where this loop reaches it again.
+    for (const [uid, ids] of this.#awake.get(priority) ?? []) {
+      const job = jobRow(this.#state, uid)?.job;
+      const lanes = started.get(uid) ?? [];
+      for (let unread = started.has(uid) ? 0 : ids.size; lanes.length > 0 || unread > 0; ) {
+        if (lanes.length === 0) {
+          lanes.push(...this.#readLanes(uid, job, ids, Math.min(unread, ORDERED_LANES_MAX)));
+          unread -= ORDERED_LANES_MAX;
+          continue;
+        }
+        const [first] = lanes.splice(indexOfFirst(lanes), 1) as [OpenLane];
+        yield first;
+        if (!this.#isReserved(first.wait)) continue;
+        lanes.push(...this.#advance(first.lane, job, first.rest));
+        break;
+      }
+      started.set(uid, lanes);
+    }
+  }
+
+  /** Moves a job behind the others of its priority. */
+  endTurn({ uid, id }: Lane): void {
+    const jobs = this.#awake.get(priorityOf({ uid, id }));
+    const ids = jobs?.get(uid);
+    if (jobs === undefined || ids === undefined) return;
+    jobs.delete(uid);
+    jobs.set(uid, ids);
+  }
+
+  /** Moves the jobs up to and including this lane's behind the others, so that the next pass reaches those. */
+  continueAfter(lane: Lane): void {
+    const jobs = this.#awake.get(priorityOf(lane));
+    for (const uid of jobs?.has(lane.uid) === true ? jobs.keys() : []) {
+      this.endTurn({ ...lane, uid });
+      if (uid === lane.uid) return;
+    }
   }
 
   clear(): void {
-    this.#waits.clear();
-    this.#ofJobs.clear();
-    this.#orders.clear();
-    this.#rotated.clear();
-    this.#queues.clear();
-    this.#starts.clear();
-    this.#ends.clear();
-    // A new leader loads waits in key order; passing them through the start deadlines sorts them.
-    this.#nowMs = 0;
+    this.#awake.clear();
+    this.#asleep.clear();
+    this.old.clear();
+    this.#wokenMs = 0;
+    this.#hasChanged = false;
   }
 
-  #enter(key: string, wait: WaitRow): void {
-    this.#queueOf(wait.run).add(key);
-    if (wait.ordinal !== null) return;
-    const name = orderOf(wait);
-    const own = this.#ofJobs.get(name) ?? new Set();
-    this.#ofJobs.set(name, own.add(key));
-    const order = this.#orders.get(name);
-    if (order !== undefined) order.add(wait);
-    else if (wait.priority !== undefined)
-      this.#orders.set(name, new PriorityOrder([...own].map((other) => this.#get(other))));
+  /** Reads the heads of the job's first `count` lanes. If it has more, these move to the end. */
+  #readLanes(uid: string, job: Job | undefined, ids: Set<string>, count: number): OpenLane[] {
+    const chosen: string[] = [];
+    for (const id of ids) if (chosen.push(id) === count) break;
+    for (const id of ids.size > count ? chosen : []) if (ids.delete(id)) ids.add(id);
+    return chosen.flatMap((id) => {
+      const lane = { uid, id };
+      // A deleted job's waits are about to be removed.
+      if (job === undefined) this.sleep(lane);
+      return this.#advance(lane, job, this.#waitsOf(lane));
+    });
   }
 
-  #leave(key: string, wait: WaitRow): void {
-    const queue = this.#queueOf(wait.run);
-    if (!queue.delete(key)) return;
-    if (queue.size === 0) this.#rotated.delete(priorityOf(wait.run));
-    if (wait.ordinal !== null) return;
-    const name = orderOf(wait);
-    const own = this.#ofJobs.get(name);
-    own?.delete(key);
-    this.#orders.get(name)?.remove(wait);
-    if (own?.size !== 0) return;
-    this.#ofJobs.delete(name);
-    this.#orders.delete(name);
+  /** Returns the lane with its next wait that is not being assigned, if there is one. */
+  #advance(lane: Lane, job: Job | undefined, rest: Iterator<WaitRow, undefined>): OpenLane[] {
+    if (job === undefined) return [];
+    for (let wait = rest.next().value; wait !== undefined; wait = rest.next().value)
+      if (!this.#isReserved(wait))
+        return [{ lane, wait, rest, rank: rankOf(job, priorityOfLane(lane.id), wait.fromMs) }];
+    return [];
   }
 
-  #get(key: string): WaitRow {
-    return this.#waits.get(key) as WaitRow;
+  *#waitsOf(lane: Lane): Generator<WaitRow, undefined> {
+    yield* this.old.waitsOf(lane);
+    yield* waitsOfLane(this.#state, lane.uid, lane.id);
   }
 
-  #queueOf(run: string): Set<string> {
-    const priority = priorityOf(run);
-    const queue = this.#queues.get(priority) ?? new Set();
-    this.#queues.set(priority, queue);
-    return queue;
-  }
-}
-
-/** Returns the key of the runs that are ordered together: those of one job in one queue. */
-function orderOf({ run }: WaitRow): string {
-  return `${partsOfRun(run)[0]} ${priorityOf(run)}`;
-}
-
-const PRIORITIES: Readonly<Record<Cause, number>> = {
-  [CAUSE.hand]: 6,
-  [CAUSE.schedule]: 5,
-  [CAUSE.parent]: 5,
-  [CAUSE.event]: 5,
-  [CAUSE.backfill]: 1,
-};
-export const DUE_PRIORITY = PRIORITIES[CAUSE.schedule];
-const IN_A_ROW = 4;
-
-export function priorityOf(run: string): number {
-  return PRIORITIES[causeOfRun(run)];
-}
-
-/**
- * Weighted turns among priorities when a slot frees up. A run's priority (0 to 9) follows from its cause, which is part
- * of its id, and favours runs that someone is waiting for.
- *
- * The highest priority gets four slots in a row, then a lower one gets a slot. The lower ones share their turns in the
- * same way:
- *
- *   6 6 6 6 5   6 6 6 6 5   6 6 6 6 5   6 6 6 6 5   6 6 6 6 1
- */
-export class PriorityTurns {
-  /** By priority: how many times in a row it was preferred to lower ones. */
-  readonly #preferred = new Map<number, number>();
-
-  /** `waiting` lists the priorities that want a slot, highest first. */
-  next(waiting: readonly number[]): number | undefined {
-    const own = waiting.find((priority) => (this.#preferred.get(priority) ?? 0) < IN_A_ROW);
-    return own ?? waiting.at(-1);
+  #isReserved({ run, ordinal }: WaitRow): boolean {
+    return this.#reservations.has(keys.wait(run, ordinal));
   }
 
-  took(priority: number, waiting: readonly number[]): void {
-    for (const higher of waiting) if (higher > priority) this.#preferred.delete(higher);
-    const hasLower = waiting.some((other) => other < priority);
-    if (hasLower) this.#preferred.set(priority, (this.#preferred.get(priority) ?? 0) + 1);
+  get #wakeMs(): number {
+    return this.#hasChanged
+      ? this.#wokenMs + Math.floor(this.#asleep.size * SLEEP_MS_PER_LANE_AFTER_CHANGE)
+      : Number.POSITIVE_INFINITY;
+  }
+
+  #wakeAll(nowMs: number): void {
+    const lanes = [...this.#asleep.values()];
+    this.#asleep.clear();
+    for (const lane of lanes) this.open(lane);
+    this.#wokenMs = nowMs;
+    this.#hasChanged = false;
+  }
+
+  #leaveTurns(lane: Lane): void {
+    const priority = priorityOf(lane);
+    const jobs = this.#awake.get(priority);
+    const ids = jobs?.get(lane.uid);
+    ids?.delete(lane.id);
+    if (ids?.size === 0) jobs?.delete(lane.uid);
+    if (jobs?.size === 0) this.#awake.delete(priority);
   }
 }
 
-// Orders one job's waiting runs by priority. Each priority step is worth a minute of waiting, so no run starves.
-// Priorities never let a run overtake other jobs.
-
-const STEP_MS = 60_000;
-
-class PriorityOrder {
-  /** Sorted by rank. */
-  readonly #waits: WaitRow[];
-
-  constructor(waits: readonly WaitRow[]) {
-    this.#waits = waits.toSorted((left, right) => rankOf(left) - rankOf(right));
-  }
-
-  values(): Iterator<WaitRow> {
-    return this.#waits.values();
-  }
-
-  /** Inserts after runs of equal rank. */
-  add(wait: WaitRow): void {
-    this.#waits.splice(this.#lowerBound(rankOf(wait) + 1), 0, wait);
-  }
-
-  remove(wait: WaitRow): void {
-    for (let index = this.#lowerBound(rankOf(wait)); index < this.#waits.length; index += 1) {
-      if (this.#waits[index]?.run !== wait.run) continue;
-      this.#waits.splice(index, 1);
-      return;
-    }
-  }
-
-  /** Returns the index of the first run with this rank or a later one. */
-  #lowerBound(rank: number): number {
-    let low = 0;
-    let high = this.#waits.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (rankOf(this.#waits[middle] as WaitRow) < rank) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
+function indexOfFirst(lanes: readonly OpenLane[]): number {
+  return lanes.reduce((best, { rank }, index) => (rank < (lanes[best] as OpenLane).rank ? index : best), 0);
 }
 
-function rankOf({ fromMs, priority = 0 }: WaitRow): number {
-  return fromMs - priority * STEP_MS;
+/** A lane's id starts with the cause of its runs. */
+function priorityOf({ id }: Lane): number {
+  return priorityOfCause(id[0] as Cause);
+}
+
+function keyOf({ uid, id }: Lane): string {
+  return `${uid} ${id}`;
 }

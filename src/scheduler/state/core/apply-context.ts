@@ -43,7 +43,7 @@ export interface ApplyContext {
 /** Another entry changed the state after the leader built this command, so the leader must build it again. */
 export class StaleCommand extends Error {}
 
-export function jobRow(state: State, uid: string): JobRow | undefined {
+export function jobRow(state: Pick<State, 'get'>, uid: string): JobRow | undefined {
   return state.get<JobRow>(keys.job(uid));
 }
 
@@ -53,7 +53,7 @@ export function jobNamed(state: State, name: string): JobRow | undefined {
 }
 
 /** Throws if the row is missing: every job has one. */
-export function statusRow(state: State, uid: string): StatusRow {
+export function statusRow(state: Pick<State, 'get'>, uid: string): StatusRow {
   const row = state.get<StatusRow>(keys.status(uid));
   if (row === undefined) throw new Error(`job ${uidKey(uid)} has no status row`);
   return row;
@@ -162,9 +162,6 @@ export function secretsFlag(state: State, ...parts: readonly unknown[]): Pick<Jo
 // shortly before it is due.
 //
 //   run-job ──► later/<ms>/<run> ──► leader/timer-poller.ts ──► end-delays ──► wait/<run>
-
-/** Cluster-wide limit. */
-export const TIMERS_MAX = 2_000_000;
 
 export function addTimer({ state, events }: ApplyContext, id: string, atMs: number): void {
   state.create(keys.later(atMs, id), { type: 'later' });

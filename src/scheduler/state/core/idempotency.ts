@@ -28,7 +28,7 @@ import type {
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
-import { type ApplyContext, jobRow } from './apply-context.ts';
+import { type ApplyContext, jobRow, patchRun } from './apply-context.ts';
 import type { State } from './state.ts';
 
 export const RESPONSE_RETENTION_MS = 600_000;
@@ -177,8 +177,8 @@ export function expireResponses({ state, loggedMs }: ApplyContext): void {
       requestNewest: row.newer === null ? null : requestNewest,
     };
     const calledMs = row.calledMs ?? row.atMs;
-    const delayed = delayedRun(state, row);
-    // Take the row out of the list: a million delayed runs may wait for months.
+    const delayed = waitingRun(state, row, requestOldest);
+    // Take the row out of the list: millions of runs may wait for months.
     if (delayed?.request === requestOldest)
       state.put(keys.request(requestOldest), { ...row, calledMs, newer: null, isAside: true });
     // Keep a row that is still valid. One that points to another request's delayed run may go: the run's key finds it.
@@ -187,12 +187,15 @@ export function expireResponses({ state, loggedMs }: ApplyContext): void {
   }
 }
 
-function delayedRun(state: State, { answer }: RequestRow): RunRow | undefined {
+/** Returns the response's run if it has not started. Since feature level 10 a pending run adopts the response. */
+function waitingRun(state: State, { answer }: RequestRow, scope: string): RunRow | undefined {
   const run = answer.type === 'run' ? state.get<RunRow>(keys.run(...partsOfRun(answer.run))) : undefined;
-  return run?.state === 'delayed' ? run : undefined;
+  if (run?.state !== 'pending' || !isAtLevel(state, 10)) return run?.state === 'delayed' ? run : undefined;
+  if (run.request === undefined) return patchRun(state, ...partsOfRun(run.id), { request: scope });
+  return run.request === scope ? run : undefined;
 }
 
-/** Returns a delayed run's response to the expiry list when the delay ends. */
+/** Returns a response to the expiry list when its run ends; below feature level 10, when its delay ends. */
 export function relistResponse({ state, loggedMs }: ApplyContext, scope: string): void {
   const row = state.get<RequestRow>(keys.request(scope));
   if (row?.isAside !== true) return;
@@ -200,7 +203,7 @@ export function relistResponse({ state, loggedMs }: ApplyContext, scope: string)
   append(state, scope, { ...answer, atMs: loggedMs });
 }
 
-/** Deletes the response of a delayed run that was removed. */
+/** Deletes the response of an unfinished run that was removed. */
 export function dropUnlistedResponse({ state }: ApplyContext, scope: string): void {
   const key = keys.request(scope);
   if (state.get<RequestRow>(key)?.isAside === true) state.delete(key);

@@ -85,8 +85,11 @@ function isLive(row: StateRow | null | undefined): boolean {
     case 'status':
     case 'fire':
     case 'open':
+    case 'lane':
       return true;
+    // A queue can be far longer than the cache.
     case 'run':
+      return row.state === 'running';
     case 'execution':
       return row.finishedMs === null;
     default:

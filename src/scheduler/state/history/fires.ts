@@ -10,6 +10,7 @@ import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { mustShed } from '../limits/backlog-caps.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
 import type { BackfillPosition } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
@@ -229,7 +230,7 @@ export function decideTrigger({ state, loggedMs }: ApplyContext, { uid, job }: J
   if (pausedThroughMs(pauses) >= loggedMs) return { outcome: 'skipped', reason: 'paused' };
   if (statusRow(state, uid).quarantine !== null) return { outcome: 'missed', reason: 'quarantined' };
   if (overlaps) return { outcome: 'skipped', reason: 'overlap' };
-  const hasCapacity = !isDiskScarce(state) && state.meta.waits < state.meta.settings.pendingRunsMax;
+  const hasCapacity = !isDiskScarce(state) && !mustShed(state, { uid, job });
   return hasCapacity ? { outcome: 'open', reason: '' } : { outcome: 'missed', reason: 'shed' };
 }
 

@@ -32,7 +32,7 @@ import { contain, containUnlessSuspended, failedRequest, refusedByQuarantine } f
 import type { State } from '../core/state.ts';
 import { adoptOrphans, attachToParent, detachFromParent, findDependencyCycle } from '../dependencies/children.ts';
 import { lastTriggerMs } from '../history/fires.ts';
-import { hasWaitCapacity, tooManyDelayed, tooManyWaiting } from '../limits/backpressure.ts';
+import { backlogRefusal } from '../limits/backlog-caps.ts';
 import { hasReachedMaxRuns } from '../limits/max-runs.ts';
 import type { Closing, Command, JobPut, Opening, Replan } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
@@ -136,9 +136,9 @@ function putOne(
   const quarantined = firstRun === null ? undefined : refusedByQuarantine(state, job.name);
   if (quarantined !== undefined) return quarantined;
   const isDelayed = firstRun !== null && (job.delayMs ?? 0) > 0;
-  const late = isDelayed ? tooManyDelayed(state) : undefined;
-  if (late !== undefined) return late;
-  if (firstRun?.length === 0 && !isDelayed && !hasWaitCapacity(state)) return tooManyWaiting(state);
+  const backlog =
+    firstRun && backlogRefusal(state, { uid: known?.uid, job }, { isDelayed, mustWait: firstRun.length === 0 });
+  if (backlog) return backlog;
 
   const uid = known?.uid ?? uidOf(position, index);
   if (known === undefined) openJob(applying, uid, job, opening);

@@ -2,13 +2,12 @@
  * `@reboot` jobs run once on each matching node after its machine boots. The entry that opens the node's session
  * creates the runs, so a failover neither loses nor repeats one. They then wait for a slot like other runs.
  */
-import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { hasExecutor } from '../../../jobs/placement/node-executors.ts';
 import { matchesTags, parseTags } from '../../../jobs/placement/placement.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
-import { type ApplyContext, jobRow, patchRun } from '../core/apply-context.ts';
+import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { contain } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
 import { BOOT, childrenOf } from '../dependencies/children.ts';
@@ -31,10 +30,10 @@ export function startBootJobs(applying: ApplyContext, node: NodeRow): void {
     const row = jobRow(applying.state, uid);
     if (row === undefined || !runsOn(row, node, applying.loggedMs)) continue;
     const key = `${node.node} ${node.machine?.boot}`;
-    contain(applying, uid, () => {
-      const run = createRun(applying, row, { cause: CAUSE.event, key, scheduledAtMs: null }, []);
-      patchRun(applying.state, ...partsOfRun(run), { change: { node: node.node, targets: 1 } });
-    });
+    const fields = { change: { node: node.node, targets: 1 } };
+    contain(applying, uid, () =>
+      createRun(applying, row, { cause: CAUSE.event, key, scheduledAtMs: null, fields }, []),
+    );
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Backpressure: refuses work when too many runs are waiting or delayed, or when disks are nearly full.
+ * Backpressure: refuses work when disks are nearly full. `backlog-caps.ts` limits the number of waiting runs.
  *
  * A disk shortage is part of the replicated state, so a server can refuse a request before forwarding it. That costs no
  * log entry, and no copy of the request can succeed later. A shortage has two grades (see `isScarce`):
@@ -9,11 +9,10 @@
  */
 
 import { unreachable } from '../../../base/errors.ts';
-import { jobNamed, TIMERS_MAX } from '../core/apply-context.ts';
+import { jobNamed } from '../core/apply-context.ts';
 import { storedResponse } from '../core/idempotency.ts';
 import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
-import type { DesiredJob, Intent, Refusal, WriteCall } from '../model/intent.ts';
+import type { DesiredJob, Intent, WriteCall } from '../model/intent.ts';
 import { type ClusterShortage, shortageText } from '../model/meta-fields.ts';
 
 export function setShortage(state: State, found: ClusterShortage | null): void {
@@ -74,25 +73,4 @@ function addsJob(state: State, { job, runOnCreate }: DesiredJob): boolean {
   const wasDisabled = jobNamed(state, job.name)?.job.disabled;
   if (wasDisabled === undefined) return true;
   return job.disabled !== true && (wasDisabled || runOnCreate);
-}
-
-const REFUSED_SHARE = 0.9;
-
-export function hasWaitCapacity(state: State): boolean {
-  const { waits, settings } = state.meta;
-  return waits < (isAtLevel(state, 9) ? Math.ceil(REFUSED_SHARE * settings.pendingRunsMax) : settings.pendingRunsMax);
-}
-
-export function tooManyWaiting(state: State): Refusal {
-  const { waits } = state.meta;
-  const remedy = isAtLevel(state, 9)
-    ? 'runs wait for a place already, as many as the cluster takes: stop some, add nodes, or try again later'
-    : 'runs wait for a slot already: try again later';
-  return { type: 'refused', code: 'overloaded', message: `${waits} ${remedy}` };
-}
-
-export function tooManyDelayed({ meta: { later = 0 } }: State): Refusal | undefined {
-  if (later < TIMERS_MAX) return undefined;
-  const message = `${later} runs are delayed already, as many as the cluster takes: stop some, or try again later`;
-  return { type: 'refused', code: 'overloaded', message };
 }

@@ -161,6 +161,10 @@ type InternalChange =
   | { readonly type: 'assign'; readonly items: readonly AssignItem[] }
   /** Fires the timers of these delayed runs, run keys or batches. Since feature level 9. */
   | { readonly type: 'end-delays'; readonly ids: readonly string[] }
+  /** Moves retries whose backoff has ended into their lanes. Since feature level 10. */
+  | { readonly type: 'end-backoffs'; readonly waits: readonly Pick<AssignItem, 'run' | 'ordinal'>[] }
+  /** Indexes waits from below feature level 10, newest first. An empty list says that none is left. */
+  | { readonly type: 'index-waits'; readonly waits: readonly Pick<AssignItem, 'run' | 'ordinal'>[] }
   /** Ends or extends the waits of runs and targets that have found no slot by their deadline. */
   | {
       readonly type: 'expire';

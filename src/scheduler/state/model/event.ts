@@ -28,6 +28,10 @@ export type StateEvent =
   /** A timer in `later/…` is set to `atMs`, or removed if that is null. */
   | { readonly type: 'later'; readonly id: string; readonly atMs: number | null }
   | { readonly type: 'delays-ended' }
+  /** An `index-waits` was applied. */
+  | { readonly type: 'waits-indexed' }
+  /** The last wait has left one of a job's lanes. */
+  | { readonly type: 'lane-closed'; readonly uid: string; readonly lane: string }
   | { readonly type: 'wait-ended'; readonly run: string; readonly ordinal: number | null }
   | {
       readonly type: 'assigned';

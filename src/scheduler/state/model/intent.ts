@@ -211,7 +211,7 @@ export interface RequestRow {
   readonly atMs: number;
   /** Cluster time of the request, if different. Since feature level 7. */
   readonly calledMs?: number;
-  /** The row is out of the expiry list while its run is delayed. Since feature level 9. */
+  /** The row is out of the expiry list while its run waits. Since feature level 9. */
   readonly isAside?: true;
   /** Scope of the next row in the expiry list. */
   readonly newer: string | null;

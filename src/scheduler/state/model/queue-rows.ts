@@ -1,4 +1,4 @@
-/** Row types for queued work: batches, timers, run keys, serial queues and deferred children. */
+/** Row types for queued work: batches, timers, lanes, run keys, serial queues and deferred children. */
 
 import type { ParentRunEnd } from './status-row.ts';
 import type { RunView } from './views.ts';
@@ -24,6 +24,21 @@ export interface BatchRow {
 /** `later/<ms>/<id>`: a timer for the delayed run, deduplication key or batch with that id. */
 export interface TimerRow {
   readonly type: 'later';
+}
+
+/** `lane/<uid>/<id>`: the ends of a FIFO list of waits (`lanes.ts`). Since feature level 10. */
+export interface LaneRow {
+  readonly type: 'lane';
+  readonly first: string;
+  readonly last: string;
+  readonly count: number;
+  /** Since when the first run has been waiting. */
+  readonly fromMs: number;
+}
+
+/** `deadline/<ms>/<run>[/<ordinal>]`: a wait's backoff or start deadline ends. Since feature level 10. */
+export interface DeadlineRow {
+  readonly type: 'deadline';
 }
 
 /** `key/<uid>/<hash of the key>`: the run that holds the key, as `<cause><key>`. */

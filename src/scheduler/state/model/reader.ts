@@ -10,6 +10,7 @@ import {
   type FinishedRow,
   type FireRow,
   type JobRow,
+  type MetaRow,
   type NameRow,
   NEVER_MS,
   type RunRow,
@@ -23,6 +24,9 @@ export interface RowSource {
   /** Pauses by label or of all jobs. */
   readonly pauses: readonly SharedPause[];
 }
+
+/** Rows together with the cluster-wide values. */
+export type StateSource = RowSource & { readonly meta: MetaRow };
 
 export function jobView(source: RowSource, row: JobRow): JobView {
   const status = source.get<StatusRow>(keys.status(row.uid)) as StatusRow;
@@ -77,8 +81,8 @@ function newestTriggers(source: RowSource, uid: string, { fireHead }: StatusRow)
   return { triggered: { firstMs, lastMs, count, outcome, reason } };
 }
 
-export function longestPause(pauses: readonly PauseView[]): PauseView | null {
-  let longest: PauseView | null = null;
+export function longestPause<View extends PauseView>(pauses: readonly View[]): View | null {
+  let longest: View | null = null;
   for (const pause of pauses) {
     if (longest === null || endOf(pause) > endOf(longest)) longest = pause;
   }

@@ -23,6 +23,9 @@ export const keys = {
   held: (run: string) => `held/${run}`,
   wait: (run: string, ordinal: number | null) => (ordinal === null ? `wait/${run}` : `wait/${run}/${ordinal}`),
   waitsOfJob: (uid: string): [from: string, to: string] => [`wait/${uid}-`, `wait/${uid}.`],
+  lane: (uid: string, lane: string) => `lane/${uidKey(uid)}/${lane}`,
+  deadline: (atMs: number, run: string, ordinal: number | null) =>
+    `deadline/${padded(atMs, 15)}/${run}${ordinal === null ? '' : `/${ordinal}`}`,
   finished: (uid: string, number: number) => `finished/${uidKey(uid)}/${padded(number, 12)}`,
   failed: (uid: string, number: number) => `failed/${uidKey(uid)}/${padded(number, 12)}`,
   ended: (finishedMs: number, run: string) => `ended/${padded(finishedMs, 15)}/${run}`,
@@ -39,8 +42,13 @@ export const keys = {
   version: (name: string, number: number) => `version/${escaped(name)}/${padded(number, 8)}`,
   check: (atMs: number, uid: string) => `check/${padded(atMs, 15)}/${uidKey(uid)}`,
   /** Returns the exclusive upper bound of a time index for rows up to and including `untilMs`. */
-  endOf: (index: 'due' | 'later' | 'message' | 'check', untilMs: number) => `${index}/${padded(untilMs + 1, 15)}`,
+  endOf: (index: 'due' | 'later' | 'deadline' | 'message' | 'check', untilMs: number) =>
+    `${index}/${padded(untilMs + 1, 15)}`,
   partsOfDue: (key: string): [uid: string, nextMs: number] => [uidOfKey(key), Number(key.split('/')[1])],
+  partsOfLane: (key: string): { uid: string; id: string } => {
+    const cut = key.lastIndexOf('/');
+    return { uid: uidOfKey(key.slice(0, cut)), id: key.slice(cut + 1) };
+  },
   /** Returns the uid at the end of a key, such as a status key. */
   uidAtEnd: (key: string) => uidOfKey(key),
 };

@@ -21,7 +21,16 @@ import type { ClusterLevel } from './feature-level.ts';
 import type { RequestRow } from './intent.ts';
 import type { ClusterShortage, Restored, Restoring } from './meta-fields.ts';
 import type { CheckRow, MessageCounts, MessageRow } from './notification-rows.ts';
-import type { BatchRow, RunKeyRow, SerialQueueRow, TimerRow, TriggerCounts, TriggerRow } from './queue-rows.ts';
+import type {
+  BatchRow,
+  DeadlineRow,
+  LaneRow,
+  RunKeyRow,
+  SerialQueueRow,
+  TimerRow,
+  TriggerCounts,
+  TriggerRow,
+} from './queue-rows.ts';
 import type { RecordCounts, RecordRow } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ParentRunEnd, StatusRow } from './status-row.ts';
@@ -40,6 +49,9 @@ export interface MetaRow extends ClusterLevel {
   readonly namesIndex: number;
   /** Number of runs and targets waiting for a slot. */
   readonly waits: number;
+  /** How many of them are indexed, and the number of `lane/…` rows. Since feature level 10. */
+  readonly indexedWaits?: number;
+  readonly lanes?: number;
   readonly lateFinishes: number;
   /** Stored responses: their count, how many are refusals, and the ends of their expiry list. */
   readonly requests: number;
@@ -174,7 +186,7 @@ export interface RunRow extends Attributed {
   readonly isSlow?: true;
   /** When a delayed run's delay ends or ended. Since feature level 9. */
   readonly beginsMs?: number;
-  /** For a delayed run: the idempotency key of the request that created it. Since feature level 9. */
+  /** The idempotency key of its request, if the response may be out of the expiry list. Since feature level 9. */
   readonly request?: string;
   /** Deduplication key, unique among the job's active runs. Empty for gathered events. Since feature level 9. */
   readonly key?: string;
@@ -253,6 +265,14 @@ export interface WaitRow {
   readonly tries: number;
   /** Set only for a whole run. Since feature level 9. */
   readonly priority?: number;
+  /** The run has released its shared-limit units until this retry. Since feature level 10, like the fields below. */
+  readonly needsUnits?: true;
+  /** See `job-queue.ts`. */
+  readonly phase?: 'backoff' | 'ready' | 'passed';
+  /** While it is ready: its lane, and its neighbours there. */
+  readonly lane?: string;
+  readonly ahead?: string;
+  readonly behind?: string;
 }
 
 /** `fire/<uid>/<first time>`: a range of scheduled times or parent triggers with the same outcome. */
@@ -342,6 +362,8 @@ export type StateRow =
   | ExecutionRow
   | OpenRow
   | TimerRow
+  | LaneRow
+  | DeadlineRow
   | RunKeyRow
   | SerialQueueRow
   | BatchRow

@@ -10,6 +10,7 @@ import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
 import { jobRow, linkedRun, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { isAtLevel } from '../model/feature-level.ts';
+import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { RunRow, WaitRow } from '../model/rows.ts';
 import { LONG_WAIT_MS } from './start-deadlines.ts';
@@ -39,7 +40,10 @@ export function longWaitingRuns(state: State, uid: string): readonly RunRow[] {
 }
 
 /** Returns the run's wait rows if all its unfinished work is in a long wait, and otherwise none. */
-export function longWaits(state: State, { id, state: runState, targets, openTargets }: RunRow): readonly WaitRow[] {
+export function longWaits(
+  state: StateSource,
+  { id, state: runState, targets, openTargets }: RunRow,
+): readonly WaitRow[] {
   const isLong = (wait: WaitRow | undefined): wait is WaitRow =>
     wait !== undefined && wait.fromMs + LONG_WAIT_MS <= state.meta.loggedMs;
   if (runState === 'pending') return [state.get<WaitRow>(keys.wait(id, null))].filter(isLong);
@@ -55,7 +59,7 @@ export function longWaits(state: State, { id, state: runState, targets, openTarg
 }
 
 /** Yields active runs, newest first, up to `ROWS_MAX` rows. Stops at a dangling link, so the leader never throws. */
-export function* openRuns(state: State, uid: string): Iterable<RunRow> {
+export function* openRuns(state: StateSource, uid: string): Iterable<RunRow> {
   let key = statusRow(state, uid).openHead;
   for (let examined = 0; key !== null && examined < ROWS_MAX; ) {
     const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
@@ -70,13 +74,8 @@ export function* openRuns(state: State, uid: string): Iterable<RunRow> {
 // a long wait lets later ones pass, or because the job allowed overlaps when they were created. The leader checks this
 // when it assigns a run, and `apply` checks it again. Since feature level 10.
 
-/** Whether a waiting run must keep waiting because another run of its job is running. */
-export function wouldOverlap(state: State, run: string): boolean {
-  return mustStartAlone(state, run) && isAnyRunning(state, partsOfRun(run)[0]);
-}
-
 /** False for every run that `isAnyRunning` counts, so two runs never wait for each other. */
-export function mustStartAlone(state: State, id: string): boolean {
+export function mustStartAlone(state: StateSource, id: string): boolean {
   const row = isAtLevel(state, 10) ? jobRow(state, partsOfRun(id)[0]) : undefined;
   if (row === undefined || !forbidsOverlap(row.job)) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(id)));
@@ -88,7 +87,7 @@ export function mustStartAlone(state: State, id: string): boolean {
 }
 
 /** Examines only the newest active runs. Assuming that an unexamined one is running could block the job forever. */
-export function isAnyRunning(state: State, uid: string): boolean {
+export function isAnyRunning(state: StateSource, uid: string): boolean {
   for (const run of openRuns(state, uid))
     if (run.state === 'running' && run.cause !== CAUSE.backfill && longWaits(state, run).length === 0) return true;
   return false;

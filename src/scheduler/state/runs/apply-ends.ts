@@ -13,8 +13,6 @@ import {
   type Applied,
   type ApplyContext,
   jobRow,
-  linkedRun,
-  patchRun,
   patchStatus,
   refused,
   runRow,
@@ -39,12 +37,14 @@ import { notifyEnd, notifyMiss } from '../notifications/run-notifications.ts';
 import { addDeadlines } from '../notifications/sla-deadlines.ts';
 import { countInBatch } from '../queue/batches.ts';
 import { canWaitForFreeNodes, SKIPPED_NODES_PENDING } from '../queue/busy-nodes.ts';
-import { endDelay, postponeRun } from '../queue/delayed-runs.ts';
+import { endWait } from '../queue/job-queue.ts';
 import { hasBlockingRun, isEventWaiting } from '../queue/long-waits.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { hasDueRunQueued, leaveQueue } from '../queue/serial-queues.ts';
-import { createRun, endWait, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
-import { removeJob, trimRuns } from './purge.ts';
+import { createRun, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
+import { removeJob } from './purge.ts';
+import { trimRuns } from './retention.ts';
+import { endDelay, markEnded, postponeRun } from './transitions.ts';
 
 /** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
 const REPLACED_MAX = 100;
@@ -78,15 +78,18 @@ export function settleTarget(
 export function endRun(applying: ApplyContext, before: RunRow, end: RunState, reason: FireReason): void {
   const { state, index, events, loggedMs } = applying;
   const { id } = before;
-  const [uid, key] = partsOfRun(id);
-  const run = { ...before, state: end, reason, finishedMs: loggedMs };
-  state.put(keys.run(uid, key), run);
+  const [uid] = partsOfRun(id);
+  const run = markEnded(applying, before, end, reason) as Ended;
   releaseUnits(state, run.holds);
   releaseKey(applying, run);
   countInBatch(applying, run);
   recordOutcome(applying, uid, run);
   const job = jobRow(state, uid) as JobRow;
-  const status = listAsEnded(applying, job, run);
+  const listed = statusRow(state, uid);
+  const status = patchStatus(state, uid, {
+    ...trimRuns(applying, job, listed),
+    ...statusAfterRun(applying, job, listed, run),
+  });
   if (status.queued !== null && mayStartQueued(applying, job, status)) releaseQueued(applying, job, status.queued);
   const next = leaveQueue(state, run);
   if (next !== undefined) startNextInQueue(applying, job, next);
@@ -186,17 +189,12 @@ function startChild(applying: ApplyContext, child: JobRow, ended: ParentRunEnd, 
     addDeadlines(applying, child, fire);
     if (decision.outcome === 'missed') notifyMiss(applying, child, fire);
     if (decision.outcome !== 'open') return;
-    const run = createRun(
-      applying,
-      child,
-      { ...origin, triggeredMs },
-      [],
-      !skipsBusyNodes && prepareExclusiveRun(applying, child),
-    );
-    patchRun(state, ...partsOfRun(run), {
+    const fields = {
       ...(isAtLevel(state, 9) ? { parents } : {}),
       ...(skipsBusyNodes ? { leftOut: SKIPPED_NODES_PENDING } : {}),
-    });
+    };
+    const isQueued = !skipsBusyNodes && prepareExclusiveRun(applying, child);
+    createRun(applying, child, { ...origin, triggeredMs, fields }, [], isQueued);
   } else if (decision.outcome === 'open') {
     createRun(applying, child, origin, [], prepareExclusiveRun(applying, child));
   } else if (decision.outcome === 'missed') {
@@ -295,26 +293,4 @@ function recordOutcome(applying: ApplyContext, uid: string, run: Ended): void {
   if (fireMs !== null && wasCancelledUnstarted)
     resolveFire(applying, uid, fireMs, { outcome: 'skipped', reason: 'stopped', latenessMs: null });
   if (run.isFilling === true) endBackfill(applying, uid, run);
-}
-
-/** Moves the run from the active list to the finished list, and applies retention. */
-function listAsEnded(applying: ApplyContext, job: JobRow, run: Ended): StatusRow {
-  const { state } = applying;
-  const { finishedMs, state: end } = run;
-  const [uid, key] = partsOfRun(run.id);
-  const [newer, older] = [linkedRun(state, uid, run.newer), linkedRun(state, uid, run.older)];
-  if (newer !== null) patchRun(state, uid, newer, { older });
-  if (older !== null) patchRun(state, uid, older, { newer });
-  const status = statusRow(state, uid);
-  const finishedNext = status.finishedNext + 1;
-  state.create(keys.finished(uid, status.finishedNext), { type: 'finished', run: key });
-  if (isAtLevel(state, 4)) state.create(keys.ended(finishedMs, run.id), { type: 'ended', state: end });
-  return patchStatus(state, uid, {
-    openRuns: status.openRuns - 1,
-    openHead: status.openHead === key ? older : status.openHead,
-    backfills: status.backfills - (run.cause === CAUSE.backfill ? 1 : 0),
-    queued: status.queued === key ? null : status.queued,
-    ...trimRuns(applying, job, { ...status, finishedNext }),
-    ...statusAfterRun(applying, job, status, run),
-  });
 }

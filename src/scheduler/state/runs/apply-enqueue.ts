@@ -20,7 +20,7 @@ import {
 } from '../core/apply-context.ts';
 import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
-import { hasWaitCapacity, tooManyDelayed, tooManyWaiting } from '../limits/backpressure.ts';
+import { backlogRefusal } from '../limits/backlog-caps.ts';
 import type { Command } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import type { EventRun, Refusal, RunOutcome } from '../model/intent.ts';
@@ -30,11 +30,12 @@ import { keys } from '../model/row-keys.ts';
 import { type JobRow, type NameRow, NEVER_MS, type RunRow } from '../model/rows.ts';
 import type { RunView } from '../model/views.ts';
 import { addToBatch, newBatch } from '../queue/batches.ts';
-import { postponeRun } from '../queue/delayed-runs.ts';
+import { activePauses } from '../queue/pauses.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
 import { isQueueBusy, queueKeyOfJob } from '../queue/serial-queues.ts';
 import { cancelActiveRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
 import { createRun } from './apply-runs.ts';
+import { postponeRun } from './transitions.ts';
 
 type RunJob = Extract<Command, { type: 'run-job' }>;
 type RunJobs = Extract<Command, { type: 'run-jobs' }>;
@@ -143,9 +144,10 @@ function submitRun(applying: ApplyContext, row: JobRow, requested: RunRequest): 
 
   const { concurrencyKey: line = queueKeyOfJob(row.job) } = terms;
   const isDelayed = beginsMs > loggedMs || (line !== undefined && isQueueBusy(state, row.uid, line));
-  const full = isDelayed || terms.keyForMs !== undefined ? tooManyDelayed(state) : undefined;
+  const mustWait =
+    targets.length === 0 || (row.job.onPause === 'hold' && activePauses(state, row.uid, loggedMs).length > 0);
+  const full = backlogRefusal(state, row, { isDelayed, mustWait, reservesKey: terms.keyForMs !== undefined, change });
   if (full !== undefined) return full;
-  if (!isDelayed && targets.length === 0 && !hasWaitCapacity(state)) return tooManyWaiting(state);
   const checksOverlap = isEvent && !isDelayed;
   if (checksOverlap && isForbidden(state, row))
     return { type: 'refused', code: 'conflict', message: overlapMessage(row.job) };
@@ -235,11 +237,11 @@ function createRequestedRun(
     ...{ cause, key: requestId, scheduledAtMs: null, beginsMs },
     ...(line === undefined ? {} : { line }),
     ...(priority === undefined ? {} : { priority }),
+    ...(change === undefined ? {} : { fields: { change, ...secretsFlag(state, change) } }),
   };
   const run = createRun(applying, row, origin, targets, isQueued);
   if (key !== undefined) acquireKey(applying, run, { key, ...(keyForMs === undefined ? {} : { keyForMs }) });
   const own = {
-    ...(change === undefined ? {} : { change, ...secretsFlag(state, change) }),
     ...(scheduledAtMs === undefined ? {} : { scheduledAtMs }),
     ...(place === undefined ? {} : { isFilling: true as const }),
     ...(scope !== undefined && runRow(state, run).state === 'delayed' ? { request: scope } : {}),

@@ -16,12 +16,13 @@ import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
+import { endWait, findWait, replaceWait } from '../queue/job-queue.ts';
 import { isAnyRunning, mustStartAlone } from '../queue/long-waits.ts';
 import { activePauses, deferringPause } from '../queue/pauses.ts';
 import { hasRunsBehind, passTurn } from '../queue/serial-queues.ts';
 import { LONG_WAIT_MS, retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
 import { endRun, settleTarget, startNextInQueue } from './apply-ends.ts';
-import { endWait, findWait, resumeWait } from './apply-runs.ts';
+import { resumeWait } from './apply-runs.ts';
 
 /** Time allowed for assigning a target to a node that has just reconnected. */
 const RECONNECT_GRACE_MS = 1_000;
@@ -74,13 +75,12 @@ function missReason(applying: ApplyContext, run: RunRow): FireReason {
 
 /** Extends the wait if possible. Returns false if it has expired. */
 function extendWait(applying: ApplyContext, waiting: WaitRow): boolean {
-  const { state, events } = applying;
+  const { state } = applying;
   const { run, ordinal } = waiting;
   const later = isAtLevel(state, 9) ? extendedWait(applying, waiting) : null;
   if (later === null) return false;
-  state.put(keys.wait(run, ordinal), later);
+  replaceWait(applying, later);
   if (ordinal === null) patchRun(state, ...partsOfRun(run), { startByMs: later.endMs ?? later.untilMs });
-  events.push({ type: 'waiting', wait: later });
   return true;
 }
 

@@ -9,17 +9,17 @@ import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
 import { type ApplyContext, jobRow, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { fireTimeOf, resolveFire } from '../history/fires.ts';
-import { endOrphan } from '../limits/shared-limits.ts';
+import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, RunRow } from '../model/rows.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
+import { addWait } from '../queue/job-queue.ts';
 import { RESTART_MS, retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
 import { settleTarget } from './apply-ends.ts';
 import { DEPARTURE_REASONS } from './apply-expiries.ts';
-import { addWait } from './apply-runs.ts';
 
 export function finishExecution(applying: ApplyContext, reported: Finish): void {
   const { state, events, loggedMs } = applying;
@@ -82,7 +82,10 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   // A retry gets a new start deadline; a refused attempt keeps its existing one.
   const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : reassignDeadlineMs(applying, run, row);
   if (untilMs === null) return settleTarget(applying, run, 'refused', target);
-  state.put(keys.run(uid, runKey), run);
+  const { holds, ...withoutUnits } = run;
+  const releasesUnits = job.job.releaseLimits === 'after-attempt' && run.targets === 1;
+  if (releasesUnits) releaseUnits(state, holds);
+  state.put(keys.run(uid, runKey), releasesUnits ? withoutUnits : run);
   // In an all-nodes run, each target is pinned to its node.
   const runsOnEveryNode =
     finish.outcome !== 'lost' && runsOnAllNodes({ ...job.job, ...run.change }, state.meta.settings.defaultTargets);
@@ -97,6 +100,7 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
     ...(isRetry && retry.node === 'other' && !isPinned ? { avoid: row.node } : {}),
     attempt: parts.attempt + 1,
     tries,
+    ...(releasesUnits ? { needsUnits: true } : {}),
   });
   if (isRetry) watchWait(applying, job, fromMs, untilMs);
 }

@@ -4,14 +4,14 @@
  */
 
 import type { FireReason } from '../../../jobs/fire.ts';
-import { partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import { hasPauseEnded, pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
-import { type ApplyContext, jobRow, moveDue, patchRun, patchStatus, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, jobRow, moveDue, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { parentFieldsOf } from '../dependencies/parent-runs.ts';
 import { appendFire, type NewFire } from '../history/fires.ts';
+import { mustShed } from '../limits/backlog-caps.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
 import { countRun, hasReachedMaxRuns } from '../limits/max-runs.ts';
 import type { FireItem } from '../model/command.ts';
@@ -51,7 +51,7 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
   const isDelayed = item.beginsMs !== undefined;
   const overlaps = !isDelayed && isBlockedByOverlap(state, row, status);
   const freeNodes = item.plan === 'run' && overlaps ? placeOnFreeNodes(state, row, item.targets) : null;
-  const fire = decideFire(applying, item, whySkipped(applying, item, row, status, overlaps && freeNodes === null));
+  const fire = decideFire(applying, row, item, whySkipped(applying, item, row, status, overlaps && freeNodes === null));
   appendFire(applying, item.uid, row.generation, fire);
   addDeadlines(applying, row, fire, item.succeedByMs);
   if (fire.outcome === 'open') {
@@ -60,9 +60,8 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
     const origin = { cause: CAUSE.schedule, key: item.firstMs, scheduledAtMs: item.firstMs, ...begins } as const;
     const needs = item.dayStartMs === undefined ? null : parentFieldsOf(state, row, item.dayStartMs);
     const targets = needs?.needsSinceMs === undefined ? (freeNodes?.targets ?? item.targets) : [];
-    const run = createRun(applying, row, origin, targets, isQueued);
-    if (freeNodes !== null) patchRun(state, ...partsOfRun(run), { leftOut: freeNodes.leftOut });
-    if (needs !== null) patchRun(state, ...partsOfRun(run), needs);
+    const fields = { ...(freeNodes === null ? {} : { leftOut: freeNodes.leftOut }), ...needs };
+    const run = createRun(applying, row, { ...origin, fields }, targets, isQueued);
     recordNodeShortage(state, run, item.lack);
     countRun(applying, row);
   } else if (fire.outcome === 'missed') notifyMiss(applying, row, fire);
@@ -125,7 +124,7 @@ function whySkipped(
 }
 
 /** Overrides the leader's plan where the committed state requires it: restores, late skips and load shedding. */
-function decideFire(applying: ApplyContext, item: FireItem, skipReason: FireReason): NewFire {
+function decideFire(applying: ApplyContext, row: JobRow, item: FireItem, skipReason: FireReason): NewFire {
   const { firstMs, lastMs, count } = item;
   const at = { firstMs, lastMs, count };
   // The old cluster may have run it before the restore, so it must not run again.
@@ -133,8 +132,7 @@ function decideFire(applying: ApplyContext, item: FireItem, skipReason: FireReas
     return { ...at, outcome: 'missed', reason: RESTORED };
   if (item.plan !== 'run') return { ...at, outcome: item.plan, reason: item.reason };
   if (skipReason !== '') return { ...at, outcome: 'skipped', reason: skipReason };
-  const { waits, settings } = applying.state.meta;
-  if (isDiskScarce(applying.state) || (item.targets.length === 0 && waits >= settings.pendingRunsMax))
+  if (isDiskScarce(applying.state) || (item.targets.length === 0 && mustShed(applying.state, row)))
     return { ...at, outcome: 'missed', reason: 'shed' };
   return { ...at, outcome: 'open', reason: '' };
 }

@@ -1,21 +1,12 @@
 /** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
-import { executionIdOf, partsOfRun, runIdOf } from '../../../jobs/ids.ts';
+import { executionIdOf, orderedRunIdOf, partsOfRun, runIdOf } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
-import { hasUnits, ratesAllow } from '../../../jobs/placement/concurrency-limit.ts';
+import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { CAUSE, type Cause, isRequestedCause, type NodeShortage } from '../../../jobs/run.ts';
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
-import {
-  type ApplyContext,
-  addTimer,
-  jobRow,
-  linkedRun,
-  patchRun,
-  patchStatus,
-  runRow,
-  statusRow,
-} from '../core/apply-context.ts';
+import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { awaitsParents, parentRunsSince } from '../dependencies/parent-runs.ts';
+import { parentRunsSince } from '../dependencies/parent-runs.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem, Target } from '../model/command.ts';
@@ -24,21 +15,25 @@ import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow, type RunRow, type WaitRow } from '../model/rows.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
+import { blockerOf, needsUnits } from '../queue/blocker.ts';
 import { placeAfterWait } from '../queue/busy-nodes.ts';
-import { wouldOverlap } from '../queue/long-waits.ts';
-import { activePauses, deferringPause } from '../queue/pauses.ts';
+import { addWait, endWait, findWait, replaceWait } from '../queue/job-queue.ts';
 import { isQueueBusy, joinQueue, queueKeyOfJob } from '../queue/serial-queues.ts';
 import { startByOf, waitDeadlines } from '../queue/start-deadlines.ts';
+import { insertRun, markRunning } from './transitions.ts';
 
 /** What caused a run. `key` is the scheduled time, the request id or the parent's run id. */
-export type Origin =
-  | {
-      readonly cause: typeof CAUSE.schedule;
-      readonly key: number;
-      readonly scheduledAtMs: number;
-      readonly beginsMs?: number;
-    }
-  | UnscheduledOrigin;
+export type Origin = (ScheduledOrigin | UnscheduledOrigin) & {
+  /** Further fields of the run that decide where and when it may start. */
+  readonly fields?: Pick<RunRow, 'change' | 'readsSecrets' | 'leftOut' | 'parents' | 'needsSinceMs'>;
+};
+
+interface ScheduledOrigin {
+  readonly cause: typeof CAUSE.schedule;
+  readonly key: number;
+  readonly scheduledAtMs: number;
+  readonly beginsMs?: number;
+}
 
 interface UnscheduledOrigin {
   readonly cause: Exclude<Cause, typeof CAUSE.schedule>;
@@ -62,73 +57,90 @@ export function createRun(
   isQueued = false,
 ): string {
   const { state, loggedMs, signature } = applying;
-  const { uid } = row;
+  const { uid, job } = row;
   const status = statusRow(state, uid);
   const { ms: groupMs, ordinal: groupOrdinal } = nextGroup(status.groupMs, status.groupOrdinal, loggedMs);
-  const group = `${groupMs}${String(groupOrdinal).padStart(6, '0')}`;
-  const id = newRunId(applying, uid, origin, group);
+  patchStatus(state, uid, { groupMs, groupOrdinal });
+  const id = newRunId(applying, uid, origin, groupMs, groupOrdinal);
   const [, key] = partsOfRun(id);
   const wanted: Pick<UnscheduledOrigin, 'line' | 'beginsMs' | 'priority'> = origin;
-  const { line = queueKeyOfJob(row.job) } = wanted;
+  const { line = queueKeyOfJob(job) } = wanted;
   const isBehind = line !== undefined && isQueueBusy(state, uid, line) && (wanted.beginsMs ?? 0) <= loggedMs;
   const beginsMs = isBehind ? NEVER_MS : (wanted.beginsMs ?? 0);
   const isDelayed = beginsMs > loggedMs;
-  const lacksUnits = !isDelayed && !hasUnits(state.limits, row.job.limits, loggedMs, targets.length);
+  const lacksUnits = !isDelayed && !hasUnits(state.limits, job.limits, loggedMs, targets.length);
   const nodes = isDelayed || isQueued || lacksUnits ? null : openNodes(state, targets);
-  const count = nodes?.length ?? 0;
   const startByMs = startByOf(applying, row, origin.scheduledAtMs, status.nextMs);
-  const head = linkedRun(state, uid, isDelayed ? status.delayedHead : status.openHead);
-  if (head !== null) patchRun(state, uid, head, { newer: key });
-  state.create(keys.run(uid, key), {
-    type: 'run',
-    id,
-    job: row.job.name,
-    cause: origin.cause,
-    state: isDelayed ? 'delayed' : nodes === null ? 'pending' : 'running',
-    reason: isQueued || isBehind ? 'overlap' : lacksUnits ? 'limit' : '',
-    scheduledAtMs: origin.scheduledAtMs,
-    createdMs: loggedMs,
-    finishedMs: null,
-    startByMs,
-    group,
-    targets: count,
-    openTargets: count,
-    succeeded: 0,
-    failed: 0,
-    cancelled: 0,
-    attempts: nodes === null ? 0 : 1,
-    hasStarted: false,
-    ...(origin.cause === CAUSE.schedule || origin.triggeredMs === undefined ? {} : { triggeredMs: origin.triggeredMs }),
-    ...(nodes === null ? {} : acquireUnits(applying, row.job, count)),
-    ...(isRequestedCause(origin.cause) ? signature : {}),
-    ...(isDelayed ? { beginsMs } : {}),
-    ...(line === undefined ? {} : { line }),
-    ...(wanted.priority === undefined ? {} : { priority: wanted.priority }),
-    newer: null,
-    older: head,
-  });
-  if (line !== undefined && (isBehind || !isDelayed)) joinQueue(state, runRow(state, id));
-  if (isDelayed) {
-    const delayed = { delayedRuns: status.delayedRuns + 1, delayedHead: key };
-    patchStatus(state, uid, { ...delayed, groupMs, groupOrdinal });
-    addTimer(applying, id, beginsMs);
-    return id;
-  }
-  patchStatus(state, uid, {
-    openRuns: status.openRuns + 1,
-    openHead: key,
-    backfills: status.backfills + (origin.cause === CAUSE.backfill ? 1 : 0),
-    queued: isQueued ? key : status.queued,
-    groupMs,
-    groupOrdinal,
-  });
-  if (nodes !== null) {
-    assignTargets(applying, id, nodes, { job: row.job, startByMs });
-    notifyStart(applying, row, id);
-  } else if (!isQueued) {
-    waitForSlot(applying, row, id, startByMs);
-  }
+  const isCurrent = isAtLevel(state, 10);
+  const { fields = {} } = origin;
+  const run = insertRun(
+    applying,
+    {
+      type: 'run',
+      id,
+      job: job.name,
+      cause: origin.cause,
+      state: isDelayed ? 'delayed' : 'pending',
+      reason: isQueued || isBehind ? 'overlap' : lacksUnits ? 'limit' : '',
+      scheduledAtMs: origin.scheduledAtMs,
+      createdMs: loggedMs,
+      finishedMs: null,
+      startByMs,
+      group: `${groupMs}${String(groupOrdinal).padStart(6, '0')}`,
+      targets: 0,
+      openTargets: 0,
+      succeeded: 0,
+      failed: 0,
+      cancelled: 0,
+      attempts: 0,
+      hasStarted: false,
+      ...(origin.cause === CAUSE.schedule || origin.triggeredMs === undefined
+        ? {}
+        : { triggeredMs: origin.triggeredMs }),
+      // Older levels store the units at this position in the row.
+      ...(nodes === null || isCurrent ? {} : acquireUnits(applying, job, nodes.length)),
+      ...(isRequestedCause(origin.cause) ? signature : {}),
+      ...(isDelayed ? { beginsMs } : {}),
+      ...(line === undefined ? {} : { line }),
+      ...(wanted.priority === undefined ? {} : { priority: wanted.priority }),
+    },
+    isCurrent ? fields : {},
+  );
+  if (line !== undefined && (isBehind || !isDelayed)) joinQueue(state, run);
+  if (isQueued && !isDelayed) patchStatus(state, uid, { queued: key });
+  else if (nodes !== null && !(isCurrent && isBlocked(applying, run, nodes.length)))
+    startRun(applying, row, run, nodes, isCurrent ? acquireUnits(applying, job, nodes.length) : {});
+  else if (!isDelayed) waitForSlot(applying, row, id, startByMs);
+  if (!isCurrent) patchRun(state, uid, key, fields);
   return id;
+}
+
+/** Whether a new run would be blocked in the queue. The leader may have chosen its nodes before a pause or an edit. */
+function isBlocked({ state, loggedMs }: ApplyContext, run: RunRow, attempts: number): boolean {
+  return (
+    blockerOf(
+      state,
+      run,
+      { type: 'wait', ...firstWait(run.id, loggedMs), untilMs: NEVER_MS },
+      { nowMs: loggedMs, attempts },
+    ) !== null
+  );
+}
+
+function firstWait(run: string, fromMs: number): Omit<WaitRow, 'type' | 'untilMs'> {
+  return { run, ordinal: null, fromMs, node: null, attempt: 1, tries: 0 };
+}
+
+function startRun(
+  applying: ApplyContext,
+  row: JobRow,
+  run: RunRow,
+  nodes: readonly NodeRow[],
+  change: Partial<RunRow>,
+): void {
+  const { attempts: attempt } = markRunning(applying.state, run, nodes.length, { attempts: 1, ...change });
+  assignTargets(applying, run.id, nodes, { job: row.job, startByMs: run.startByMs, attempt });
+  notifyStart(applying, row, run.id);
 }
 
 /** Lets the queued run wait for a slot, now that the job's other runs have ended. */
@@ -161,24 +173,19 @@ function waitForSlot(applying: ApplyContext, job: JobRow, run: string, untilMs: 
 
 /** Resumes the wait of a run that gave up its turn in a serial queue. `untilMs` is the time of the next check. */
 export function resumeWait(applying: ApplyContext, run: string, untilMs?: number): void {
-  const { state, events } = applying;
+  const { state } = applying;
   const { isBehind: _behind, ...before } = state.get<WaitRow>(keys.wait(run, null)) as WaitRow;
   const { endMs = before.untilMs } = before;
   const until = untilMs === undefined ? waitDeadlines(applying, before, endMs) : { untilMs, endMs };
-  const waiting = { ...before, ...until };
-  state.put(keys.wait(run, null), waiting);
+  replaceWait(applying, { ...before, ...until });
   patchRun(state, ...partsOfRun(run), { reason: '' });
-  events.push({ type: 'waiting', wait: waiting });
 }
 
-/**
- * A scheduled time fires once, so it identifies its run. Other ids are derived from the entry's index and the run's
- * group, which is unique within the job, and never from text that a caller supplies.
- */
-function newRunId(applying: ApplyContext, uid: string, origin: Origin, group: string): string {
+/** A scheduled time fires once, so it identifies its run. No other id depends on text that a caller supplies. */
+function newRunId(applying: ApplyContext, uid: string, origin: Origin, groupMs: number, ordinal: number): string {
   if (origin.cause === CAUSE.schedule) return runIdOf(uid, origin.cause, origin.key);
   if (!isAtLevel(applying.state, 10)) return runIdBelowLevel10(applying, uid, origin);
-  return runIdOf(uid, origin.cause, `\0${applying.index} ${group}`);
+  return orderedRunIdOf(uid, origin.cause, { createdMs: groupMs, ordinal, index: applying.index });
 }
 
 /** Derived from the request id or the parent run. Two request ids can yield the same run id. */
@@ -193,7 +200,7 @@ function runIdBelowLevel10({ state, index }: ApplyContext, uid: string, { cause,
 
 /** Applies one `assign` item: a whole waiting run, or the retry of one target. */
 export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
-  const { state, events } = applying;
+  const { state, events, loggedMs } = applying;
   const waiting = findWait(applying, item.run, item.ordinal);
   if (waiting === undefined) return;
   const { run, ordinal } = item;
@@ -205,50 +212,25 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const owner = jobRow(state, partsOfRun(run)[0]) as JobRow;
   const { job } = owner;
   const row = runRow(state, run);
-  const fitsLimits = isWhole ? hasUnits : ratesAllow;
-  const isBlocked =
-    !fitsLimits(state.limits, job.limits, applying.loggedMs, targets.length) ||
-    (isWhole && awaitsParents(state, owner, row));
-  if (
-    nodes === null ||
-    isBlocked ||
-    waiting.isBehind === true ||
-    isDeferredByPause(applying, run) ||
-    wouldOverlap(state, run)
-  ) {
+  if (nodes === null || blockerOf(state, row, waiting, { nowMs: loggedMs, attempts: targets.length }) !== null) {
     events.push({ type: 'waiting', wait: waiting });
     return;
   }
   endWait(applying, run, ordinal);
   const { attempt, tries, untilMs, endMs = 0 } = waiting;
-  const [uid, key] = partsOfRun(run);
+  if (!needsUnits(waiting)) chargeRateLimits(applying, job);
+  const units = needsUnits(waiting) ? acquireUnits(applying, job, nodes.length) : {};
   if (ordinal === null) {
-    const count = nodes.length;
-    const units = acquireUnits(applying, job, count);
-    const begun = { state: 'running', reason: '', targets: count, openTargets: count, attempts: attempt } as const;
     const parents = row.needsSinceMs === undefined ? null : parentRunsSince(state, owner, row.needsSinceMs);
-    patchRun(state, uid, key, { ...begun, ...units, ...leftOut, ...(parents === null ? {} : { parents }) });
-    assignTargets(applying, run, nodes, { job, startByMs: row.startByMs });
-    return notifyStart(applying, owner, run);
+    return startRun(applying, owner, row, nodes, {
+      attempts: attempt,
+      ...units,
+      ...leftOut,
+      ...(parents === null ? {} : { parents }),
+    });
   }
-  chargeRateLimits(applying, job);
-  if (attempt > row.attempts) patchRun(state, uid, key, { attempts: attempt });
-  const startByMs = Math.max(untilMs, endMs);
-  assignTargets(applying, run, nodes, { job, startByMs, ordinal, attempt, tries });
-}
-
-/** A pause may have been committed since the leader chose the nodes. */
-function isDeferredByPause({ state, loggedMs }: ApplyContext, run: string): boolean {
-  return isAtLevel(state, 9) && deferringPause(state, run, activePauses(state, partsOfRun(run)[0], loggedMs)) !== null;
-}
-
-/** Returns the wait row. If it or its job is gone, emits `wait-ended` so that the leader drops the wait. */
-export function findWait(applying: ApplyContext, run: string, ordinal: number | null): WaitRow | undefined {
-  const { state, events } = applying;
-  const isJobKnown = jobRow(state, partsOfRun(run)[0]) !== undefined;
-  const waiting = isJobKnown ? state.get<WaitRow>(keys.wait(run, ordinal)) : undefined;
-  if (waiting === undefined) events.push({ type: 'wait-ended', run, ordinal });
-  return waiting;
+  patchRun(state, ...partsOfRun(run), { attempts: Math.max(attempt, row.attempts), ...units });
+  assignTargets(applying, run, nodes, { job, startByMs: Math.max(untilMs, endMs), ordinal, attempt, tries });
 }
 
 interface Attempt {
@@ -310,21 +292,6 @@ function countAttempt(state: State, run: string, ordinal: number, attempt: numbe
   if (runRow(state, run).targets === 1) return;
   const key = keys.execution(...partsOfRun(run), ordinal, 1);
   state.put(key, { ...(state.get<ExecutionRow>(key) as ExecutionRow), attempts: attempt });
-}
-
-export function addWait(applying: ApplyContext, row: Omit<WaitRow, 'type'>): void {
-  const { state, events } = applying;
-  const waiting: WaitRow = { type: 'wait', ...row };
-  state.create(keys.wait(row.run, row.ordinal), waiting);
-  state.meta = { ...state.meta, waits: state.meta.waits + 1 };
-  events.push({ type: 'waiting', wait: waiting });
-}
-
-export function endWait(applying: ApplyContext, run: string, ordinal: number | null): void {
-  const { state, events } = applying;
-  state.delete(keys.wait(run, ordinal));
-  state.meta = { ...state.meta, waits: state.meta.waits - 1 };
-  events.push({ type: 'wait-ended', run, ordinal });
 }
 
 /** Returns the targets' nodes, or null if there are none or any has since changed session or been drained. */

@@ -9,11 +9,11 @@ import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type RunRow } from '../model/rows.ts';
 import { isBatch, onBatchTimer } from '../queue/batches.ts';
-import { endDelay, postponeRun } from '../queue/delayed-runs.ts';
 import { isKey, onKeyTimer } from '../queue/run-keys.ts';
 import { joinQueue } from '../queue/serial-queues.ts';
 import { endRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
 import { startWaiting } from './apply-runs.ts';
+import { endDelay, postponeRun } from './transitions.ts';
 
 /** A blocked run is rechecked after the longer of this and a tenth of its age, since each check costs an entry. */
 const RECHECK_MS = 1_000;

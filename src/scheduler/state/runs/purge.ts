@@ -5,7 +5,7 @@
  */
 
 import { executionIdOf } from '../../../jobs/ids.ts';
-import { isFinished, type RunState } from '../../../jobs/run.ts';
+import { isFinished } from '../../../jobs/run.ts';
 import { countCalendars } from '../cluster/records.ts';
 import { type ApplyContext, linkedRun, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
 import { contain, endQuarantine } from '../core/quarantine.ts';
@@ -15,13 +15,12 @@ import { orphanUnits } from '../limits/shared-limits.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow, RunRow } from '../model/rows.ts';
-import type { StatusRow } from '../model/status-row.ts';
 import { takeChecks } from '../notifications/checks.ts';
 import { countInBatch } from '../queue/batches.ts';
-import { dropDelayed } from '../queue/delayed-runs.ts';
+import { endWait } from '../queue/job-queue.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { dropQueue } from '../queue/serial-queues.ts';
-import { endWait } from './apply-runs.ts';
+import { removeRun } from './transitions.ts';
 
 /** Approximate number of rows that one entry removes. */
 const REMOVED_PER_ENTRY = 200;
@@ -92,7 +91,7 @@ function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: P
     releaseKey(applying, run);
     dropQueue(state, run);
     countInBatch(applying, run);
-    dropDelayed(applying, run);
+    removeRun(applying, run);
     return { rest: run.older === null ? others : { ...others, delayedHead: run.older }, removed: ROWS_OF_DELAYED };
   }
   if (row.finishedFirst < row.finishedNext) {
@@ -158,26 +157,8 @@ function shrinkLargeRun(applying: ApplyContext, uid: string, key: string | undef
   return attempts - left + 1;
 }
 
-/** Defers the removal of a run to later `purge` entries. `number` is its position in the list. */
-function deferToPurge({ state, events }: ApplyContext, uid: string, list: 'finished' | 'failed', number: number): void {
-  const { finishedFirst, failedFirst } = statusRow(state, uid);
-  const known = state.get<PurgeRow>(keys.purge(uid));
-  const left = known ?? {
-    type: 'purge',
-    openHead: null,
-    finishedFirst,
-    finishedNext: finishedFirst,
-    failedFirst,
-    failedNext: failedFirst,
-    fireHead: null,
-    generation: 0,
-  };
-  state.put(keys.purge(uid), { ...left, [`${list}Next`]: number + 1 });
-  if (known === undefined) events.push({ type: 'purge-left', uid });
-}
-
 /** Removes an ended run and its executions, given its key in the finished or failed list. */
-function dropListedRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
+export function dropListedRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
   const { state } = applying;
   const listed = state.get<FinishedRow>(key);
   if (listed === undefined) return undefined;
@@ -207,68 +188,6 @@ function dropRun(applying: ApplyContext, uid: string, key: string): RunRow | und
   if (isOpen) releaseKey(applying, run);
   if (isOpen) dropQueue(state, run);
   if (isOpen) countInBatch(applying, run);
-  if (run.finishedMs !== null) state.delete(keys.ended(run.finishedMs, run.id));
-  state.delete(keys.run(uid, key));
+  removeRun(applying, run);
   return run;
-}
-
-// Run retention. A job keeps its newest `keep_runs` runs plus as many older failures, so a burst of successes cannot
-// push out a failure. No run is kept longer than `keep_runs_for`.
-//
-//   failed/<uid>/<n>  first ─── next ◄── failures move over        finished/<uid>/<n>  first ──────── next ◄── runs end
-
-/** Maximum runs dropped from each list per ended run, to bound an entry's work. */
-const TRIMMED_PER_RUN = 3;
-const FAILURES: ReadonlySet<RunState | undefined> = new Set<RunState>(['failed', 'partially-failed', 'missed']);
-
-type Kept = Pick<StatusRow, 'finishedFirst' | 'finishedNext' | 'failedFirst' | 'failedNext' | 'failuresSinceMs'>;
-
-/** Drops excess and expired runs, oldest first. `status` already includes the run that just ended. */
-export function trimRuns(applying: ApplyContext, { uid, job }: JobRow, status: Kept): Kept {
-  const { state, loggedMs } = applying;
-  const { keepRuns, keepRunsForMs } = job;
-  const keepsFailures = isAtLevel(state, 7);
-  let { finishedFirst, failedFirst, failedNext, failuresSinceMs } = status;
-  const runAt = (key: string): RunRow | undefined => {
-    const run = state.get<FinishedRow>(key)?.run;
-    return run === undefined ? undefined : state.get<RunRow>(keys.run(uid, run));
-  };
-  const isOld = (run: RunRow | undefined): boolean =>
-    keepRunsForMs !== null && loggedMs - (run?.finishedMs ?? loggedMs) > keepRunsForMs;
-
-  const drop = (list: 'finished' | 'failed', number: number, run: RunRow | undefined): void => {
-    const { work } = applying;
-    if (run !== undefined) work.dropped += run.targets * run.attempts;
-    if (work.dropped > ATTEMPTS_PER_ENTRY_MAX && isAtLevel(state, 9)) deferToPurge(applying, uid, list, number);
-    else dropListedRun(applying, uid, keys[list](uid, number));
-  };
-
-  for (const end = finishedFirst + TRIMMED_PER_RUN; finishedFirst < end; finishedFirst += 1) {
-    const key = keys.finished(uid, finishedFirst);
-    const isExcess = status.finishedNext - finishedFirst > keepRuns;
-    if (!isExcess && keepRunsForMs === null) break;
-    const run = runAt(key);
-    if (!isExcess && !isOld(run)) break;
-    const isFailure = keepsFailures && run !== undefined && FAILURES.has(run.state);
-    // Runs dropped below feature level 7 may have been failures.
-    if (keepsFailures) failuresSinceMs ??= finishedFirst === 0 ? 0 : (run?.finishedMs ?? loggedMs);
-    if (isFailure && !isOld(run)) {
-      const row = state.get<FinishedRow>(key) as FinishedRow;
-      state.delete(key);
-      state.create(keys.failed(uid, failedNext), { ...row, number: finishedFirst });
-      failedNext += 1;
-      continue;
-    }
-    if (isFailure) failuresSinceMs = run.finishedMs;
-    drop('finished', finishedFirst, run);
-  }
-  for (const end = failedFirst + TRIMMED_PER_RUN; failedFirst < Math.min(end, failedNext); failedFirst += 1) {
-    const key = keys.failed(uid, failedFirst);
-    const run = runAt(key);
-    if (failedNext - failedFirst <= keepRuns && !isOld(run)) break;
-    // The loop above may have dropped a newer failure by age.
-    failuresSinceMs = Math.max(failuresSinceMs ?? 0, run?.finishedMs ?? 0);
-    drop('failed', failedFirst, run);
-  }
-  return { finishedFirst, finishedNext: status.finishedNext, failedFirst, failedNext, failuresSinceMs };
 }

@@ -1,0 +1,103 @@
+/** Ends backoffs, and expires waits that have found no slot in time. The `deadline/` index says when each is due. */
+import { partsOfRun } from '../../jobs/ids.ts';
+import { jobRow } from '../state/core/apply-context.ts';
+import { quarantineOf } from '../state/core/quarantine.ts';
+import type { State } from '../state/core/state.ts';
+import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
+import type { StateEvent } from '../state/model/event.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { WaitRow } from '../state/model/rows.ts';
+import { deadlineOf, type WaitId } from '../state/queue/job-queue.ts';
+import { DeadlineQueue } from './cache/deadline-queue.ts';
+import { nodeShortageLookup } from './cache/roster.ts';
+import { TimeIndex } from './cache/time-index.ts';
+import { afterRead, type Leader } from './leader.ts';
+
+/** A wait is proposed again after this long if no entry has changed it. */
+const AGAIN_MS = 1_500;
+/** No further deadlines are taken from the index while this many await their entries. */
+const PROPOSED_MAX = 2_000;
+
+export class WaitDeadlines {
+  readonly #state: State;
+  readonly #leader: Leader;
+  readonly #index: TimeIndex;
+  readonly #proposed = new DeadlineQueue();
+
+  constructor(state: State, leader: Leader) {
+    this.#state = state;
+    this.#leader = leader;
+    this.#index = new TimeIndex(state, 'deadline');
+  }
+
+  restart(): void {
+    this.#index.restart();
+    this.#proposed.clear();
+  }
+
+  onEvent(event: StateEvent): void {
+    if (event.type === 'waiting') this.#set(idOf(event.wait), deadlineOf(event.wait));
+    else if (event.type === 'wait-ended') this.#set(idOf(event), null);
+    else if (event.type === 'quarantine-ended') this.#index.rewind();
+  }
+
+  get nextMs(): number {
+    return Math.min(this.#mayTake ? this.#index.nextMs : Number.POSITIVE_INFINITY, this.#proposed.nextMs);
+  }
+
+  /** `mayExpire` is false while a new leader does not yet know which nodes are alive. */
+  poll(nowMs: number, mayExpire: boolean): void {
+    const leader = this.#leader;
+    const { waiting, roster } = leader.cache;
+    if (this.#mayTake)
+      this.#index.read(
+        nowMs,
+        (handle) => afterRead(leader, handle),
+        () => leader.pollSoon(),
+      );
+    const indexed = this.#takeDue(nowMs);
+    const old = waiting.old.expired(nowMs, COMMAND_ITEMS_MAX - indexed.length, nowMs + AGAIN_MS);
+    const due = [...indexed, ...old.filter((wait) => this.#isActive(wait))];
+    const backoffs = due.filter(({ phase }) => phase === 'backoff').map(({ run, ordinal }) => ({ run, ordinal }));
+    if (backoffs.length > 0) leader.propose({ type: 'end-backoffs', nowMs, waits: backoffs });
+    if (backoffs.length === due.length || !mayExpire) return;
+    const shortageOf = nodeShortageLookup(this.#state, roster);
+    const waits = due
+      .filter(({ phase }) => phase !== 'backoff')
+      .map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? shortageOf(run) : {}) }));
+    leader.propose({ type: 'expire', nowMs, waits });
+  }
+
+  #takeDue(nowMs: number): WaitRow[] {
+    const again = this.#proposed.take(nowMs, COMMAND_ITEMS_MAX);
+    const ids = this.#mayTake ? this.#index.upcoming.take(nowMs, COMMAND_ITEMS_MAX - again.length) : [];
+    return [...new Set([...again, ...ids])].flatMap((id) => {
+      const wait = this.#state.get<WaitRow>(keys.wait(id, null));
+      if (wait === undefined || !this.#isActive(wait)) return [];
+      const atMs = deadlineOf(wait);
+      const isDue = atMs !== null && atMs <= nowMs;
+      if (isDue) this.#proposed.set(id, nowMs + AGAIN_MS);
+      else this.#set(id, atMs);
+      return isDue ? [wait] : [];
+    });
+  }
+
+  /** A deleted job's waits are removed with its other rows, and those of a quarantined job stay as they are. */
+  #isActive({ run }: WaitRow): boolean {
+    const [uid] = partsOfRun(run);
+    return jobRow(this.#state, uid) !== undefined && quarantineOf(this.#state, uid) === null;
+  }
+
+  #set(id: string, atMs: number | null): void {
+    this.#proposed.set(id, null);
+    this.#index.upcoming.set(id, atMs);
+  }
+
+  get #mayTake(): boolean {
+    return (this.#state.meta.indexedWaits ?? 0) > 0 && this.#proposed.size < PROPOSED_MAX;
+  }
+}
+
+function idOf({ run, ordinal }: WaitId): string {
+  return ordinal === null ? run : `${run}/${ordinal}`;
+}

@@ -1,0 +1,95 @@
+/**
+ * Backlog caps. Each job has its own, so that one job's backlog never causes another's runs to be refused. Waiting runs
+ * are on disk and cost the leader nothing. Only their lanes (`lanes.ts`) are in its memory, so those have a
+ * cluster-wide cap.
+ */
+import { BACKLOG_MAX } from '../../../jobs/fields/queue-fields.ts';
+import type { Job } from '../../../jobs/job.ts';
+import type { RunOverrides } from '../../../jobs/run.ts';
+import type { State } from '../core/state.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { Refusal } from '../model/intent.ts';
+import { keys } from '../model/row-keys.ts';
+import { NEW_STATUS, type StatusRow } from '../model/status-row.ts';
+
+/** The cap on a job's delayed runs if it has no `max_backlog`. Below feature level 10, on all timers of the cluster. */
+export const DELAYED_MAX = 2_000_000;
+/** Requests are refused at this share of `pendingRunsMax`, which leaves the rest for scheduled runs. */
+const REFUSED_SHARE = 0.9;
+/** Below feature level 10, no delayed run is released while this share of `pendingRunsMax` is waiting. */
+const RELEASED_SHARE = 0.5;
+
+/** `uid` is undefined for a job that is being created. */
+type Owner = { readonly uid: string | undefined; readonly job: Job };
+
+export interface NewRun {
+  readonly isDelayed: boolean;
+  /** It does not start in the entry that creates it. */
+  readonly mustWait: boolean;
+  /** Its key stays reserved for some time, which takes a timer. */
+  readonly reservesKey?: boolean;
+  readonly change?: RunOverrides | undefined;
+}
+
+/** Returns the refusal of a requested run, or undefined if there is room for it. */
+export function backlogRefusal(state: State, owner: Owner, run: NewRun): Refusal | undefined {
+  const message = isAtLevel(state, 10) ? whyFull(state, owner, run) : whyFullBelowLevel10(state, run);
+  return message === undefined ? undefined : { type: 'refused', code: 'overloaded', message };
+}
+
+/** Whether a scheduled or child run that would have to wait is missed instead. */
+export function mustShed(state: State, owner: Owner): boolean {
+  const { waits, lanes = 0, settings } = state.meta;
+  if (!isAtLevel(state, 10)) return waits >= settings.pendingRunsMax;
+  const { waiting, delayed } = backlogOf(state, owner);
+  const { maxBacklog } = owner.job;
+  if (lanes >= settings.pendingRunsMax && waiting === 0) return true;
+  return maxBacklog === null ? waiting >= settings.pendingRunsMax : waiting + delayed >= maxBacklog;
+}
+
+/** Whether due delayed runs may start waiting. They already count in their job's backlog. */
+export function mayReleaseDelayed({ meta }: Pick<State, 'meta'>): boolean {
+  const { waits, lanes = 0, settings } = meta;
+  return isAtLevel({ meta }, 10) ? lanes < settings.pendingRunsMax : waits < RELEASED_SHARE * settings.pendingRunsMax;
+}
+
+function whyFull(state: State, owner: Owner, run: NewRun): string | undefined {
+  const { lanes = 0, later = 0, settings } = state.meta;
+  const { name, maxBacklog } = owner.job;
+  if (run.reservesKey === true && later >= BACKLOG_MAX)
+    return `the cluster has ${later} delayed runs and reserved keys, which is its limit: try again later`;
+  if (!run.isDelayed && !run.mustWait) return undefined;
+  const { waiting, delayed } = backlogOf(state, owner);
+  const defaultMax = Math.ceil(REFUSED_SHARE * settings.pendingRunsMax);
+  const [count, max, what] =
+    maxBacklog !== null
+      ? [waiting + delayed, maxBacklog, 'waiting or delayed']
+      : run.isDelayed
+        ? [delayed, DELAYED_MAX, 'delayed']
+        : [waiting, defaultMax, 'waiting'];
+  if (count >= max)
+    return `the backlog of job '${name}' is full with ${count} ${what} runs: add workers, raise max_backlog, or try again later`;
+  const { node, tags, targets } = run.change ?? {};
+  const hasOwnPlacement = node !== undefined || tags !== undefined || targets !== undefined;
+  const isOutOfLanes = hasOwnPlacement ? lanes >= defaultMax : lanes >= settings.pendingRunsMax && waiting === 0;
+  return isOutOfLanes && !run.isDelayed
+    ? `runs of ${lanes} different jobs and node selections are waiting, which is the cluster's limit: try again later`
+    : undefined;
+}
+
+function backlogOf(state: State, { uid }: Owner): { readonly waiting: number; readonly delayed: number } {
+  const status = (uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid))) ?? NEW_STATUS;
+  return { waiting: status.waitingRuns + status.backoffRuns, delayed: status.delayedRuns };
+}
+
+/** All jobs share the caps. The messages are stored in rows, so their wording must stay. */
+function whyFullBelowLevel10(state: State, { isDelayed, mustWait, reservesKey = false }: NewRun): string | undefined {
+  const { waits, later = 0, settings } = state.meta;
+  if ((isDelayed || reservesKey) && later >= DELAYED_MAX)
+    return `${later} runs are delayed already, as many as the cluster takes: stop some, or try again later`;
+  if (isDelayed || !mustWait) return undefined;
+  if (!isAtLevel(state, 9))
+    return waits < settings.pendingRunsMax ? undefined : `${waits} runs wait for a slot already: try again later`;
+  if (waits < Math.ceil(REFUSED_SHARE * settings.pendingRunsMax)) return undefined;
+  return `${waits} runs wait for a place already, as many as the cluster takes: stop some, add nodes, or try again later`;
+}

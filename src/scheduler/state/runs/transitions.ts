@@ -1,0 +1,145 @@
+/**
+ * The lifecycle of a run. Only this module changes a run's `state`, and with it the job's lists, counters and indexes.
+ *
+ *   insertRun ──► delayed ──endDelay──► pending ──markRunning──► running ──markEnded──► succeeded
+ *       │                                ▲   │                     ▲                    partially-failed
+ *       ├────────────────────────────────┘   └──markEnded──► missed · cancelled         failed
+ *       └──────────────────────────────────────────────────────────┘                    cancelled · missed
+ *
+ *   state              list                         index
+ *   delayed            `delayedHead`, newest first  `later/`
+ *   pending, running   `openHead`, newest first     `wait/` while it needs a slot (`job-queue.ts`), `open/` per attempt
+ *   ended              `finished/`, by number       `ended/`
+ *
+ * A state says where a run is stored. Why it has not started is a separate question, which `blocker.ts` answers.
+ */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { CAUSE, type RunState } from '../../../jobs/run.ts';
+import {
+  type ApplyContext,
+  addTimer,
+  linkedRun,
+  patchRun,
+  patchStatus,
+  removeTimer,
+  statusRow,
+} from '../core/apply-context.ts';
+import { dropUnlistedResponse, relistResponse } from '../core/idempotency.ts';
+import type { State } from '../core/state.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
+import { NEVER_MS, type RunRow } from '../model/rows.ts';
+
+const SUCCESSORS: Readonly<Record<RunState, readonly RunState[]>> = {
+  delayed: ['pending'],
+  pending: ['running', 'cancelled', 'missed'],
+  running: ['succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'],
+  succeeded: [],
+  'partially-failed': [],
+  failed: [],
+  cancelled: [],
+  missed: [],
+};
+
+/** The status fields with the newest run of each list, and its length. */
+const LISTS = {
+  delayed: { head: 'delayedHead', count: 'delayedRuns' },
+  active: { head: 'openHead', count: 'openRuns' },
+} as const;
+type List = keyof typeof LISTS;
+
+/** Stores a new run, which is delayed, pending or running. `later` are fields that follow the links in its row. */
+export function insertRun(
+  applying: ApplyContext,
+  run: Omit<RunRow, 'newer' | 'older'>,
+  later: Partial<RunRow>,
+): RunRow {
+  const isDelayed = run.state === 'delayed';
+  const row = { ...run, ...link(applying.state, isDelayed ? 'delayed' : 'active', run), ...later };
+  applying.state.create(keys.run(...partsOfRun(run.id)), row);
+  if (isDelayed) addTimer(applying, run.id, run.beginsMs ?? 0);
+  return row;
+}
+
+/** Makes a delayed run pending. The caller must then queue it for a slot or end it. */
+export function endDelay(applying: ApplyContext, before: RunRow): RunRow {
+  const { state, loggedMs } = applying;
+  const { id, beginsMs = 0, request } = before;
+  removeTimer(applying, id, beginsMs);
+  unlink(state, 'delayed', before);
+  const links = link(state, 'active', before);
+  if (request !== undefined && !isAtLevel(state, 10)) relistResponse(applying, request);
+  // A run that waited in a serial queue has no start time of its own.
+  return move(state, before, { state: 'pending', beginsMs: beginsMs === NEVER_MS ? loggedMs : beginsMs, ...links });
+}
+
+/** Changes when a delayed run becomes pending. */
+export function postponeRun(applying: ApplyContext, { id, beginsMs = 0 }: RunRow, untilMs: number): void {
+  removeTimer(applying, id, beginsMs);
+  addTimer(applying, id, untilMs);
+  patchRun(applying.state, ...partsOfRun(id), { beginsMs: untilMs });
+}
+
+/** Makes a pending run running, with one target on each of `targets` nodes. */
+export function markRunning(state: State, before: RunRow, targets: number, change: Partial<RunRow>): RunRow {
+  return move(state, before, { state: 'running', reason: '', targets, openTargets: targets, ...change });
+}
+
+/** Ends a pending or running run, and moves it to the list of ended runs. */
+export function markEnded(applying: ApplyContext, before: RunRow, end: RunState, reason: string): RunRow {
+  const { state, loggedMs } = applying;
+  const [uid, key] = partsOfRun(before.id);
+  const run = move(state, before, { state: end, reason, finishedMs: loggedMs });
+  unlink(state, 'active', run);
+  const { finishedNext, queued } = statusRow(state, uid);
+  state.create(keys.finished(uid, finishedNext), { type: 'finished', run: key });
+  if (isAtLevel(state, 4)) state.create(keys.ended(loggedMs, run.id), { type: 'ended', state: end });
+  patchStatus(state, uid, { finishedNext: finishedNext + 1, queued: queued === key ? null : queued });
+  if (run.request !== undefined && isAtLevel(state, 10)) relistResponse(applying, run.request);
+  return run;
+}
+
+/** Deletes a run's row and index entries. Its job is deleted, or retention has taken it off the list of ended runs. */
+export function removeRun(applying: ApplyContext, run: RunRow): void {
+  const { state } = applying;
+  const { id, beginsMs = 0, finishedMs, request } = run;
+  if (run.state === 'delayed') removeTimer(applying, id, beginsMs);
+  if (finishedMs !== null) state.delete(keys.ended(finishedMs, id));
+  else if (request !== undefined) dropUnlistedResponse(applying, request);
+  state.delete(keys.run(...partsOfRun(id)));
+}
+
+/** Below feature level 10, colliding run ids could cause other transitions, and released builds apply them. */
+function move(state: State, before: RunRow, change: Pick<RunRow, 'state'> & Partial<RunRow>): RunRow {
+  if (isAtLevel(state, 10) && !SUCCESSORS[before.state].includes(change.state))
+    throw new Error(`run ${before.id} is ${before.state}, and cannot become ${change.state}`);
+  const run = { ...before, ...change };
+  state.put(keys.run(...partsOfRun(run.id)), run);
+  return run;
+}
+
+/** Makes the run the newest of a list, and returns the links for its row. */
+function link(state: State, list: List, run: Pick<RunRow, 'id' | 'cause'>): Pick<RunRow, 'newer' | 'older'> {
+  const [uid, key] = partsOfRun(run.id);
+  const older = linkedRun(state, uid, statusRow(state, uid)[LISTS[list].head]);
+  if (older !== null) patchRun(state, uid, older, { newer: key });
+  count(state, list, run, key, 1);
+  return { newer: null, older };
+}
+
+function unlink(state: State, list: List, run: RunRow): void {
+  const [uid, key] = partsOfRun(run.id);
+  const [newer, older] = [linkedRun(state, uid, run.newer), linkedRun(state, uid, run.older)];
+  if (newer !== null) patchRun(state, uid, newer, { older });
+  if (older !== null) patchRun(state, uid, older, { newer });
+  const head = statusRow(state, uid)[LISTS[list].head];
+  count(state, list, run, head === key ? older : head, -1);
+}
+
+function count(state: State, list: List, run: Pick<RunRow, 'id' | 'cause'>, head: string | null, sign: 1 | -1): void {
+  const [uid] = partsOfRun(run.id);
+  const status = statusRow(state, uid);
+  const fields = LISTS[list];
+  const backfills = status.backfills + (list === 'active' && run.cause === CAUSE.backfill ? sign : 0);
+  patchStatus(state, uid, { [fields.head]: head, [fields.count]: status[fields.count] + sign, backfills });
+}
