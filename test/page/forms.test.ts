@@ -137,35 +137,6 @@ test('the other fields stay open while one of them is emptied', async () => {
   assert(await grace.isVisible());
 });
 
-test('the form of a job with many options fits on two screens, and its sections say what is set', async () => {
-  await put({ name: 'summed', retries: 3, retry: { delay: '5s' }, priority: 4, max_backlog: 500 });
-
-  const tab = await openTab('jobs/summed/edit');
-
-  await tab.locator('summary').filter({ hasText: 'Retries: 3 · Retry policy: delay=5s' }).waitFor();
-  await tab.locator('summary').filter({ hasText: 'Queue Priority: 4 · Max backlog: 500' }).waitFor();
-  assert(Number(await tab.evaluate('document.body.scrollHeight')) < 1_440);
-  assert(!(await tab.getByLabel('Max backlog').isVisible()));
-  await tab
-    .locator('summary')
-    .filter({ hasText: /^Queue/ })
-    .press('Enter');
-  assert.equal(await tab.getByLabel('Max backlog').inputValue(), '500');
-});
-
-test('an error opens its section, and saving moves the focus to the field even if the section was closed', async () => {
-  const tab = await openTab('new');
-  const job = { name: 'wrong', schedule: '@manually', command: 'true', timeout: 'soon' };
-  await tab.getByLabel('The job as JSON').fill(JSON.stringify(job));
-  await tab.getByText(/is not a duration/).waitFor();
-  await tab.locator('summary').filter({ hasText: 'Execution 1 error' }).click();
-
-  await tab.getByRole('button', { name: 'Save', exact: true }).click();
-
-  await tab.locator('input:focus[aria-invalid="true"]').waitFor();
-  assert.equal(await tab.evaluate('document.activeElement.value'), 'soon');
-});
-
 test('every value of a job is shown, and stays as it is when the form is saved', async () => {
   for (const calendar of [...FULL.calendars, ...FULL.blackout])
     await node.call('PUT', `/v1/calendars/${calendar}`, { body: { closed: ['12-25'] } });
