@@ -89,7 +89,7 @@ export class VirtualCluster {
       access: { tokens: new TokenCache(backend), apiToken: null, natsRole: null },
       makeRequestId: () => `generated-${++this.#requestIds}`,
     });
-    await this.#await(backend.catchUp().then(() => backend.refreshFacts()));
+    await this.settled(backend.catchUp().then(() => backend.refreshFacts()));
   }
 
   crash(node: SimNode): void {
@@ -100,7 +100,7 @@ export class VirtualCluster {
   send(requests: readonly ApiRequest[]): Promise<Reply[]> {
     const http = this.#http;
     assert.ok(http !== undefined, 'the cluster has been started');
-    return this.#await(
+    return this.settled(
       Promise.all(requests.map(({ method, url, body, headers }) => http.call(method, url, body, headers))),
     );
   }
@@ -119,7 +119,8 @@ export class VirtualCluster {
     for (const node of [this.server, this.agent]) node.skewMs += wallMs;
   }
 
-  async #await<Value>(promise: Promise<Value>): Promise<Value> {
+  /** Advances the virtual clock until the promise has settled. */
+  async settled<Value>(promise: Promise<Value>): Promise<Value> {
     let isSettled = false;
     const settle = () => {
       isSettled = true;

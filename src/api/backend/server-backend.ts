@@ -175,6 +175,15 @@ export class ServerBackend implements Backend {
     return { ...(await this.#queues.list(await this.#jobIndex.entries(index), filter)), index };
   }
 
+  /** The number of delayed runs of all jobs. Without timers there are none, and the job index is not refreshed. */
+  async delayedRuns(): Promise<number> {
+    const index = await this.#stored();
+    let delayed = 0;
+    if ((this.#reader.get<MetaRow>(keys.meta)?.later ?? 0) === 0) return delayed;
+    for (const { queue } of await this.#jobIndex.entries(index)) delayed += queue?.delayed ?? 0;
+    return delayed;
+  }
+
   queue(name: string): ReturnType<Backend['queue']> {
     return this.#ofJob(name, ({ uid }) => this.#queues.get(uid));
   }

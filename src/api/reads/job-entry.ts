@@ -37,6 +37,7 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
 
 interface QueueEntry {
   readonly unfinished: number;
+  readonly delayed: number;
   /** False for a scheduled job that is listed only because it has a backlog or failures at the moment. */
   readonly isLasting: boolean;
 }
@@ -120,7 +121,9 @@ function queueOf(job: Job, status: StatusRow): Pick<JobEntry, 'queue'> {
   const { openRuns, delayedRuns, failedRuns } = status;
   const unfinished = openRuns + delayedRuns;
   if (!isQueue(job) && failedRuns === 0 && unfinished === runCounts(status).running) return {};
-  return { queue: { unfinished, isLasting: isQueue(job) || job.schedule === '@manually' } };
+  return {
+    queue: { unfinished, delayed: runCounts(status).delayed, isLasting: isQueue(job) || job.schedule === '@manually' },
+  };
 }
 
 function newestOf({ firstMs, lastMs, outcome, generation }: FireRow, row: JobRow): NewestFire {

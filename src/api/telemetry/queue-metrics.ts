@@ -57,6 +57,14 @@ export async function refreshQueueMetrics(options: QueueMetricsOptions): Promise
   metrics.replace('carillon_queues_omitted', only(Math.max(0, total - queuesMax)));
 }
 
+/** Every server exports this total. The number of timers would also count reserved keys and finished batches. */
+export async function refreshDelayedRuns(
+  backend: { delayedRuns(): Promise<number> },
+  metrics: SeriesSets,
+): Promise<void> {
+  metrics.replace('carillon_delayed_runs', only(await backend.delayedRuns()));
+}
+
 function only(value: number): readonly Sample[] {
   return [{ labels: {}, value }];
 }

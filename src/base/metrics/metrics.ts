@@ -115,9 +115,10 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ),
   carillon_jobs: gauge('Number of stored jobs.', 'an unexpected drop means that jobs were deleted'),
   carillon_pending_runs: gauge('Runs waiting for a slot.', 'if it stays above 0, there are too few slots'),
-  carillon_delayed_runs: gauge(
-    'Delayed runs.',
-    "includes deduplication keys that are held for a time. The cluster's limit is 2,000,000",
+  carillon_delayed_runs: gauge('Delayed runs of all jobs.', 'their start time has not come yet'),
+  carillon_timers: gauge(
+    'Stored timers.',
+    'one for each delayed run, reserved deduplication key (`key_for`) and recently finished batch',
   ),
   carillon_oldest_pending_run_seconds: gauge(
     'How long the oldest pending run has waited for a slot.',

@@ -9,7 +9,7 @@ import { API } from '../../api/dispatch.ts';
 import { DiskReader } from '../../api/reads/disk-reader.ts';
 import { type ApiContext, CHANGE_STREAMS_MAX, type SecretKey, WAITING_REQUESTS_MAX } from '../../api/request.ts';
 import { sendTraces } from '../../api/telemetry/otel-traces.ts';
-import { refreshQueueMetrics } from '../../api/telemetry/queue-metrics.ts';
+import { refreshDelayedRuns, refreshQueueMetrics } from '../../api/telemetry/queue-metrics.ts';
 import { StateMetrics } from '../../api/telemetry/state-metrics.ts';
 import { type ScheduleOptions, startBackupSchedule } from '../../backup/schedule.ts';
 import { packBackup } from '../../backup/state-items.ts';
@@ -128,6 +128,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   mainMetrics.begin(node, [
     () => stateMetrics.refresh(),
     () => refreshQueueMetrics({ ...scraping, backend, queuesMax }),
+    () => refreshDelayedRuns(backend, metrics),
   ]);
   const logRefusal = createDenialLogger({ clock: node.system.clock, log, metrics });
   const refusals = new DenialAuditor({ backend, clock: node.system.clock, makeRequestId: randomUUID });

@@ -339,7 +339,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#context.metrics.gauge('carillon_jobs', meta.jobs);
     this.#context.metrics.gauge('carillon_quarantined_jobs', meta.quarantined ?? 0);
     this.#context.metrics.gauge('carillon_pending_runs', meta.waits);
-    this.#context.metrics.gauge('carillon_delayed_runs', meta.later ?? 0);
+    this.#context.metrics.gauge('carillon_timers', meta.later ?? 0);
     const progress: Progress = {
       ...this.#role,
       type: 'progress',
