@@ -120,16 +120,14 @@ export class Attempts {
 
   /** Queues an attempt. It starts no earlier than the next `startDue`. */
   execute(item: ExecuteItem): void {
-    const { outbox, executors, name } = this.#options;
+    const { outbox, executors } = this.#options;
     const { execution, session } = item;
     if (this.#isAlreadyHandled(execution, session, () => this.execute(item))) return;
     const refusal = this.#refusal(item);
     if (refusal !== null) return outbox.owe(refusedFinish(execution, refusal, this.#context.clock.now()));
     const executor = executors.get(item.executor);
-    if (executor === undefined) {
-      const text = `executor '${item.executor}' is not available on node ${name}`;
-      return this.#fail(item, 'no such executor', text);
-    }
+    // The job has changed its executor since the attempt was assigned, so the run needs another node.
+    if (executor === undefined) return this.#refuse(execution, 'no-executor');
     this.#waiting.set(execution, { item, executor, sinceMs: this.#context.clock.monotonic() });
   }
 
@@ -308,9 +306,9 @@ export class Attempts {
     executor.start(task, (ending) => this.#context.self.send({ type: 'ended', execution, ending }));
   }
 
-  /** Fails an attempt that cannot run on this node at all. `text` is a longer explanation for users. */
-  #fail({ execution, job, run }: ExecuteItem, reason: string, text = reason): void {
-    const finish = unrunnableFinish(execution, { reason, text }, this.#context.clock.now());
+  /** Fails an attempt that cannot run on this node at all. */
+  #fail({ execution, job, run }: ExecuteItem, reason: string): void {
+    const finish = unrunnableFinish(execution, reason, this.#context.clock.now());
     logEnd(this.#context.log, finish, job, run);
     this.#options.outbox.owe(finish);
   }

@@ -87,6 +87,7 @@ export type RefusalReason =
   | 'session'
   | 'start-by'
   | 'no-slot'
+  | 'no-executor'
   | 'outbox-full'
   | 'storage-low'
   | 'never-started'

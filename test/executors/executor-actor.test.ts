@@ -160,14 +160,13 @@ for (const { why, change, reason } of refusals) {
   });
 }
 
-test('an unknown executor is a failed finish that says so', async () => {
+test('an attempt whose job has since changed to an executor that the node lacks is refused, and uses up no retry', async () => {
   const world = await ExecutorWorld.welcomed();
 
   world.execute(world.item('e1', { executor: 'kafka' }));
 
   const [finish] = world.finishes();
-  assert.equal(finish?.outcome, 'failed');
-  assert.equal(finish?.outputTail, "executor 'kafka' is not available on node agent-one");
+  assert.deepEqual([finish?.outcome, finish?.reason, finish?.startedAtMs], ['refused', 'no-executor', null]);
 });
 
 test('what exceeds the slots waits in order, what exceeds the queue is refused', async () => {

@@ -35,13 +35,9 @@ export function cancelledFinish(execution: string, nowMs: number): Finish {
   return { ...UNKNOWN_FINISH, execution, outcome: 'cancelled', finishedAtMs: nowMs };
 }
 
-/** The finish of an attempt that cannot run on this node. `text` explains why and becomes its output. */
-export function unrunnableFinish(
-  execution: string,
-  { reason, text }: { readonly reason: string; readonly text: string },
-  nowMs: number,
-): Finish {
-  const output = { outputTail: text, outputBytes: Buffer.byteLength(text) };
+/** The finish of an attempt that cannot run on this node. The reason is also its output. */
+export function unrunnableFinish(execution: string, reason: string, nowMs: number): Finish {
+  const output = { outputTail: reason, outputBytes: Buffer.byteLength(reason) };
   return { ...UNKNOWN_FINISH, execution, outcome: 'failed', reason, finishedAtMs: nowMs, ...output };
 }
 
