@@ -46,6 +46,7 @@ export class QueuedRuns {
   /** How many more runs each job may complete. */
   readonly #allowances = new Map<string, number>([['later', Number.POSITIVE_INFINITY]]);
   readonly #changes = new EventEmitter().setMaxListeners(0);
+  readonly #connections: Connection[] = [];
   #payloads = 0;
 
   constructor(cluster: Cluster) {
@@ -53,6 +54,7 @@ export class QueuedRuns {
   }
 
   async start(carillon: Connection): Promise<void> {
+    this.#connections.push(carillon);
     const retries = { retries: 1, retry: { delay: `${DELAY_MS}ms`, node: 'any' } };
     for (const name of new Set(Object.values(JOBS))) {
       const body = {
@@ -81,7 +83,8 @@ export class QueuedRuns {
 
   /** Lets all runs complete, and checks that each payload arrived as often as it should, and in order. */
   async finish(carillon: Connection): Promise<void> {
-    for (const job of ['mail', 'ordered']) this.#allow(job, Number.POSITIVE_INFINITY);
+    this.#connections.push(carillon);
+    this.#allowAll();
     const options = { slots: 32, tags: FAR };
     carillon.work('mail', (payload, context) => this.#handle(payload as Payload, context, true), options);
     for (const job of new Set(Object.values(JOBS))) {
@@ -100,6 +103,16 @@ export class QueuedRuns {
       const own = this.#received.filter((payload) => payload.customer === customer);
       assert.deepEqual(own, own.toSorted(byNumber), `the order of ${customer}`);
     }
+  }
+
+  /** Needs the cluster, since workers report their last results. */
+  async close(): Promise<void> {
+    this.#allowAll();
+    await Promise.all(this.#connections.map((carillon) => carillon.close()));
+  }
+
+  #allowAll(): void {
+    for (const job of ['mail', 'ordered']) this.#allow(job, Number.POSITIVE_INFINITY);
   }
 
   #newPayload(kind: Kind): Payload {

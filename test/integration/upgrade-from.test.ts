@@ -31,7 +31,8 @@ test('servers are upgraded one by one, and keep token, jobs, clients and waiting
   await writeFile(tokenFile, token, { mode: 0o600 });
   const withToken = { Authorization: `Bearer ${token}` };
   const cluster = await Cluster.create({ command: [process.execPath, main], headers: withToken });
-  t.after(() => cluster.close());
+  const queued = new QueuedRuns(cluster);
+  t.after(() => queued.close().finally(() => cluster.close()));
   await Promise.all(SERVERS.map((name) => cluster.startServer(name, ['--api-token-file', tokenFile])));
   await cluster.startAgent('a1');
   const body = {
@@ -56,7 +57,6 @@ test('servers are upgraded one by one, and keep token, jobs, clients and waiting
   );
   await cluster.untilAllAnswerByNats();
   const earlierWorkers = await earlier.connect(cluster.nats.url, { cluster: cluster.name });
-  const queued = new QueuedRuns(cluster);
   await queued.start(earlierWorkers);
   await queued.enqueueRound();
   const upgrade = async (name: string): Promise<void> => {
@@ -91,7 +91,6 @@ test('servers are upgraded one by one, and keep token, jobs, clients and waiting
   await queued.enqueueRound();
   const newWorkers = await connect(cluster.nats.url, { cluster: cluster.name });
   await queued.finish(newWorkers);
-  await Promise.all([earlierWorkers.close(), newWorkers.close()]);
 });
 
 /** Gives the executable of a commit, built in a folder of its own. A path to a built checkout is used as it is. */

@@ -59,4 +59,5 @@ export const SOURCES = {
   fields: 46,
   events: 47,
   outliving: 100,
+  queues: 101,
 } as const;

@@ -1,4 +1,5 @@
 /** A webhook call or NATS message reaches at most one run of each job, however often it is delivered or retried. */
+import type { Job } from '../../src/jobs/job.ts';
 import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 
@@ -18,7 +19,7 @@ export class EventChecks {
 
   /** `run`: as an entry's answer shows it. A gathered run must have the newest payload by then. */
   record(run: RunView, loggedMs: number): void {
-    const payload = payloadOf(run);
+    const payload = payloadIn(run.change?.executorConfig);
     if (!payload.startsWith(EVENT_PREFIX) || this.runsOf(run.job, payload).includes(run.id)) return;
     const key = `${run.job} ${payload}`;
     const earlier = this.#runs.get(key) ?? [];
@@ -32,7 +33,7 @@ export class EventChecks {
 }
 
 /** Workers get it as their input, commands as base64. */
-function payloadOf({ change }: RunView): string {
-  const { input, payload = '' } = change?.executorConfig ?? {};
+export function payloadIn(config: Job['executorConfig'] | undefined): string {
+  const { input, payload = '' } = config ?? {};
   return typeof input === 'string' ? input : Buffer.from(String(payload), 'base64').toString();
 }

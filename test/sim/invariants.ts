@@ -28,6 +28,7 @@ import { DelayChecks } from './delay-checks.ts';
 import { EventChecks } from './event-checks.ts';
 import { Ledger } from './ledger.ts';
 import { OrderChecks } from './order-checks.ts';
+import { PayloadChecks } from './payload-checks.ts';
 import { PolicyChecks } from './policy-checks.ts';
 import { RunChecks } from './run-checks.ts';
 import type { SimNode } from './sim-node.ts';
@@ -95,6 +96,7 @@ export class Invariants {
   readonly deletedJobs = new Set<string>();
   readonly voters = new Voters();
   readonly events = new EventChecks();
+  readonly payloads = new PayloadChecks();
   /** Null: this cluster goes on from no backup. */
   lost: Lost | null = null;
   readonly #counters = new CounterChecks();
@@ -191,6 +193,7 @@ export class Invariants {
     for (const event of events) this.#record(state, event);
     this.#after.settle(state);
     if (command !== undefined) this.#checkRequestedRuns(state, command, events);
+    for (const event of events) this.payloads.record(event);
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones')
       for (const { closing } of command.jobs) this.ledger.planAnew(state, closing.uid);
@@ -317,6 +320,7 @@ export class Invariants {
       this.events.record(outcome.run, state.meta.loggedMs);
       if (outcome.isRepeated !== true) this.#terms.record(state, outcome.run, asked[place]?.terms);
       const event = command.type === 'run-jobs' ? command.events?.[place] : undefined;
+      this.payloads.accepted(event ?? asked[place] ?? {}, outcome);
       if (event !== undefined) this.#recordBatchedEvent(state, event.requestId, outcome.run);
     }
   }

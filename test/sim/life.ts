@@ -26,6 +26,7 @@ export class Life {
   promises = 0;
   /** Calls of programs that have no answer yet. */
   calls = 0;
+  workerRequests = 0;
   /** Takes hints to raft. */
   hearHint: ((about: string) => boolean) | undefined;
   /** Another node runs in this boot, as the hall says. */

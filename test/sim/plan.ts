@@ -169,6 +169,8 @@ export interface Plan {
   readonly isUpgraded: boolean;
   /** At last a small cluster of its own has work that outlives its nodes. */
   readonly isOutlived: boolean;
+  /** Another small cluster has a trial of queues. */
+  readonly hasQueueTrial: boolean;
 }
 
 /** No write takes longer, but on a disk that hangs. */
@@ -266,16 +268,26 @@ export const QUIET: Plan = {
   isCrowded: false,
   isUpgraded: false,
   isOutlived: false,
+  hasQueueTrial: false,
 };
 
 /** After the faults: what is left of a plan, since it says what the cluster is and does, not what goes wrong. */
 export function calmed(plan: Plan): Plan {
   const { voters, agents, spares, fleet, isThreaded, driftMax, keepEntries, logBytesMax, appendBytesMax } = plan;
-  const { rowMs, hasOldZones, programs, isOutlived, hasAllFields } = plan;
+  const { rowMs, hasOldZones, programs, isOutlived, hasQueueTrial, hasAllFields } = plan;
   const { appendEntriesMax, inflightMessagesMax, inflightBytesMax, runMsMax, failedShare, slotsMax } = plan;
   const { outageMsMax, isCoreFirst, isHungOnce, isReplaced, isRolledBack, isCrowded, isUpgraded, isTold } = plan;
   const members = { rowMs, hasOldZones, programs, isTold, voters, agents, spares, fleet, isThreaded, driftMax };
-  const trials = { isCoreFirst, isHungOnce, isReplaced, isRolledBack, isCrowded, isUpgraded, isOutlived };
+  const trials = {
+    isCoreFirst,
+    isHungOnce,
+    isReplaced,
+    isRolledBack,
+    isCrowded,
+    isUpgraded,
+    isOutlived,
+    hasQueueTrial,
+  };
   const compaction = { keepEntries, logBytesMax };
   const limits = { ...compaction, appendBytesMax, appendEntriesMax, inflightMessagesMax, inflightBytesMax };
   return { ...QUIET, ...members, ...trials, ...limits, runMsMax, failedShare, slotsMax, outageMsMax, hasAllFields };
@@ -283,7 +295,7 @@ export function calmed(plan: Plan): Plan {
 
 /** Without the draws of `job-field-draws.ts` and without events: a seed chosen before those existed keeps its story. */
 export function withBasicJobs(plan: Plan): Plan {
-  return { ...plan, hasAllFields: false, eventEveryMs: 0 };
+  return { ...plan, hasAllFields: false, eventEveryMs: 0, hasQueueTrial: false };
 }
 
 /** For the first line of a trace: what this plan has that a quiet one has not. */

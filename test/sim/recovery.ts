@@ -90,6 +90,7 @@ export async function recover({ world, workload, operator, membership, reads, se
   world.invariants.checkRows(world);
   await checkAllRows(world);
   checkWork(world);
+  world.invariants.payloads.judge(world.invariants.deletedJobs);
   world.messages.judge();
   const fresh = world.invariants.elections - elections;
   check(fresh === 0, () => `${fresh} elections while nothing went wrong`);

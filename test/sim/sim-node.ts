@@ -1,13 +1,16 @@
 import type { ActorRef } from '../../src/actors/actor.ts';
 import type { ActorSystem } from '../../src/actors/system.ts';
 import type { Backend } from '../../src/api/backend/backend.ts';
+import { type JsonOut, writeJson } from '../../src/api/json.ts';
+import type { ApiContext } from '../../src/api/request.ts';
+import type { WrittenWorkerAnswer } from '../../src/api/workers/definitions.ts';
+import { handleWorkerPoll } from '../../src/api/workers/handlers.ts';
 import type { Clock } from '../../src/base/clock.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { type LogFields, noMetrics } from '../../src/base/telemetry.ts';
 import type { Channel, Transport } from '../../src/cluster/transport/transport.ts';
 import type { Executor } from '../../src/executors/executor.ts';
-import type { WorkerAnswer, WorkerCall } from '../../src/executors/workers/worker-call.ts';
 import type { Zones } from '../../src/jobs/schedule/time/zone.ts';
 import type { Notifier } from '../../src/messages/notification.ts';
 import { startInlineConsensus } from '../../src/node/consensus-inline.ts';
@@ -53,6 +56,12 @@ export interface Surroundings {
   /** The transport tells a server that nobody listens at `about`; `hear` takes it to raft, at once or never or later. */
   readonly onHint: (node: SimNode, about: string, hear: () => boolean) => void;
   readonly diskWatch: (node: SimNode) => DiskWatch;
+}
+
+interface WorkerRequest {
+  readonly body: Uint8Array;
+  /** Resolves when the worker closes the connection. */
+  readonly closed: Promise<void>;
 }
 
 interface StopTimes {
@@ -330,19 +339,29 @@ export class SimNode {
     }
   }
 
-  /** A program that works for jobs tells what it has. Null: there is no answer. Not called where the server dies before. */
-  callWorker(call: WorkerCall, done: (answer: WorkerAnswer | null) => void): void {
+  /** A worker's request arrives. It waits while the server is held up, and gets no response if the server dies. */
+  callWorker(request: WorkerRequest, respond: (response: WrittenWorkerAnswer | CodedError) => void): void {
     const life = this.#life;
-    const desk = life?.node?.work.workers;
-    if (life === undefined || desk == null) return;
-    life.calls += 1;
-    const end = (answer: WorkerAnswer | null): void => {
-      life.calls -= 1;
-      if (!life.isOver) done(answer);
-    };
-    desk.call(call).then(end, (error: unknown) => {
-      if (!life.isOver && !(error instanceof CodedError)) this.#world.onFailed(this, error, 'worker desk');
-      end(null);
+    const { backend = null, work } = life?.node ?? {};
+    if (life === undefined || backend === null || work?.workers == null)
+      return respond(new CodedError('no-leader', 'connection refused'));
+    const makeRequestId = (): string => `${this.name}-${this.lives}-${life.workerRequests++}`;
+    const context: Partial<ApiContext> = { backend, workers: work.workers, makeRequestId };
+    life.main.clock.after(0, () => {
+      life.calls += 1;
+      this.#world.diskWatch(this).onPromise();
+      const end = (response: WrittenWorkerAnswer | CodedError): void => {
+        life.calls -= 1;
+        if (!life.isOver) respond(response);
+      };
+      handleWorkerPoll(context as ApiContext, { ...request, query: {}, name: '', id: '' }).then(
+        ({ body }) => end(JSON.parse(writeJson(body as JsonOut))),
+        (error: unknown) => {
+          const isGoingDown = life.isOver || life.isStopping || this.isDoomed;
+          if (!isGoingDown && !(error instanceof CodedError)) this.#world.onFailed(this, error, 'worker request');
+          end(error instanceof CodedError ? error : new CodedError('internal', 'the server is going down'));
+        },
+      );
     });
   }
 

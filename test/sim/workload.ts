@@ -6,12 +6,17 @@
 import { sha256Hex } from '../../src/base/hash.ts';
 import { randomInteger } from '../../src/base/random.ts';
 import type { SubmitAnswer } from '../../src/calls/calls-message.ts';
+import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
 import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, JobResult, Result, Submission } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
 import { drawIntent } from './intent-draws.ts';
 import type { Effect } from './invariants.ts';
+import { withPayloads } from './payload-checks.ts';
 import { Player } from './player.ts';
 import type { SimNode } from './sim-node.ts';
 import { readableState } from './standing.ts';
@@ -93,6 +98,15 @@ export class Workload extends Player {
     return { requestId: `${this.#prefix}${this.#requests}`, bodyHash: sha256Hex(JSON.stringify(intent)), intent, by };
   }
 
+  /** Each run that the request enqueues gets a unique payload. */
+  makeWithPayloads(intent: Intent, state: State): Submission {
+    const executorOf = (name: string): string => {
+      const uid = state.get<NameRow>(keys.name(name))?.uid;
+      return (uid === undefined ? undefined : jobRow(state, uid)?.job.executor) ?? 'shell';
+    };
+    return this.make(withPayloads(intent, `${this.#prefix}${this.#requests + 1}`, executorOf));
+  }
+
   #operate(): void {
     const servers = this.world.servers.filter((node) => node.running !== undefined);
     if (servers.length === 0) return;
@@ -133,7 +147,8 @@ export class Workload extends Player {
     const { hasAllFields } = plan;
     const names = nodes.map(({ name }) => name);
     const intent = drawIntent({ random: this.random, nowMs: clock.now(), state, nodes: names, hasAllFields });
-    return intent === undefined ? undefined : this.make(intent);
+    if (intent === undefined) return undefined;
+    return hasAllFields ? this.makeWithPayloads(intent, state) : this.make(intent);
   }
 
   /** Whoever leads, more often than not. */
@@ -212,6 +227,7 @@ export class Workload extends Player {
       isSame(effect.result, result),
       () => `${requestId}: answered ${resultText(result)}, the log says ${resultText(effect.result)}`,
     );
+    invariants.payloads.acknowledged(intent, result);
     const answered = `${scope}/${effect.index}`;
     const first = this.#answers.get(answered);
     check(

@@ -16,12 +16,16 @@ import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import type { Zones } from '../../src/jobs/schedule/time/zone.ts';
 import type { NodeConfig } from '../../src/node/platform.ts';
 import type { EntryId } from '../../src/raft/model/types.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { type Command, decodeCommand } from '../../src/scheduler/state/model/command.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryNetwork } from '../cluster/memory-transport.ts';
 import { Costs } from './costs.ts';
 import { Damage } from './damage.ts';
 import { between, chance, SOURCES, sourceFor } from './draw.ts';
+import { payloadIn } from './event-checks.ts';
 import { checkHeirs } from './heirs.ts';
 import { Hints } from './hints.ts';
 import { Invariants } from './invariants.ts';
@@ -75,6 +79,8 @@ export class World {
   onElected: (leader: SimNode) => void = () => {};
   /** A leader is cut off, and does not know it yet. */
   onToppled: (leader: SimNode) => void = () => {};
+  /** The first server has applied an entry. */
+  onCommitted: ((state: State, command: Command | undefined, events: readonly StateEvent[]) => void) | undefined;
   /** How an attempt goes, where a story says so. Default: it is drawn. */
   fateOf: (task: Task) => Fate | undefined = () => undefined;
   /** Timers that were run. */
@@ -156,6 +162,11 @@ export class World {
     }
   }
 
+  /** Promises were settled in this event, and their reactions must run before the next. */
+  oweMicrotasks(): void {
+    this.#microtasksOwed += 1;
+  }
+
   /** Until `isOver`, asked after each event. Throws the first violation. */
   async run(isOver: () => boolean): Promise<void> {
     let nowMs = this.clock.monotonic();
@@ -187,6 +198,13 @@ export class World {
       isOver = true;
     });
     await this.run(() => isOver || this.clock.monotonic() > untilMs);
+  }
+
+  /** Skips idle time: all wall clocks move forward, so whatever waits for a time sees it pass, and no timer runs. */
+  leap(virtualMs: number): void {
+    this.trace.add('world', `leaps by ${Math.round(virtualMs)} ms`);
+    this.clock.skewMs += Math.round(virtualMs);
+    for (const node of this.nodes) node.skewMs += Math.round(virtualMs);
   }
 
   /** Fails the run unless `isTrue` within so much virtual time. */
@@ -283,6 +301,7 @@ export class World {
         const onStart = (task: Task): Fate => {
           this.trace.add(node.name, `starts ${task.execution}`);
           this.guard(() => this.invariants.started(node, task, this.clock.monotonic()));
+          this.guard(() => this.invariants.payloads.received(task.run, payloadIn(task.config)));
           const fate = this.fateOf(task);
           if (fate !== undefined) return fate;
           const runMs = randomInteger(executorRandom, 0, Math.ceil(this.plan.runMsMax));
@@ -322,6 +341,8 @@ export class World {
               if (isFirst && entry.index > 1) this.#checkDurable(entry);
               if (isFirst) this.levels.applied(state.meta.featureLevel);
               if (isFirst) for (const event of events) this.messages.record(state, event);
+              if (isFirst)
+                this.onCommitted?.(state, entry.kind === 'command' ? decodeCommand(entry.data) : undefined, events);
               this.trace.add(node.name, `applies ${entry.index} of term ${entry.term}, state ${hash}`);
             }),
           );
@@ -350,9 +371,7 @@ export class World {
 
   #watchDisk(node: SimNode): DiskWatch {
     return {
-      onPromise: () => {
-        this.#microtasksOwed += 1;
-      },
+      onPromise: () => this.oweMicrotasks(),
       verdict: () => {
         if (!node.isDiskFlaky) return 'fine';
         node.isDiskFlaky = false;

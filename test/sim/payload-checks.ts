@@ -1,0 +1,104 @@
+/**
+ * Conservation of submitted work. Each submission has a unique payload. An accepted payload reaches every attempt of
+ * its run unchanged, unless a later request for the same key replaces it, and a run that never delivers its payload
+ * ends with a reason.
+ */
+import { parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import type { Intent, ManyRuns, Result, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
+import { EVENT_PREFIX, payloadIn } from './event-checks.ts';
+import { check } from './violation.ts';
+
+type Requested = ManyRuns['runs'][number];
+
+interface TrackedRun {
+  payload: string;
+  isReceived: boolean;
+  /** An attempt was lost, so that nobody knows whether it started. */
+  hasLostAttempt: boolean;
+  hasEnded: boolean;
+}
+
+const PREFIX = 'payload-';
+
+export class PayloadChecks {
+  readonly #runs = new Map<string, TrackedRun>();
+  /** Each payload with the run that an entry answered it with. A repeated request changes nothing. */
+  readonly #accepted = new Set<string>();
+
+  /** Called with each run in the answer of a committed entry. */
+  accepted({ change, terms }: Requested, { run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): void {
+    const payload = payloadIn(change?.executorConfig);
+    const isUnique = payload.startsWith(PREFIX) || payload.startsWith(EVENT_PREFIX);
+    if (!isUnique || this.#accepted.has(`${payload} ${run.id}`)) return;
+    this.#accepted.add(`${payload} ${run.id}`);
+    if (isRepeated === true && terms?.onSameKey !== 'update' && terms?.onSameKey !== 'postpone') return;
+    const tracked = this.#runs.get(run.id);
+    check(tracked?.isReceived !== true, () => `${payload} is given to ${run.id}, which has already started`);
+    check(tracked?.hasEnded !== true, () => `${payload} is given to ${run.id}, which has already ended`);
+    this.#runs.set(run.id, { payload, isReceived: false, hasLostAttempt: false, hasEnded: false });
+  }
+
+  /** What a client is told must match the committed entries. */
+  acknowledged(intent: Intent, result: Result): void {
+    const outcomes = result.type === 'runs' ? result.runs : [result];
+    for (const [place, { change }] of requestsOf(intent).entries()) {
+      const [payload, outcome] = [payloadIn(change?.executorConfig), outcomes[place]];
+      if (!payload.startsWith(PREFIX) || outcome?.type !== 'run') continue;
+      check(
+        this.#accepted.has(`${payload} ${outcome.run.id}`),
+        () => `${payload} is acknowledged as ${outcome.run.id}, and no committed entry has it`,
+      );
+    }
+  }
+
+  /** An executor or a worker's handler starts an attempt. */
+  received(run: string, payload: string): void {
+    const tracked = this.#runs.get(run);
+    if (tracked === undefined) return;
+    check(payload === tracked.payload, () => `${run} starts with '${payload}' instead of '${tracked.payload}'`);
+    tracked.isReceived = true;
+  }
+
+  record(event: StateEvent): void {
+    if (event.type === 'finished' && event.outcome === 'lost') {
+      const tracked = this.#runs.get(parseExecutionId(event.execution)?.run ?? '');
+      if (tracked !== undefined) tracked.hasLostAttempt = true;
+    }
+    if (event.type !== 'run-ended') return;
+    const { run, state, reason } = event;
+    const tracked = this.#runs.get(run);
+    if (tracked === undefined) return;
+    tracked.hasEnded = true;
+    const hasReason =
+      state === 'cancelled' || (state === 'missed' && reason !== '') || (state === 'failed' && tracked.hasLostAttempt);
+    check(tracked.isReceived || hasReason, () => `${run} is ${state}, and no executor has received ${tracked.payload}`);
+  }
+
+  /** Once the cluster has come to rest, every run has ended, or was deleted with its job. */
+  judge(deletedJobs: ReadonlySet<string>): void {
+    for (const [run, { payload, hasEnded }] of this.#runs)
+      check(hasEnded || deletedJobs.has(partsOfRun(run)[0]), () => `${run} has vanished with ${payload}`);
+  }
+}
+
+/** Gives each run of a request a payload, in the form that the API would. `id` is unique in the cluster. */
+export function withPayloads(intent: Intent, id: string, executorOf: (job: string) => Job['executor']): Intent {
+  if (intent.type !== 'run-job' && intent.type !== 'run-jobs') return intent;
+  const add = <Run extends { readonly change?: RunOverrides }>(run: Run, place: number): Run => {
+    const payload = `${PREFIX}${id}-${place}`;
+    const { executor = executorOf(intent.name), executorConfig: drawn } = run.change ?? {};
+    const executorConfig =
+      executor === 'worker' ? { input: payload } : { ...drawn, payload: Buffer.from(payload).toString('base64') };
+    return { ...run, change: { ...run.change, executor, executorConfig } };
+  };
+  if (intent.type === 'run-job') return add(intent, 0);
+  return { ...intent, runs: intent.runs.map(add), ...(intent.events && { events: intent.events.map(add) }) };
+}
+
+function requestsOf(intent: Intent): readonly Requested[] {
+  if (intent.type === 'run-job') return [intent];
+  return intent.type === 'run-jobs' ? (intent.events ?? intent.runs) : [];
+}

@@ -1,0 +1,188 @@
+/**
+ * One worker process: the production client (`src/client/worker.ts`) on virtual time. Each request goes to a random
+ * server and through the production handler. Only HTTP is simulated: it delays requests and loses responses.
+ */
+import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../src/api/workers/definitions.ts';
+import type { Clock } from '../../src/base/clock.ts';
+import { CodedError } from '../../src/base/errors.ts';
+import { sha256Hex } from '../../src/base/hash.ts';
+import { type Random, randomInteger } from '../../src/base/random.ts';
+import { type WorkContext, Worker } from '../../src/client/worker.ts';
+import { workerNodeId } from '../../src/node/worker-registry.ts';
+import { between, chance, pick } from './draw.ts';
+import { Thread } from './life.ts';
+import type { SimNode } from './sim-node.ts';
+import { check } from './violation.ts';
+import type { World } from './world.ts';
+
+export interface SimWorkerOptions {
+  readonly name: string;
+  readonly job: string;
+  readonly slots: number;
+  readonly tags?: Readonly<Record<string, string>>;
+}
+
+/** Of one open request. */
+interface Connection {
+  readonly server: SimNode;
+  readonly close: () => void;
+  readonly reset: () => void;
+}
+
+/** By then the cluster has given up a dead worker, whatever its attempts. */
+const FORGOTTEN_MS = 90_000;
+/** Of responses, in seeds that lose frames. */
+const LOST_SHARE = 0.05;
+
+export class SimWorker {
+  readonly options: SimWorkerOptions;
+  /** The ID under which the cluster knows it. */
+  readonly node: string;
+  /** Attempts that were in a response to it, even a response that was lost. */
+  readonly carried = new Set<string>();
+  /** It was killed, has left, or was rejected. */
+  isOver = false;
+  isLeaving = false;
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #thread: Thread;
+  readonly #clock: Clock;
+  readonly #client: Worker;
+  readonly #connections = new Set<Connection>();
+  /** Monotonic time from which a response shows that the worker is connected. */
+  #trustedFromMs = 0;
+  #isConnected = false;
+  #exitedMs = Number.POSITIVE_INFINITY;
+
+  constructor(world: World, random: Random, options: SimWorkerOptions) {
+    this.options = options;
+    this.#world = world;
+    this.#random = random;
+    const { clock, turns } = world;
+    this.#thread = new Thread({ clock, turns, isThreaded: false, skewMs: () => 0, rate: 1 });
+    this.#clock = {
+      ...this.#thread.clock,
+      after: (delayMs, run) =>
+        this.#thread.clock.after(delayMs, () => {
+          world.oweMicrotasks();
+          run();
+        }),
+    };
+    const { name, job, slots, tags = {} } = options;
+    const id = sha256Hex(name).slice(0, 32);
+    this.node = workerNodeId(id);
+    const port = { call: this.#call.bind(this), note: () => {}, clock: this.#clock, id };
+    this.#client = new Worker(port, job, (input, context) => this.#work(input, context), { name, slots, tags });
+    this.#client.ended.then(
+      () => this.#exit('has left'),
+      (error: unknown) => {
+        world.guard(() => check(error instanceof CodedError, () => `${name} throws ${(error as Error).stack}`));
+        this.#exit('is rejected');
+      },
+    );
+  }
+
+  /** It wants work, and has been granted a lease since anything last disturbed it. */
+  get isAvailable(): boolean {
+    return this.#isConnected && !this.isOver && !this.isLeaving;
+  }
+
+  get mayBeRegistered(): boolean {
+    return this.#world.clock.monotonic() - this.#exitedMs < FORGOTTEN_MS;
+  }
+
+  /** The server has died, and the system resets its connections. */
+  reconnect(server: SimNode): void {
+    for (const connection of this.#connections) if (connection.server === server) connection.reset();
+    this.doubtConnection();
+  }
+
+  /** It counts as available again once a request that it sends after `forMs` is answered. */
+  doubtConnection(forMs = 0): void {
+    this.#isConnected = false;
+    this.#trustedFromMs = Math.max(this.#trustedFromMs, this.#world.clock.monotonic() + forMs);
+  }
+
+  /** A killed process has its connections closed by the system. If its machine is lost, the servers notice nothing. */
+  kill(how: 'process' | 'machine'): void {
+    if (how === 'machine') this.#connections.clear();
+    this.#exit(`is killed with its ${how}`);
+  }
+
+  leave(): void {
+    this.isLeaving = true;
+    this.#world.trace.add(this.options.name, 'leaves');
+    this.#clock.after(0, () => void this.#client.close().catch(() => {}));
+  }
+
+  /** As if a handler blocked the event loop. */
+  block(virtualMs: number): void {
+    this.#world.trace.add(this.options.name, `is blocked for ${Math.round(virtualMs)} ms`);
+    this.#thread.holdUp();
+    this.doubtConnection(virtualMs);
+    this.#world.clock.after(virtualMs, () => this.#thread.goOn());
+  }
+
+  #exit(text: string): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.#exitedMs = this.#world.clock.monotonic();
+    this.#world.trace.add(this.options.name, text);
+    this.#thread.end();
+    for (const { close } of this.#connections) close();
+  }
+
+  #call(body: WrittenWorkerCall, timeoutMs: number): Promise<WrittenWorkerAnswer> {
+    const { clock, plan, servers } = this.#world;
+    const server = pick(this.#random, servers);
+    const travelMs = (): number => between(this.#random, 0, plan.delayMsMax);
+    const sentMs = clock.monotonic();
+    let isClosed = false;
+    let onClosed = (): void => {};
+    const closed = new Promise<void>((resolve) => {
+      onClosed = resolve;
+    });
+    return new Promise((resolve, reject) => {
+      const close = (): void => {
+        isClosed = true;
+        this.#connections.delete(connection);
+        this.#world.oweMicrotasks();
+        onClosed();
+      };
+      const end = (response: WrittenWorkerAnswer | CodedError): void => {
+        timer.cancel();
+        close();
+        if (response instanceof CodedError) return reject(response);
+        this.#isConnected ||= sentMs >= this.#trustedFromMs && response.valid_ms > 0;
+        resolve(response);
+      };
+      const reset = (): void => respond(new CodedError('no-leader', 'connection reset'));
+      const connection: Connection = { server, close, reset };
+      this.#connections.add(connection);
+      const timer = this.#clock.after(timeoutMs, () => end(new CodedError('deadline', 'no response')));
+      const respond = (response: WrittenWorkerAnswer | CodedError): void => {
+        if (!(response instanceof CodedError)) for (const { execution } of response.start) this.carried.add(execution);
+        if (isClosed || (plan.lossShare > 0 && chance(this.#random, LOST_SHARE))) return;
+        this.#clock.after(travelMs(), () => end(response));
+      };
+      clock.after(travelMs(), () => server.callWorker({ body: Buffer.from(JSON.stringify(body)), closed }, respond));
+    });
+  }
+
+  #work(input: unknown, context: WorkContext): Promise<void> {
+    const { clock, invariants, plan, trace } = this.#world;
+    const { execution, run, signal } = context;
+    trace.add(this.options.name, `starts ${execution}`);
+    this.#world.guard(() => {
+      invariants.started({ name: this.node, lives: 1 }, context, clock.monotonic());
+      invariants.payloads.received(run, typeof input === 'string' ? input : '');
+    });
+    const isFailing = chance(this.#random, plan.failedShare);
+    const runMs = between(this.#random, 0, randomInteger(this.#random, 1, Math.ceil(plan.runMsMax) + 1));
+    return new Promise((resolve, reject) => {
+      // Not an `Error`, whose stack would put the paths of this checkout into the trace's sizes.
+      signal.addEventListener('abort', () => reject('aborted'));
+      this.#clock.after(runMs, () => (isFailing ? reject('failed') : resolve()));
+    });
+  }
+}
