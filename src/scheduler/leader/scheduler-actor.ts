@@ -23,12 +23,12 @@ import type { StateEvent } from '../state/model/event.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { NodeRow } from '../state/model/rows.ts';
-import type { ClusterSettings } from '../state/model/settings.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
 import { LeaderCache, type SweepResult } from './cache/leader-cache.ts';
-import { ClientRequests, type ClientRequestsOptions, isAppended } from './client-requests.ts';
+import { ClientRequests, type ClientRequestsOptions } from './client-requests.ts';
 import type { ClusterTime } from './cluster-time.ts';
 import { Firing } from './firing.ts';
+import { type Genesis, proposeGenesis } from './genesis.ts';
 import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
 import { NotificationDispatcher } from './notification-dispatcher.ts';
 import { OldWaitIndexer } from './old-wait-indexer.ts';
@@ -54,8 +54,7 @@ export interface SchedulerOptions<NodeMessage> {
   ) => Dispatching<NodeMessage>;
   /** How long a live node may be silent. A new leader expires no wait before this time has passed. */
   readonly downMs: number;
-  /** The cluster id and initial settings, which a new cluster's first command stores. */
-  readonly genesis: { readonly cluster: string; readonly settings: ClusterSettings };
+  readonly genesis: Genesis;
   readonly pace?: Pace;
 }
 
@@ -216,11 +215,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     const { reservations } = this.cache;
     if (this.#options.state.meta.cluster !== '' || reservations.has('genesis')) return;
     if (!this.#options.time.isKnown) return;
-    const { cluster, settings } = this.#options.genesis;
     reservations.hold('genesis', [], this.#context.clock.monotonic());
-    this.propose({ type: 'genesis', nowMs: this.nowMs, cluster, settings }, (outcome) => {
-      if (!isAppended(outcome)) reservations.release('genesis');
-    });
+    proposeGenesis(this, this.#options.genesis, () => reservations.release('genesis'));
   }
 
   #onEvents(events: readonly StateEvent[]): void {
