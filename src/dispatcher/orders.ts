@@ -7,7 +7,7 @@ import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, parseRunId, partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
-import { isRetriedAfterStop, isRetriedWhenLost } from '../jobs/runs/retry.ts';
+import { isRetriedAfterStop, isRetriedWhenLost, isSuspect } from '../jobs/runs/retry.ts';
 import { mentionsSecrets, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
@@ -121,6 +121,8 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     graceMs: job.job.graceMs,
     ...(run.parents === undefined ? {} : { parents: parentRuns(state, run.parents) }),
     ...(isRetriedOnLeaseExpiry(state, found) ? { isTriedAgain: true } : {}),
+    ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
+    ...(isSuspect(run) ? { isSuspect: true } : {}),
     ...(row.tries < retries && isRetriedAfterStop({ retries, onLost, retry }, row.tries + 1)
       ? { isRetried: true }
       : {}),
@@ -295,6 +297,9 @@ export function abandonedFinish(
 ): Finish | null {
   if (node?.isOpen === true) return null;
   if (node?.hasLeft === true && node.session === session) return refusedFinish(execution, 'node-gone', nowMs);
+  // A worker may continue the attempt for its whole lease, also if the server that hosted it has died.
+  const leaseMs = rowsOf(state, execution)?.row.leaseMs;
+  if (leaseMs !== undefined && node?.hasLeft === false && nowMs - (node.closedMs ?? 0) < leaseMs) return null;
   const returnWaitMs = Math.max(RETURN_WAIT_MS, node?.outlivedMs ?? 0);
   const isLate = node === undefined || node.hasLeft || nowMs - (node.closedMs ?? 0) >= returnWaitMs;
   // The node may return: it has not been replaced, and giving up would not start a retry any sooner.

@@ -84,6 +84,8 @@ export class HostedWorker {
   #lastSeenMs: number;
   /** Attempts that the worker has reported and whose results are not committed yet. */
   readonly #uncommitted = new Set<string>();
+  /** Those of them that are recorded as lost, but can still succeed. */
+  readonly #late: Set<string>;
   readonly #acknowledged = new Map<string, true>();
   readonly #sentStops = new Map<string, true>();
   #waiters = new Set<() => void>();
@@ -105,7 +107,8 @@ export class HostedWorker {
     this.#jobs = call.jobs;
     this.#lastSeenMs = clock.monotonic();
     this.#runs = new RemoteRuns(clock, () => this.#onChange());
-    this.#isAway = begun.some(({ isLate }) => isLate === true);
+    this.#late = new Set(begun.flatMap(({ execution, isLate }) => (isLate === true ? [execution] : [])));
+    this.#isAway = this.#late.size > 0;
     const executors = new Map([['worker', this.#runs]]);
     const name = `${call.name}-${node.slice(0, 6)}`;
     this.#system = new ActorSystem({
@@ -182,9 +185,10 @@ export class HostedWorker {
     if (message.type !== 'acknowledge') return;
     for (const execution of message.executions) {
       this.#uncommitted.delete(execution);
+      this.#late.delete(execution);
       lruSet(this.#acknowledged, execution, true, this.#rememberedMax);
     }
-    this.#wake();
+    this.#onChange();
   }
 
   /** Handles a long poll, responding as soon as there is something to report. */
@@ -218,7 +222,8 @@ export class HostedWorker {
     // A request with a different `place` token may have been sent before the resumed attempts started.
     if (call.place === place || call.place === place + SETTLED) this.#runs.loseForgotten(call.runs);
     this.#isFullyResumed ||= call.place === place + SETTLED;
-    if (call.isLeaving) this.#leave();
+    // A worker that returned attempts unstarted and stayed would get them again, without end.
+    if (call.isLeaving || call.runs.some(({ end }) => end?.isUnstarted === true)) this.#leave();
     this.#updatePresence();
     const untilMs = Math.min(calledMs + this.heldMs(call), calledMs < this.#settledMs ? this.#settledMs : Infinity);
     // The worker aborts its leased attempts unless it learns soon that the lease was renewed.
@@ -293,7 +298,7 @@ export class HostedWorker {
    * late attempts is away too: they occupy its slots, and their retries would make their results worthless.
    */
   #updatePresence(): void {
-    const isAway = this.#hasDisconnected || this.#silentMs > WORKER_TIMEOUT_MS || this.#runs.hasLate;
+    const isAway = this.#hasDisconnected || this.#silentMs > WORKER_TIMEOUT_MS || this.#late.size > 0;
     if (isAway !== this.#isAway) {
       this.#isAway = isAway;
       this.#executor.send({ type: 'beat' });

@@ -25,18 +25,19 @@ import {
   NO_PROGRESS,
 } from '../api/reads/change-feed.ts';
 import { DiskReader } from '../api/reads/disk-reader.ts';
-import { readExecution } from '../api/reads/list-executions.ts';
 import { secretsOfRun } from '../api/reads/run-secrets.ts';
 import { readOutput } from '../executors/results/output-store.ts';
 import { OUTPUT_BYTES_MAX } from '../executors/task-of-item.ts';
-import { partsOfRun } from '../jobs/ids.ts';
+import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import { fullJob } from '../jobs/job.ts';
 import { readWorkerOptions } from '../jobs/options/function-options.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
+import { isSuspect } from '../jobs/runs/retry.ts';
 import { serversOf } from '../raft/model/membership.ts';
 import { Schedules } from '../scheduler/leader/planning/schedules.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
+import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/model/rows.ts';
+import { acceptsLateResult } from '../scheduler/state/runs/redelivery.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { StartedAttempt } from './hosted-worker.ts';
@@ -116,17 +117,26 @@ export class ServerSide {
     if (reader === null || backend === null) return [];
     await backend.catchUp();
     return executions.flatMap((id) => {
-      const view = readExecution(reader, id);
-      const uid = partsOfRun(view?.run ?? '')[0];
-      const job = view && reader.get<JobRow>(keys.job(uid));
-      if (view === undefined || job === undefined || view.node !== node || view.state !== 'assigned') return [];
+      const parts = parseExecutionId(id);
+      if (parts === undefined) return [];
+      const [uid, key] = partsOfRun(parts.run);
+      const row = reader.get<ExecutionRow>(keys.execution(uid, key, parts.ordinal, parts.attempt));
+      const run = reader.get<RunRow>(keys.run(uid, key));
+      const job = reader.get<JobRow>(keys.job(uid));
+      if (row?.node !== node || run === undefined || job === undefined) return [];
+      const isLate = acceptsLateResult(reader, row);
+      if (row.state !== 'assigned' && !isLate) return [];
       const { graceMs, executorConfig } = fullJob(job.job);
       return [
         {
-          ...{ execution: id, run: view.run, job: view.job, graceMs, startedAtMs: view.assignedMs },
+          ...{ execution: id, run: run.id, job: run.job, graceMs, startedAtMs: row.assignedMs },
+          ...(isLate ? { isLate } : {}),
+          ...(isSuspect(run) ? { isSuspect: true as const } : {}),
+          ...(row.isTriedAgain === true ? { isTriedAgain: true as const } : {}),
+          ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
           outputBytesMax: OUTPUT_BYTES_MAX,
           timeoutMs: timeoutOf(executorConfig ?? {}),
-          masked: secretsOfRun(reader, view.run, this.#options.platform.secretBox),
+          masked: secretsOfRun(reader, run.id, this.#options.platform.secretBox),
         },
       ];
     });

@@ -85,6 +85,10 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
   maxBacklog: { share: 0.2, draw: ({ random }) => randomInteger(random, 1, 20) },
   priorityOrder: { share: 0.3, draw: () => 'strict' },
   onPause: { share: 0.3, draw: () => 'hold' },
+  leaseMs: {
+    share: 0.5,
+    draw: ({ random, job }) => (job.executor === 'worker' ? randomInteger(random, 15_000, 30_000) : null),
+  },
   releaseLimits: { share: 0.4, draw: () => 'after-attempt' },
 };
 

@@ -28,6 +28,7 @@ export const QUEUE_DEFAULTS: Fields = {
   targets: 1,
   retries: 10,
   on_lost: 'retry',
+  lease: '30s',
   retry: { delay: '5s', factor: 2, max_delay: '1h', node: 'any' },
   priority_order: 'strict',
   on_pause: 'hold',

@@ -20,7 +20,7 @@ import { PROGRESS } from '../runs/schemas.ts';
 
 const HAND_BACK = word(
   ['unstarted', 'shutdown', 'lease-expired'],
-  'with `ended`: returns the attempt, because the worker will not start it, or has stopped it to shut down or when its lease expired',
+  'with `ended`: returns the attempt, because the worker is leaving (`unstarted`, `shutdown`) or has stopped it when its lease expired',
 );
 export type HandBack = ValueOf<typeof HAND_BACK>;
 

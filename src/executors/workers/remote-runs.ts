@@ -86,10 +86,6 @@ export class RemoteRuns implements Executor {
     return [...this.#runs.values()].some(({ task }) => task?.isTriedAgain ?? true);
   }
 
-  get hasLate(): boolean {
-    return [...this.#runs.values()].some(({ terms }) => terms.isLate === true);
-  }
-
   get size(): number {
     return this.#runs.size;
   }
@@ -140,9 +136,10 @@ export class RemoteRuns implements Executor {
     for (const { deliveries } of this.#runs.values()) if (deliveries !== 'received') deliveries.delete(request);
   }
 
-  /** Refuses the attempts that were in no response. */
+  /** Refuses the attempts that were in no response. Newest first, since each returns to the front of its queue. */
   refuseUndelivered(): void {
-    for (const [execution, run] of this.#runs) if (!isDelivered(run)) this.#end(execution, UNDELIVERED);
+    for (const [execution, run] of [...this.#runs].toReversed())
+      if (!isDelivered(run)) this.#end(execution, UNDELIVERED);
   }
 
   cancel(execution: string, graceMs: number): void {

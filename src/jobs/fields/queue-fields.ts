@@ -1,9 +1,22 @@
 /** Carillon's own job fields for jobs that serve as queues: backlog, ordering, delivery and kept failures. */
 
-import { choice, count } from '../values/field-types.ts';
+import { WORKER_TIMEOUT_MS } from '../execution.ts';
+import { choice, count, duration } from '../values/field-types.ts';
 import { field } from './field.ts';
 
 export const BACKLOG_MAX = 100_000_000;
+
+const UP_TO_AN_HOUR = duration(3_600_000, '15s');
+/** A shorter lease could expire during a long poll. */
+const LEASE: typeof UP_TO_AN_HOUR = {
+  ...UP_TO_AN_HOUR,
+  read(value, name, errors) {
+    const leaseMs = UP_TO_AN_HOUR.read(value, name, errors);
+    if (leaseMs === undefined || leaseMs >= WORKER_TIMEOUT_MS) return leaseMs;
+    errors.push({ field: name, value, allowed: '15s to 1h', message: 'is below 15s' });
+    return undefined;
+  },
+};
 
 export const QUEUE_FIELDS = {
   maxBacklog: field({
@@ -37,6 +50,15 @@ export const QUEUE_FIELDS = {
     standard: 'after-run',
     meaning:
       'when a run releases its units of `limits`. With `after-attempt`, a run on one node holds none while it waits for a retry',
+    level: 10,
+  }),
+  leaseMs: field({
+    json: 'lease',
+    kind: LEASE,
+    standard: null,
+    standardText: '15s; 1m for an attempt that would not be retried, unless its worker has disconnected',
+    meaning:
+      'for the `worker` executor: how long a worker may be silent, as when its event loop is blocked, before its attempts are lost; `15s` to `1h`',
     level: 10,
   }),
 } as const;

@@ -4,7 +4,7 @@ import type { Excuse, ExecutionOutcome, RetryHint } from '../execution.ts';
 import { parseDuration } from '../schedule/time/duration.ts';
 import { choice, decimal, duration, type FieldType, objectOf, orNumericString, words } from '../values/field-types.ts';
 
-type RetryDecision =
+export type RetryDecision =
   | { readonly type: 'none' }
   | { readonly type: 'retry'; readonly delayMs: number; readonly node: RetryPolicy['node'] }
   /** The attempt never started, so it uses up no retry. It may go to any matching node until the run's deadline. */

@@ -156,6 +156,8 @@ export interface RunRow extends Attributed {
   readonly attempts: number;
   /** Whether any attempt may have started. */
   readonly hasStarted: boolean;
+  /** How often an attempt was lost together with others, and used up no retry. Since feature level 10. */
+  readonly sharedLosses?: number;
   /** Overrides of the job's fields for this run. */
   readonly change?: RunOverrides;
   /** Secret references in `change` are resolved. Since feature level 8. */
@@ -221,6 +223,8 @@ export interface ExecutionRow {
   readonly assignedMs: number;
   /** The attempt is retried if it is lost. Fixed at assignment, because its node relies on it despite later edits. */
   readonly isTriedAgain?: true;
+  /** A worker job's `lease`, fixed at assignment for the same reason. Since feature level 10. */
+  readonly leaseMs?: number;
   /** On a target's first attempt in a multi-node run: its attempt count. Absent if 1, or below feature level 9. */
   readonly attempts?: number;
   readonly state: ExecutionState;

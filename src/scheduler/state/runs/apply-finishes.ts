@@ -16,10 +16,11 @@ import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, RunRow } from '../model/rows.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
-import { addWait } from '../queue/job-queue.ts';
+import { addWait, endWait } from '../queue/job-queue.ts';
 import { RESTART_MS, retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
 import { settleTarget } from './apply-ends.ts';
 import { DEPARTURE_REASONS } from './apply-expiries.ts';
+import { acceptsLateResult, freeAttempt, isUndelivered, requeue } from './redelivery.ts';
 
 export function finishExecution(applying: ApplyContext, reported: Finish): void {
   const { state, events, loggedMs } = applying;
@@ -30,28 +31,20 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   const row = state.get<ExecutionRow>(key);
   const job = jobRow(state, uid);
   if (job === undefined) endOrphan(state, parts.run, key, row, reported);
+  const mayBeLate = reported.outcome === 'succeeded' && isAtLevel(state, 10);
+  if (row !== undefined && job !== undefined && mayBeLate && acceptsLateResult(state, row))
+    return acceptLateResult(applying, job, row, reported);
   if (row === undefined || job === undefined || row.state !== 'assigned')
     return lateFinish(applying, reported.execution);
 
   const before = runRow(state, parts.run);
-  const finish = reclassifyFinish(state, before, reported);
-  state.put(key, {
-    ...row,
-    state: finish.outcome,
-    reason: finish.reason,
-    startedMs: finish.startedAtMs,
-    finishedMs: finish.finishedAtMs,
-    exitCode: finish.exitCode,
-    signal: finish.signal,
-    result: finish.result,
-    outputTail: finish.outputTail,
-    outputBytes: finish.outputBytes,
-    storedBytes: finish.storedBytes,
-  });
+  const free = freeAttempt(state, job, before, row, reported);
+  const finish = free?.finish ?? reclassifyFinish(state, before, reported);
+  state.put(key, finishedRow(row, finish));
   state.delete(keys.open(finish.execution));
   // An execution that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
-  const run = { ...before, hasStarted: before.hasStarted || hasStarted };
+  const run = { ...(free?.run ?? before), hasStarted: before.hasStarted || hasStarted };
   const latenessMs =
     run.scheduledAtMs === null || run.cause === CAUSE.backfill || finish.startedAtMs === null
       ? null
@@ -66,7 +59,7 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   });
   if (hasStarted && job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, run, key);
   if (hasStarted) {
-    if (!wasCancelled(state, run, finish)) countOutcome(state, uid, finish);
+    if (!wasCancelled(state, run, finish) && free?.finish.outcome !== 'cancelled') countOutcome(state, uid, finish);
     const fireMs = fireTimeOf(run);
     if (fireMs !== null) resolveFire(applying, uid, fireMs, { outcome: 'ran', reason: '', latenessMs });
   }
@@ -74,14 +67,15 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   const target = [parts.ordinal, parts.attempt] as const;
   if (run.isStopped === true) return settleTarget(applying, run, hasStarted ? finish.outcome : 'cancelled', target);
   if (finish.reason === RESTORED) return settleTarget(applying, run, finish.outcome, target);
-  const tries = row.tries + (hasStarted ? 1 : 0);
-  const retry = retryAfter(state, job, finish, reported, Math.max(1, tries));
+  const tries = row.tries + (hasStarted && free === null ? 1 : 0);
+  const retry = free?.retry ?? retryAfter(state, job, finish, reported, Math.max(1, tries));
   if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target);
   const isRetry = retry.type === 'retry';
   const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
   // A retry gets a new start deadline; a refused attempt keeps its existing one.
   const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : reassignDeadlineMs(applying, run, row);
   if (untilMs === null) return settleTarget(applying, run, 'refused', target);
+  if (isUndelivered(state, job, run, row, finish)) return requeue(applying, job, run, fromMs, untilMs);
   const { holds, ...withoutUnits } = run;
   const releasesUnits = job.job.releaseLimits === 'after-attempt' && run.targets === 1;
   if (releasesUnits) releaseUnits(state, holds);
@@ -103,6 +97,36 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
     ...(releasesUnits ? { needsUnits: true } : {}),
   });
   if (isRetry) watchWait(applying, job, fromMs, untilMs);
+}
+
+function finishedRow(row: ExecutionRow, finish: Finish): ExecutionRow {
+  return {
+    ...row,
+    state: finish.outcome,
+    reason: finish.reason,
+    startedMs: finish.startedAtMs,
+    finishedMs: finish.finishedAtMs,
+    exitCode: finish.exitCode,
+    signal: finish.signal,
+    result: finish.result,
+    outputTail: finish.outputTail,
+    outputBytes: finish.outputBytes,
+    storedBytes: finish.storedBytes,
+  };
+}
+
+/** Replaces a lost attempt's outcome with its late success, and calls off the retry. */
+function acceptLateResult(applying: ApplyContext, job: JobRow, row: ExecutionRow, finish: Finish): void {
+  const { state, events } = applying;
+  const { run, ordinal, attempt } = parseExecutionId(row.id) as NonNullable<ReturnType<typeof parseExecutionId>>;
+  const key = keys.execution(...partsOfRun(run), ordinal, attempt);
+  state.put(key, finishedRow(row, finish));
+  endWait(applying, run, ordinal);
+  // The attempt has had its `finished` event. This one makes the leader acknowledge the result.
+  events.push({ type: 'late-finish', execution: row.id });
+  if (job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, runRow(state, run), key);
+  countOutcome(state, job.uid, finish);
+  settleTarget(applying, runRow(state, run), 'succeeded', [ordinal, attempt]);
 }
 
 /**

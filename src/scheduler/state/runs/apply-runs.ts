@@ -140,7 +140,7 @@ function startRun(
 ): void {
   const { attempts: attempt } = markRunning(applying.state, run, nodes.length, { attempts: 1, ...change });
   assignTargets(applying, run.id, nodes, { job: row.job, startByMs: run.startByMs, attempt });
-  notifyStart(applying, row, run.id);
+  if (attempt === 1) notifyStart(applying, row, run.id);
 }
 
 /** Lets the queued run wait for a slot, now that the job's other runs have ended. */
@@ -204,8 +204,9 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const waiting = findWait(applying, item.run, item.ordinal);
   if (waiting === undefined) return;
   const { run, ordinal } = item;
-  const isWhole = ordinal === null;
-  const { targets, ...leftOut } = isWhole
+  // A run that is pending again keeps its single target.
+  const isFirst = ordinal === null && waiting.attempt === 1;
+  const { targets, ...leftOut } = isFirst
     ? placeAfterWait(state, run, item.targets)
     : { targets: item.targets.slice(0, 1) };
   const nodes = openNodes(state, targets);
@@ -274,6 +275,7 @@ function blankExecution(
     startByMs,
     assignedMs: loggedMs,
     ...(isAtLevel(state, 4) && tries < job.retries && isRetriedWhenLost(job, tries + 1) ? { isTriedAgain: true } : {}),
+    ...(isAtLevel(state, 10) && job.executor === 'worker' && job.leaseMs !== null ? { leaseMs: job.leaseMs } : {}),
     state: 'assigned',
     reason: '',
     startedMs: null,

@@ -6,6 +6,8 @@
  *       ├────────────────────────────────┘   └──markEnded──► missed · cancelled         failed
  *       └──────────────────────────────────────────────────────────┘                    cancelled · missed
  *
+ *   `markPending` takes a run from running back to pending if no worker has received it.
+ *
  *   state              list                         index
  *   delayed            `delayedHead`, newest first  `later/`
  *   pending, running   `openHead`, newest first     `wait/` while it needs a slot (`job-queue.ts`), `open/` per attempt
@@ -33,7 +35,7 @@ import { NEVER_MS, type RunRow } from '../model/rows.ts';
 const SUCCESSORS: Readonly<Record<RunState, readonly RunState[]>> = {
   delayed: ['pending'],
   pending: ['running', 'cancelled', 'missed'],
-  running: ['succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'],
+  running: ['pending', 'succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'],
   succeeded: [],
   'partially-failed': [],
   failed: [],
@@ -83,6 +85,11 @@ export function postponeRun(applying: ApplyContext, { id, beginsMs = 0 }: RunRow
 /** Makes a pending run running, with one target on each of `targets` nodes. */
 export function markRunning(state: State, before: RunRow, targets: number, change: Partial<RunRow>): RunRow {
   return move(state, before, { state: 'running', reason: '', targets, openTargets: targets, ...change });
+}
+
+/** Makes a running run pending again, because its only attempt never started. It keeps its one target and its attempts. */
+export function markPending(state: State, before: RunRow, startByMs: number): RunRow {
+  return move(state, before, { state: 'pending', startByMs });
 }
 
 /** Ends a pending or running run, and moves it to the list of ended runs. */

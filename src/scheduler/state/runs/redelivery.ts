@@ -1,0 +1,99 @@
+/**
+ * Attempts that do not count against their run: undelivered ones, snoozed ones, those that a closing worker hands back,
+ * and those lost together with others. Also decides when a lost attempt can still succeed. Since feature level 10.
+ */
+import type { Finish, RefusalReason } from '../../../jobs/execution.ts';
+import { parseExecutionId } from '../../../jobs/ids.ts';
+import { runsOnAllNodes } from '../../../jobs/placement/placement.ts';
+import { isFreeAttempt, type RetryDecision } from '../../../jobs/runs/retry.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { fireTimeOf } from '../history/fires.ts';
+import { releaseUnits } from '../limits/shared-limits.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { RowSource } from '../model/reader.ts';
+import { keys } from '../model/row-keys.ts';
+import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
+import { watchWait } from '../notifications/sla-deadlines.ts';
+import { addWait } from '../queue/job-queue.ts';
+import { waitDeadlines } from '../queue/start-deadlines.ts';
+import { markPending } from './transitions.ts';
+
+/** Refusals by a worker that has left or is away. */
+const UNDELIVERED: ReadonlySet<string> = new Set([
+  'undelivered',
+  'draining',
+  'node-gone',
+  'never-started',
+] satisfies RefusalReason[]);
+/** After this many refusals a run backs off before it is queued again, so that it cannot flood the log. */
+const PROMPT_REQUEUES = 5;
+
+interface FreeAttempt {
+  /** What to record. An attempt that was ended on purpose is `cancelled`. */
+  readonly finish: Finish;
+  readonly run: RunRow;
+  readonly retry: RetryDecision;
+}
+
+/** Returns null unless the attempt is repeated without using up a retry. */
+export function freeAttempt(
+  state: State,
+  { job }: JobRow,
+  run: RunRow,
+  row: ExecutionRow,
+  finish: Finish,
+): FreeAttempt | null {
+  const { excuse } = finish;
+  if (excuse === undefined || !isAtLevel(state, 10)) return null;
+  const { sharedLosses = 0 } = run;
+  const freeAttempts = (parseExecutionId(row.id)?.attempt ?? 1) - 1 - row.tries;
+  if (!isFreeAttempt(job, { excuse, freeAttempts, sharedLosses, isTriedAgain: row.isTriedAgain === true })) return null;
+  const retry = { type: 'retry', delayMs: finish.retryInMs ?? 0, node: 'any' } as const;
+  if (excuse === 'shared-loss') return { finish, run: { ...run, sharedLosses: sharedLosses + 1 }, retry };
+  return { finish: { ...finish, outcome: 'cancelled' }, run, retry };
+}
+
+/** Whether no attempt of a single-target run has started, and the last one did not reach its worker. */
+export function isUndelivered(state: State, { job }: JobRow, run: RunRow, row: ExecutionRow, finish: Finish): boolean {
+  return (
+    isAtLevel(state, 10) &&
+    !run.hasStarted &&
+    run.targets === 1 &&
+    UNDELIVERED.has(finish.reason) &&
+    isOnWorker(state, row) &&
+    !runsOnAllNodes({ ...job, ...run.change }, state.meta.settings.defaultTargets)
+  );
+}
+
+/** Returns an undelivered run to the front of its queue, or after several refusals to its end at `backoffMs`. */
+export function requeue(applying: ApplyContext, job: JobRow, before: RunRow, backoffMs: number, untilMs: number): void {
+  const { state, loggedMs } = applying;
+  const { holds, ...withoutUnits } = before;
+  releaseUnits(state, holds);
+  const run = markPending(state, withoutUnits, untilMs);
+  const { id, attempts, priority, createdMs, beginsMs = createdMs } = run;
+  const fromMs = attempts > PROMPT_REQUEUES ? backoffMs : Math.min(beginsMs, loggedMs);
+  const whole = { run: id, ordinal: null };
+  const wait = {
+    ...whole,
+    fromMs,
+    ...waitDeadlines(applying, whole, untilMs),
+    node: null,
+    attempt: attempts + 1,
+    tries: 0,
+  };
+  addWait(applying, { ...wait, ...(priority === undefined ? {} : { priority }) }, 'first');
+  if (fireTimeOf(run) !== null) watchWait(applying, job, loggedMs, untilMs);
+}
+
+/** Whether a worker's lost attempt can still succeed: its retry has not been assigned yet. */
+export function acceptsLateResult(source: Pick<RowSource, 'get'>, row: ExecutionRow): boolean {
+  const parts = row.state === 'lost' ? parseExecutionId(row.id) : undefined;
+  if (parts === undefined || !isOnWorker(source, row)) return false;
+  return source.get<WaitRow>(keys.wait(parts.run, parts.ordinal))?.attempt === parts.attempt + 1;
+}
+
+function isOnWorker(source: Pick<RowSource, 'get'>, { node }: ExecutionRow): boolean {
+  return source.get<NodeRow>(keys.node(node))?.via !== undefined;
+}

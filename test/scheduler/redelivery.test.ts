@@ -1,0 +1,148 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { abandonedFinish } from '../../src/dispatcher/orders.ts';
+import type { ExecutionOutcome, Finish } from '../../src/jobs/execution.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import { FREE_ATTEMPTS_MAX } from '../../src/jobs/runs/retry.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NodeRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
+import { checkState } from './invariants.ts';
+import { Machine } from './machine.ts';
+
+const AT_LEAST_ONCE = { retries: 1, onLost: 'retry' } as const;
+const UNDELIVERED = { reason: 'undelivered' };
+const SNOOZE = { reason: 'snoozed', excuse: 'snooze', retryInMs: 0 } as const;
+
+/** A run whose first attempt is assigned to a worker. */
+function assigned(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
+  const machine = new Machine();
+  const { nowMs } = machine;
+  machine.apply({ type: 'raise-level', nowMs, level, version: '' });
+  machine.submit({ type: 'set-limit', name: 'smtp', units: 1 });
+  const facts = { node: 'w', boot: 1, name: 'w', isServer: false, tags: {}, slots: 8, version: '', address: '' };
+  machine.apply({ type: 'open-session', nowMs, ...facts, via: 's1' });
+  const target = { node: 'w', session: machine.state.meta.appliedIndex };
+  const uid = machine.put({ executor: 'worker', executorConfig: {}, targets: 1, ...changes });
+  machine.submit({ type: 'run-job', name: 'job' });
+  const run = machine.openRuns(uid)[0]?.id as string;
+  const assign = (): void => {
+    const ordinal = machine.run(run)?.state === 'pending' ? null : 0;
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal, targets: [target] }] });
+  };
+  const finish = (attempt: number, outcome: ExecutionOutcome, more: Partial<Finish> = {}): void =>
+    machine.finish(`${run}-0-${attempt}`, outcome, more);
+  assign();
+  return { machine, uid, run, target, assign, finish };
+}
+
+test('an undelivered run returns its units, and waits ahead of later runs', () => {
+  const { machine, uid, run, assign, finish } = assigned({ limits: { smtp: 1 } });
+  machine.submit({ type: 'run-job', name: 'job' });
+
+  finish(1, 'refused', UNDELIVERED);
+
+  checkState(machine);
+  const { ahead, behind } = machine.state.get<WaitRow>(keys.wait(run, null)) as WaitRow;
+  assert.deepEqual([machine.run(run)?.state, ahead, behind !== undefined], ['pending', undefined, true]);
+  assert.deepEqual([machine.state.limits[0]?.used, runCounts(machine.status(uid)).waiting], [0, 2]);
+  assign();
+  assert.deepEqual([machine.execution(run, 0, 2)?.tries, machine.state.limits[0]?.used], [0, 1]);
+});
+
+test('a run that is pending again can be cancelled', () => {
+  const { machine, run, finish } = assigned();
+  finish(1, 'refused', UNDELIVERED);
+
+  machine.submit({ type: 'stop-run', run });
+
+  checkState(machine);
+  assert.equal(machine.run(run)?.state, 'cancelled');
+});
+
+test('a run that workers keep refusing backs off', () => {
+  const { machine, run, assign, finish } = assigned();
+
+  const phases = [1, 2, 3, 4, 5, 6].map((attempt) => {
+    finish(attempt, 'refused', UNDELIVERED);
+    const phase = machine.state.get<WaitRow>(keys.wait(run, null))?.phase;
+    assign();
+    return phase;
+  });
+
+  checkState(machine);
+  assert.deepEqual(phases, ['ready', 'ready', 'ready', 'ready', 'ready', 'backoff']);
+});
+
+test('a run that has started stays running when its retry is undelivered', () => {
+  const { machine, run, assign, finish } = assigned(AT_LEAST_ONCE);
+  finish(1, 'failed');
+  machine.nowMs += 1_000;
+  assign();
+
+  finish(2, 'refused', UNDELIVERED);
+
+  assert.deepEqual([machine.run(run)?.state, machine.state.get<WaitRow>(keys.wait(run, 0))?.tries], ['running', 1]);
+});
+
+test('a run cannot snooze for ever', () => {
+  const { machine, run, assign, finish } = assigned();
+
+  for (let attempt = 1; attempt <= FREE_ATTEMPTS_MAX + 1; attempt += 1) {
+    finish(attempt, 'failed', SNOOZE);
+    assign();
+  }
+
+  assert.deepEqual([machine.run(run)?.state, machine.run(run)?.attempts], ['failed', FREE_ATTEMPTS_MAX + 1]);
+});
+
+test('an attempt that is lost alone uses up a retry', () => {
+  const { machine, run, finish } = assigned(AT_LEAST_ONCE);
+
+  finish(1, 'lost');
+
+  assert.equal(machine.state.get<WaitRow>(keys.wait(run, 0))?.tries, 1);
+});
+
+test('a late success replaces the retry, but a late failure does not', () => {
+  const { machine, run, finish } = assigned({ ...AT_LEAST_ONCE, limits: { smtp: 1 } });
+  finish(1, 'lost');
+
+  finish(1, 'failed');
+  assert.equal(machine.execution(run, 0, 1)?.state, 'lost');
+  finish(1, 'succeeded', { result: '7' });
+
+  checkState(machine);
+  assert.deepEqual([machine.run(run)?.state, machine.execution(run, 0, 1)?.result], ['succeeded', '7']);
+  assert.equal(machine.state.limits[0]?.used, 0);
+});
+
+test('below feature level 10 a refusal, a snooze and a late result are applied as before', () => {
+  const [refused, snoozed, late] = [assigned({}, 9), assigned({}, 9), assigned(AT_LEAST_ONCE, 9)];
+
+  refused.finish(1, 'refused', UNDELIVERED);
+  snoozed.finish(1, 'failed', SNOOZE);
+  late.finish(1, 'lost');
+  late.finish(1, 'succeeded');
+
+  const states = [refused, snoozed, late].map(({ machine, run }) => machine.run(run)?.state);
+  assert.deepEqual(states, ['running', 'failed', 'running']);
+});
+
+test("after its server has died, a worker's attempt is kept for the lease that it was assigned with", () => {
+  const { machine, run, target } = assigned({ ...AT_LEAST_ONCE, leaseMs: 30_000 });
+  const { state, nowMs } = machine;
+  machine.put({ executor: 'worker', executorConfig: {}, ...AT_LEAST_ONCE, leaseMs: 15_000 });
+  machine.apply({ type: 'close-session', nowMs, ...target, hasLeft: false });
+  const open = {
+    ...target,
+    execution: `${run}-0-1`,
+    node: state.get<NodeRow>(keys.node('w')),
+    present: new Set<string>(),
+  };
+
+  const outcomes = [29_999, 30_000].map((laterMs) => abandonedFinish(state, open, nowMs + laterMs)?.outcome);
+
+  assert.deepEqual(outcomes, [undefined, 'lost']);
+});
