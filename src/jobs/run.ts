@@ -70,25 +70,36 @@ export function nameOfCause(cause: Cause): CauseName {
 }
 
 /**
- * The states of a run:
- *
- *   delayed ──► pending ──► running ──► succeeded · partially-failed · failed · cancelled
- *      └───────────┴──────► cancelled · missed
+ * The states of a run; `transitions.ts` has their diagram. Code that depends on what kind of state a run is in asks this
+ * table, or has its own with every state, so that a new state does not compile until it is handled.
  */
-export type RunState =
-  | 'delayed'
-  | 'pending'
-  | 'running'
-  | 'succeeded'
-  | 'partially-failed'
-  | 'failed'
-  | 'cancelled'
-  | 'missed';
+const RUN_STATES = {
+  delayed: { isFinished: false, hasFailed: false, isProblem: false },
+  pending: { isFinished: false, hasFailed: false, isProblem: false },
+  running: { isFinished: false, hasFailed: false, isProblem: false },
+  succeeded: { isFinished: true, hasFailed: false, isProblem: false },
+  'partially-failed': { isFinished: true, hasFailed: true, isProblem: true },
+  failed: { isFinished: true, hasFailed: true, isProblem: true },
+  cancelled: { isFinished: true, hasFailed: false, isProblem: false },
+  missed: { isFinished: true, hasFailed: false, isProblem: true },
+} as const satisfies Record<string, Record<'isFinished' | 'hasFailed' | 'isProblem', boolean>>;
 
-const ACTIVE_STATES: ReadonlySet<RunState> = new Set<RunState>(['delayed', 'pending', 'running']);
+export type RunState = keyof typeof RUN_STATES;
+export const RUN_STATE_NAMES = Object.keys(RUN_STATES) as readonly RunState[];
 
+/** A state that a newer server reports is taken as finished, so that no client waits for ever. */
 export function isFinished(state: RunState): boolean {
-  return !ACTIVE_STATES.has(state);
+  return RUN_STATES[state]?.isFinished ?? true;
+}
+
+/** Whether the run has started, and failed on at least one node. */
+export function hasFailed(state: RunState): boolean {
+  return RUN_STATES[state].hasFailed;
+}
+
+/** Whether the run has failed or was missed, so that its work is not done although nobody cancelled it. */
+export function isProblem(state: RunState): boolean {
+  return RUN_STATES[state].isProblem;
 }
 
 /** Derives a run's final state from the last attempt on each of its targets. */

@@ -1,7 +1,7 @@
 /** The single source of truth for what triggers a job automatically: its schedule, parent jobs or events. */
 import type { ParentOutcome } from './fields/after.ts';
 import type { Job } from './job-fields.ts';
-import type { RunState } from './run.ts';
+import { hasFailed, type RunState } from './run.ts';
 
 /** The job fields that define triggers. Absent fields have their defaults. */
 export type TriggerFields = Partial<
@@ -70,8 +70,8 @@ function scheduleAndParents({
 }
 
 export function satisfiesOutcome(end: ParentOutcome, state: RunState): boolean {
-  const hasFailed = state === 'failed' || state === 'partially-failed';
-  return end === 'ended' ? hasFailed || state === 'succeeded' : end === 'failed' ? hasFailed : state === end;
+  if (end === 'ended') return hasFailed(state) || state === 'succeeded';
+  return end === 'failed' ? hasFailed(state) : state === end;
 }
 
 /**

@@ -1,33 +1,16 @@
 /** Codes that clients act on, so that none has to parse a sentence. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { blockerOf, type WaitContext } from '../../src/jobs/runs/describe-wait.ts';
 import { jobView, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 
-test('each cause of a wait has its code', () => {
-  const none: WaitContext = { lack: undefined, tags: null, nodes: null };
-  const lack = { matching: 2, full: 0, drained: 0 };
-  const cases: readonly [string, Partial<WaitContext>, string][] = [
-    ['limit', { heldBy: 'paused' }, 'paused'],
-    ['', { parents: ['load'] }, 'parents'],
-    ['', { limits: [{ name: 'db', holders: [] }] }, 'limit'],
-    ['', { limits: [{ name: 'db', rate: '1/minute', holders: [] }] }, 'rate'],
-    ['overlap', {}, 'overlap'],
-    ['', { lack: { ...lack, matching: 0 } }, 'node'],
-    ['', { lack: { ...lack, incapable: 2 } }, 'executor'],
-    ['', { lack: { ...lack, full: 2 } }, 'slot'],
-  ];
-
-  for (const [reason, known, code] of cases) assert.equal(blockerOf(reason, { ...none, ...known }), code);
-});
-
-test('only pending runs have blocked_by', async () => {
+test('only blocked runs have blocked_by', async () => {
   const { call, backend } = setup();
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   backend.stored.set('a', jobView('a'));
   const runs = [runView('0-2a-s1', { state: 'pending', reason: 'overlap' }), runView('0-2a-s2', { state: 'running' })];
   backend.listed = { items: runs.map((run) => ({ run, nodes: [], startedMs: null, tookMs: null })), next: null };
+  backend.blocker = (run) => (run === '0-2a-s1' ? 'overlap' : null);
 
   const { json } = await call('GET', '/v1/runs');
 

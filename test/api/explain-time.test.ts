@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runsOfJob } from '../../src/api/reads/job-runs.ts';
+import { readBlocker } from '../../src/api/reads/run-blocker.ts';
 import { readScheduledTime } from '../../src/api/reads/scheduled-time.ts';
 import { stepsOf } from '../../src/api/runs/run-steps.ts';
 import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
@@ -27,6 +28,8 @@ async function hourly(changes: Partial<Job>, happen: (machine: Machine, uid: str
   const reader = diskOf(machine);
   // With the calendars of the machine.
   Object.assign(backend, { schedules: machine.schedules, level: machine.state.meta.featureLevel });
+  backend.blocker = (run) =>
+    readBlocker(machine.state, run, { schedules: machine.schedules, nodes: null, nowMs: machine.nowMs });
   backend.job = async () => ({ job: jobView(machine.state, machine.job(uid)), index: 1 });
   backend.nominalTime = async (_name, atMs) => {
     return { ...(await readScheduledTime(reader, machine.schedules, machine.job(uid), atMs)), index: 1 };

@@ -356,6 +356,8 @@ export class FakeBackend implements Backend {
     return false;
   }
 
+  blocker: Backend['blocker'] = () => null;
+
   storedLimits(): ReturnType<Backend['storedLimits']> {
     return [];
   }

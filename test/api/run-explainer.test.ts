@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withStarts } from '../../src/jobs/placement/rate-limit.ts';
+import type { Blocker } from '../../src/jobs/runs/blockers.ts';
 import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { executionView, jobView, NOW_MS, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
@@ -17,7 +18,7 @@ function world(changes: Partial<RunView>) {
   const run = runView('0-2a-h1', { job: 'load', ...changes });
   const holder = runView('0-2b-h7', { job: 'report', state: 'running', holds: { db: 1 } });
   backend.finished.set(run.id, { run, executions: [], job: null });
-  backend.level = 9;
+  backend.blocker = () => (run.reason === 'limit' ? 'limit' : 'node');
   backend.storedLimits = () => [{ name: 'db', units: 1, used: run.reason === 'limit' ? 1 : 0 }];
   backend.allRuns = async ({ states }) => {
     const shown = states?.includes('running') ? holder : run;
@@ -46,18 +47,20 @@ for (const [what, changes, words] of [
   });
 }
 
-test('a run in the line of a job that was paused since waits for the end of the pause, one started by hand since does not', async () => {
+test('a run has its blocker as a code and in words, whatever reason was recorded when it began to wait', async () => {
   const { call, backend } = setup();
-  backend.level = 9;
-  const paused = { sinceMs: NOW_MS, untilMs: null, reason: '' };
-  backend.stored.set('a', { ...jobView('a'), paused });
-  const whyOf = async (createdMs: number) => {
-    backend.finished.set('r1', { run: runView('r1', { ...PENDING, createdMs }), executions: [], job: null });
-    return at((await call('GET', '/v1/runs/r1')).json, 'why');
+  backend.stored.set('a', jobView('a'));
+  const run = runView('r1', { ...PENDING, reason: 'overlap', lack: NO_NODE });
+  backend.finished.set('r1', { run, executions: [], job: null });
+  const shown = async (blocker: Blocker) => {
+    backend.blocker = () => blocker;
+    const { json } = await call('GET', '/v1/runs/r1');
+    return [at(json, 'blocked_by'), at(json, 'why')];
   };
 
-  assert.equal(await whyOf(NOW_MS - 1), 'waits until the pause of its job is over');
-  assert.equal(await whyOf(NOW_MS), 'waits for a node with a free slot');
+  assert.deepEqual(await shown('paused'), ['paused', 'waits until the pause of its job is over']);
+  assert.deepEqual(await shown('disabled'), ['disabled', 'waits until its job is enabled']);
+  assert.deepEqual(await shown('slot'), ['slot', 'waits for a node with a free slot']);
 });
 
 test('a run that waits for the rate of a shared limit names the rate, though units are free', async () => {
@@ -67,6 +70,7 @@ test('a run that waits for the rate of a shared limit names the rate, though uni
   backend.finished.set('r1', { run: runView('r1', PENDING), executions: [], job: null });
   const mail = { name: 'mail', units: 5, used: 0, rate: { count: 2, perMs: 60_000 } };
   backend.storedLimits = () => [withStarts(mail, 2, NOW_MS)];
+  backend.blocker = () => 'rate';
 
   const { json } = await call('GET', '/v1/runs/r1');
 
@@ -86,6 +90,7 @@ test('a run whose work nobody could do says so from the start', async () => {
   const { call, backend } = setup();
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, executor: 'worker' } });
+  backend.blocker = () => 'executor';
   backend.finished.set('r1', { run: runView('r1', PENDING), executions: [], job: null });
 
   const { json } = await call('GET', '/v1/runs/r1');

@@ -159,6 +159,8 @@ export function scopedBackend(
     // These reveal nothing about jobs.
     settings: () => unscoped.settings(),
     storedLimits: () => unscoped.storedLimits(),
+    // The caller has read the run through this backend.
+    blocker: (run) => unscoped.blocker(run),
     limits: () => unscoped.limits(),
     schedules: unscoped.schedules,
     calendars: () => unscoped.calendars(),

@@ -10,6 +10,7 @@ import type { MembershipAnswer, MembershipRequest } from '../../calls/membership
 import type { OutputPart, OutputRange } from '../../executors/executor.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
 import type { SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
+import type { Blocker } from '../../jobs/runs/blockers.ts';
 import type { Staleness } from '../../jobs/staleness.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { ClusterLevel } from '../../scheduler/state/model/feature-level.ts';
@@ -147,6 +148,8 @@ export interface Backend {
   hasSecret(name: string): boolean;
   /** May be slightly stale; for warnings only. */
   storedLimits(): readonly SharedLimit[];
+  /** What keeps a run that has just been read from starting, or from its next attempt; null if it is not waiting. */
+  blocker(run: string): Blocker | null;
   limits(): Promise<{ readonly limits: readonly SharedLimit[] } & Indexed>;
   /** Active executions, oldest first as in Dkron. */
   busy(): Promise<Page<ExecutionView> & Indexed>;

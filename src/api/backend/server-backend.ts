@@ -14,7 +14,7 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import type { Submission } from '../../scheduler/state/model/intent.ts';
 import type { BatchRow } from '../../scheduler/state/model/queue-rows.ts';
-import { finishedRun, jobView, runView } from '../../scheduler/state/model/reader.ts';
+import { finishedRun, jobView, runView, type StateSource } from '../../scheduler/state/model/reader.ts';
 import type { RecordKind, RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow, NameRow, NodeRow, RunRow } from '../../scheduler/state/model/rows.ts';
@@ -41,6 +41,7 @@ import { type QueueFilter, QueueReader } from '../reads/list-queues.ts';
 import { listNewestRuns, listRuns, type RunFilter } from '../reads/list-runs.ts';
 import { type MissedRange, readMissed } from '../reads/missed-times.ts';
 import { type FireRange, readFires, unplannedRuns } from '../reads/read-fires.ts';
+import { readBlocker } from '../reads/run-blocker.ts';
 import { readScheduledTime } from '../reads/scheduled-time.ts';
 import { WaitingRuns } from '../reads/waiting-runs.ts';
 import { readJob } from './await-stored.ts';
@@ -346,6 +347,13 @@ export class ServerBackend implements Backend {
   async batch(id: string): ReturnType<Backend['batch']> {
     await this.#stored();
     return this.#reader.get<BatchRow>(keys.batch(id));
+  }
+
+  blocker(run: string): ReturnType<Backend['blocker']> {
+    const { schedules, clock } = this.#options;
+    const meta = this.#reader.get<MetaRow>(keys.meta) ?? EMPTY_META;
+    const source: StateSource = { get: (key) => this.#reader.get(key), pauses: meta.pauses ?? [], meta };
+    return readBlocker(source, run, { schedules, nodes: this.facts().nodes, nowMs: clock.now() });
   }
 
   storedLimits(): ReturnType<Backend['storedLimits']> {

@@ -5,6 +5,7 @@ import { BLACKOUT } from '../../jobs/execution.ts';
 import type { Job } from '../../jobs/job.ts';
 import { hasPauseEnded, type Pause, pausedThroughMs } from '../../jobs/pause.ts';
 import { CAUSE, isFinished, isRequestedCause } from '../../jobs/run.ts';
+import { isHeldBy } from '../../jobs/runs/blockers.ts';
 import {
   describeOutputHolder,
   FIRE_WORDS,
@@ -121,7 +122,9 @@ async function waitingRunText(
   const runs = (await backend.runs(job))?.items ?? [];
   const run = runs.find(({ id, state, cause }) => state === 'pending' && isRequestedCause(cause) && id !== explainedId);
   const lacking = run && (await explainer.lacking(run));
-  return lacking?.heldBy === undefined ? '' : `; run ${run?.id} waits ${describeWait('', lacking)}`;
+  return lacking === undefined || !isHeldBy(lacking.blocker)
+    ? ''
+    : `; run ${run?.id} waits ${describeWait('', lacking)}`;
 }
 
 async function overlappingRunText({ backend }: ApiContext, subject: ExplainContext, atMs: number): Promise<string> {

@@ -2,8 +2,10 @@
  * Counts scheduled starts per time step: actual ones in the past, planned ones in the future. Times are counted rather
  * than enumerated, and only once for all jobs with the same schedule.
  */
+
 import { pause } from '../../base/system-clock.ts';
 import { pausedThroughMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
+import { hasFailed } from '../../jobs/run.ts';
 import { lastRunMs, type ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, nextInstant } from '../../jobs/schedule/next.ts';
 import type { ScheduledJob } from '../../jobs/schedule/schedule-settings.ts';
@@ -179,7 +181,7 @@ export async function countFinished(
   })) {
     const count = isOfWantedJob(place.run) ? counts[Math.floor((Number(place.at) - fromMs) / stepMs)] : undefined;
     if (count !== undefined && state === 'succeeded') count.succeeded += 1;
-    else if (count !== undefined && (state === 'failed' || state === 'partially-failed')) count.failed += 1;
+    else if (count !== undefined && state !== undefined && hasFailed(state)) count.failed += 1;
     runs += 1;
     if (runs === FINISHED_RUNS_MAX) break;
   }

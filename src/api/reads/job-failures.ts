@@ -1,5 +1,6 @@
 /** Summarises one job's recent failed runs and missed scheduled times. */
 
+import { hasFailed } from '../../jobs/run.ts';
 import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { historyOf } from '../../scheduler/state/model/reader.ts';
 import type { FireRow, RunRow } from '../../scheduler/state/model/rows.ts';
@@ -126,17 +127,17 @@ async function failedRuns(
     if (sum.rowsRead === RUNS_MAX) return { ...sum, countedFromMs: oldestMs };
     sum.rowsRead += 1;
     oldestMs = run.finishedMs ?? oldestMs;
-    const hasFailed = run.state === 'failed' || run.state === 'partially-failed';
+    const isFailure = hasFailed(run.state);
     // A run with overrides says nothing about the job's health.
-    if ((hasFailed || run.state === 'succeeded') && run.change === undefined && run.createdMs > newestBeganMs) {
+    if ((isFailure || run.state === 'succeeded') && run.change === undefined && run.createdMs > newestBeganMs) {
       newestBeganMs = run.createdMs;
-      sum.isLasting = hasFailed && run.isStopped !== true;
+      sum.isLasting = isFailure && run.isStopped !== true;
     }
     // Missed scheduled runs are counted by `missedTimes`.
     const isMissed = run.state === 'missed' && fireTimeOf(run) === null;
-    if (!hasFailed && !isMissed) continue;
+    if (!isFailure && !isMissed) continue;
     sum.newest ??= run;
-    if (hasFailed) sum.failed += 1;
+    if (isFailure) sum.failed += 1;
     else sum.missed += 1;
   }
   const { failuresMs } = historyOf(reader, uid, status);

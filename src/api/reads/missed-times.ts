@@ -7,7 +7,7 @@
  */
 
 import type { FireReason, MissedKind } from '../../jobs/fire.ts';
-import { CAUSE } from '../../jobs/run.ts';
+import { CAUSE, hasFailed } from '../../jobs/run.ts';
 import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, dayStartOf, previousInstant } from '../../jobs/schedule/next.ts';
 import { missingParents, triggersOf } from '../../jobs/triggers.ts';
@@ -179,7 +179,7 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
 
 /** Whether an attempt was lost on some node and not retried there. */
 function isLost(reader: DiskReader, uid: string, run: RunRow): boolean {
-  if (run.state !== 'failed' && run.state !== 'partially-failed') return false;
+  if (!hasFailed(run.state)) return false;
   const attempts = executionsOf(reader, uid, run);
   return attempts.some(({ state }, position) => state === 'lost' && (attempts[position + 1]?.attempt ?? 1) === 1);
 }

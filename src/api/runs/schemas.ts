@@ -67,7 +67,7 @@ const RUN_FIELDS = {
   stopped_by: optional(text('who cancelled it')),
   updated_by: optional(text('who last updated or postponed it by its key')),
 };
-const BLOCKED_BY = optional(word(BLOCKERS, 'what a pending run is waiting for'));
+const BLOCKED_BY = optional(word(BLOCKERS, 'what keeps the run from starting, or from its next attempt'));
 const WHY = optional(text('a human-readable reason why the run is waiting, failed or never started'));
 export const RUN = object(RUN_FIELDS, 'Run');
 export type Run = ValueOf<typeof RUN>;

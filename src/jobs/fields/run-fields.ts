@@ -180,7 +180,7 @@ export const RUN_FIELDS = {
     }),
     standard: null,
     meaning:
-      'how many units of each concurrency limit a run holds while it is running, such as `{"db-prod": 1}`. Free units are reserved for the longest-waiting run that needs nothing else',
+      'how many units of each concurrency limit a run holds while it is running, such as `{"db-prod": 1}`. Jobs take turns for free units, which are reserved for the next run that needs nothing else',
     option: 'limit',
     level: 4,
   }),

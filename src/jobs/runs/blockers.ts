@@ -12,3 +12,8 @@ export function shortageBlocker({ matching, incapable }: NodeShortage): Blocker 
   if (matching === 0) return 'node';
   return matching === incapable ? 'executor' : 'slot';
 }
+
+/** Whether the run is held because of its job's condition, whatever nodes and limits there are. */
+export function isHeldBy(blocker: Blocker | undefined): blocker is 'paused' | 'disabled' | 'blackout' | 'quarantined' {
+  return blocker === 'paused' || blocker === 'disabled' || blocker === 'blackout' || blocker === 'quarantined';
+}

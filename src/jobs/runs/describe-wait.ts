@@ -2,7 +2,7 @@
 import type { LiveNode } from '../job-check.ts';
 import { matchesTags, parseTags, type Tags } from '../placement/placement.ts';
 import type { NodeShortage } from '../run.ts';
-import type { Blocker } from './blockers.ts';
+import { type Blocker, isHeldBy } from './blockers.ts';
 import { describeReason, WAIT_DESCRIPTIONS } from './describe-outcome.ts';
 
 /** What the leader recorded when no node could take the run (`lack`), plus the context needed to explain it. */
@@ -18,8 +18,8 @@ export interface WaitContext {
   readonly nodes: readonly Pick<LiveNode, 'tags'>[] | null;
   /** Concurrency limits with too few free units for the job. Absent if they were not checked. */
   readonly limits?: readonly ExhaustedLimit[];
-  /** Set if the run is blocked because its job is paused, disabled or in a blackout. */
-  readonly heldBy?: 'paused' | 'disabled' | 'blackout' | 'quarantined';
+  /** What blocks the run now. Absent if it has ended, or if only its recorded reason is known. */
+  readonly blocker?: Blocker;
   /** Parent jobs that have not yet finished with the required outcome. */
   readonly parents?: readonly string[];
 }
@@ -34,24 +34,16 @@ export interface ExhaustedLimit {
 
 /** Returns what a pending run is waiting for, as a phrase to follow "waits". */
 export function describeWait(reason: string, context: WaitContext): string {
-  const { limits = [], heldBy, parents = [], node, lack } = context;
-  if (heldBy !== undefined) return WAIT_DESCRIPTIONS[heldBy];
+  const { limits = [], blocker, parents = [], node, lack } = context;
+  if (isHeldBy(blocker) || blocker === 'overlap') return WAIT_DESCRIPTIONS[blocker];
+  if (blocker === 'concurrency_key') return 'for its turn among the runs with its concurrency key';
   if (parents.length > 0) return `for ${parents.join(' and ')} to finish`;
   if (limits.length > 0) return limits.map(describeLimitWait).join(' and ');
   if (node !== undefined && reason !== 'overlap') return `for a free slot on ${node}, to which it is pinned`;
   const isNoneAble = lack !== undefined && lack.matching === (lack.incapable ?? 0);
   const place = isNoneAble ? 'for a node' : 'for a node with a free slot';
-  return `${(WAIT_DESCRIPTIONS as Readonly<Record<string, string>>)[reason] ?? place}${describeNodeShortage(context)}`;
-}
-
-/** What a pending run waits for, as a code. */
-export function blockerOf(reason: string, { limits = [], heldBy, parents = [], lack }: WaitContext): Blocker {
-  if (heldBy !== undefined) return heldBy;
-  if (parents.length > 0) return 'parents';
-  if (limits.length > 0) return limits.every(({ rate }) => rate !== undefined) ? 'rate' : 'limit';
-  if (reason === 'overlap' || reason === 'limit') return reason;
-  if (lack?.matching === 0) return 'node';
-  return lack !== undefined && lack.matching === lack.incapable ? 'executor' : 'slot';
+  const recorded = blocker === undefined ? (WAIT_DESCRIPTIONS as Readonly<Record<string, string>>)[reason] : undefined;
+  return `${recorded ?? place}${describeNodeShortage(context)}`;
 }
 
 const HOLDERS_MAX = 3;

@@ -6,7 +6,7 @@ import type { Log, Metrics } from '../../base/telemetry.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
 import { MISS_REASONS, SKIP_REASONS } from '../../jobs/fire.ts';
 import { causeOfRun, parseExecutionId, parseRunId } from '../../jobs/ids.ts';
-import { isRequestedCause, type RunState } from '../../jobs/run.ts';
+import { isFinished, isRequestedCause, RUN_STATE_NAMES } from '../../jobs/run.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { StateEvent } from '../state/model/event.ts';
 
@@ -97,7 +97,7 @@ export class Report {
 /** An entry older than this counts as replayed. Longer than replication takes, and shorter than an alert's window. */
 const OLD_MS = 60_000;
 const REASONS = { ran: [''], skipped: SKIP_REASONS, missed: MISS_REASONS } as const;
-const RUN_OUTCOMES = ['succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'] satisfies RunState[];
+const RUN_OUTCOMES = RUN_STATE_NAMES.filter(isFinished);
 
 export interface OutcomeNames {
   readonly fires: string;

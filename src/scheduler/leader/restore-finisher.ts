@@ -12,15 +12,18 @@ import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
 import { RESTORED } from '../state/model/meta-fields.ts';
-import type { WaitRow } from '../state/model/rows.ts';
-import { scanAll } from './cache/leader-cache.ts';
+import type { StateRow, WaitRow } from '../state/model/rows.ts';
 import { isAppended } from './client-requests.ts';
-import type { Leader } from './leader.ts';
+import { afterRead, type Leader } from './leader.ts';
 
 /** Delay before the next scan. The last proposals are usually applied by then; ending a run twice is harmless. */
 const RETRY_MS = 50;
 /** Time for nodes to deliver results. A recovered server may hold some that it could not commit without a quorum. */
 const RESULTS_GRACE_MS = 2_000;
+
+const OPEN = { from: 'open/', to: 'open0' };
+const WAITS = { from: 'wait/', to: 'wait0' };
+const PAGE_ROWS = 1_000;
 
 export class RestoreFinisher {
   readonly #state: State;
@@ -47,28 +50,29 @@ export class RestoreFinisher {
     this.#leader.after(RESULTS_GRACE_MS, () => this.#end());
   }
 
-  #end(): void {
-    const open: string[] = [];
-    const waits: Pick<WaitRow, 'run' | 'ordinal'>[] = [];
-    const take = (read: () => void) => this.#leader.bindToActor(read)();
-    scanAll(
-      this.#state,
-      [
-        ['open/', 'open0'],
-        ['wait/', 'wait0'],
-      ],
-      ({ key, row }) => {
-        if (row.type === 'open') open.push(key.slice('open/'.length));
+  /** Ends the attempts and then the waits, a page at a time, since a queue may have millions of runs. */
+  #end(from = OPEN.from, hasEnded = false): void {
+    const range = from < WAITS.from ? OPEN : WAITS;
+    const onRows = afterRead(
+      this.#leader,
+      (rows: readonly { key: string; row: StateRow }[], nextFrom: string | null) => {
+        const open = rows.flatMap(({ key, row }) => (row.type === 'open' ? [key.slice(OPEN.from.length)] : []));
         // A deleted job's waiting runs are removed together with its other rows.
-        else if (row.type === 'wait' && jobRow(this.#state, partsOfRun(row.run)[0]) !== undefined)
-          waits.push({ run: row.run, ordinal: row.ordinal });
+        const waits = rows.flatMap(({ row }) =>
+          row.type === 'wait' && jobRow(this.#state, partsOfRun(row.run)[0]) !== undefined
+            ? [{ run: row.run, ordinal: row.ordinal }]
+            : [],
+        );
+        const commands = this.#commands(open, waits);
+        const next = nextFrom ?? (range === OPEN ? WAITS.from : null);
+        const isEnding = hasEnded || commands.length > 0;
+        if (next !== null) return this.#propose(commands, () => this.#end(next, isEnding));
+        // The restore is over once a whole scan has found nothing to end.
+        const last: Command[] = isEnding ? commands : [{ type: 'end-restore', nowMs: this.#leader.nowMs }];
+        this.#propose(last, () => this.#scanAgain());
       },
-      (error) =>
-        take(() => {
-          if (error !== null) throw error;
-          this.#propose(this.#commands(open, waits));
-        }),
     );
+    this.#state.scan({ from, to: range.to, limit: PAGE_ROWS }, onRows);
   }
 
   #commands(open: readonly string[], waits: readonly Pick<WaitRow, 'run' | 'ordinal'>[]): Command[] {
@@ -80,23 +84,25 @@ export class RestoreFinisher {
     const finishes = open
       .filter((execution) => canEnd(uidOfExecution(execution), 'finish'))
       .map((execution) => ({ ...LOST, execution, finishedAtMs: nowMs }));
-    const commands: Command[] = [
+    return [
       ...parts(finishes).map((part): Command => ({ type: 'finish', nowMs, finishes: part })),
       ...parts(expiring).map((part): Command => ({ type: 'expire', nowMs, waits: part, isRestored: true })),
     ];
-    return commands.length > 0 ? commands : [{ type: 'end-restore', nowMs }];
   }
 
   /** Proposes the commands one at a time, since there may be more than the log accepts at once. */
-  #propose([first, ...rest]: readonly Command[]): void {
-    const again = () => {
+  #propose([first, ...rest]: readonly Command[], done: () => void): void {
+    if (first === undefined) return done();
+    this.#leader.propose(first, (outcome: AskOutcome<RaftAnswer>) => {
+      if (isAppended(outcome)) this.#propose(rest, done);
+      else this.#scanAgain();
+    });
+  }
+
+  #scanAgain(): void {
+    this.#leader.after(RETRY_MS, () => {
       this.#isBusy = false;
       this.poll();
-    };
-    if (first === undefined) return this.#leader.after(RETRY_MS, again);
-    this.#leader.propose(first, (outcome: AskOutcome<RaftAnswer>) => {
-      if (isAppended(outcome)) this.#propose(rest);
-      else this.#leader.after(RETRY_MS, again);
     });
   }
 }

@@ -3,7 +3,7 @@ import { parseItems, parseReply } from '../../../client/client.ts';
 import type { OutputHolder } from '../../../executors/executor.ts';
 import type { Blocker } from '../../../jobs/runs/blockers.ts';
 import { describeOutputHolder } from '../../../jobs/runs/describe-outcome.ts';
-import { blockerOf, describeWait, type WaitContext } from '../../../jobs/runs/describe-wait.ts';
+import { describeWait, type WaitContext } from '../../../jobs/runs/describe-wait.ts';
 import { duration } from '../common/output.ts';
 import { cellText, type Document, type Session } from '../common/session.ts';
 
@@ -18,7 +18,7 @@ export function waitText(
 ): string {
   // Older servers send only the reason code.
   const words = typeof why === 'string' ? why : `waits ${describeWait(String(reason), UNKNOWN)}`;
-  const cause = typeof why === 'string' ? (blocker as Blocker | undefined) : blockerOf(String(reason), UNKNOWN);
+  const cause = typeof why === 'string' ? (blocker as Blocker | undefined) : OLD_REASONS[String(reason)];
   const command = cause && COMMANDS[cause];
   return command === undefined ? words : `${words}; see: ${command}${where}`;
 }
@@ -33,6 +33,7 @@ const COMMANDS: Readonly<Partial<Record<Blocker, string>>> = {
   slot: 'carillon cluster members',
 };
 
+const OLD_REASONS: Readonly<Record<string, Blocker>> = { '': 'slot', limit: 'limit' };
 const UNKNOWN: WaitContext = { lack: undefined, tags: null, nodes: null };
 
 export function nextTryText({ next_try_at: next }: Document, nowMs: number): string | undefined {

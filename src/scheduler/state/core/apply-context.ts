@@ -127,7 +127,7 @@ export function refused(code: Refusal['code'], message: string): Applied {
 }
 
 /** Returns the job with the run's overrides, which also apply to retries; undefined if the job was deleted. */
-export function jobOfRun(state: State, run: string): JobOfRun | undefined {
+export function jobOfRun(state: Pick<State, 'get' | 'meta'>, run: string): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
   const change = job === undefined ? undefined : overridesOfRun(state, run);
@@ -135,12 +135,12 @@ export function jobOfRun(state: State, run: string): JobOfRun | undefined {
 }
 
 /** Returns a run's stored overrides as they apply now. Below feature level 10, a run keeps its first executor. */
-export function currentOverrides(state: State, job: Job, change: RunOverrides): RunOverrides {
+export function currentOverrides(state: Pick<State, 'meta'>, job: Job, change: RunOverrides): RunOverrides {
   return change.executor === job.executor || !isAtLevel(state, 10) ? change : followExecutor(job, change);
 }
 
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
-export function overridesOfRun(state: State, run: string): RunOverrides | undefined {
+export function overridesOfRun(state: Pick<State, 'get'>, run: string): RunOverrides | undefined {
   if (!isRequestedCause(causeOfRun(run))) return undefined;
   return state.get<RunRow>(keys.run(...partsOfRun(run)))?.change;
 }

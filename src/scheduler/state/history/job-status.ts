@@ -1,7 +1,7 @@
 /** Updates a job's `status` and its consecutive failures (`pause_after`) when a run ends. */
 import type { JobStatus } from '../../../jobs/job.ts';
 import { hasPauseEnded } from '../../../jobs/pause.ts';
-import type { RunOverrides, RunState } from '../../../jobs/run.ts';
+import { hasFailed, type RunOverrides, type RunState } from '../../../jobs/run.ts';
 import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -9,8 +9,9 @@ import { isAtLevel } from '../model/feature-level.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
 
-/** A missed run leaves the status unchanged. */
-const JOB_STATUS: Readonly<Partial<Record<RunState, JobStatus>>> = {
+/** Null leaves the status unchanged. */
+const JOB_STATUS: Readonly<Record<RunState, JobStatus | null>> = {
+  ...{ delayed: null, pending: null, running: null, missed: null },
   succeeded: 'success',
   'partially-failed': 'partially_failed',
   failed: 'failed',
@@ -46,7 +47,7 @@ function isOwnWork(change: RunOverrides | undefined): boolean {
 /** A success resets the count; a cancelled or missed run leaves it unchanged. */
 function countFailures(pauseAfter: number, status: StatusRow, end: RunState, loggedMs: number): StatusUpdate {
   if (end === 'succeeded') return { failures: 0 };
-  if (end !== 'failed' && end !== 'partially-failed') return {};
+  if (!hasFailed(end)) return {};
   const failures = status.failures + 1;
   if (failures < pauseAfter) return { failures };
   const reason = `${failures} failed runs in a row`;

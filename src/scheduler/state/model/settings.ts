@@ -6,7 +6,7 @@ export interface ClusterSettings {
   readonly defaultTargets: 'all' | number;
   /** How long the outcomes of scheduled times are kept. Default 400 days. */
   readonly keepFiresMs: number;
-  /** Cluster-wide limit on pending runs. Default 100,000. */
+  /** Default cap on a job's waiting runs, and the cap on the cluster's lanes (`backlog-caps.ts`). Default 100,000. */
   readonly pendingRunsMax: number;
   /** Audit log retention in ms. Default 90 days. Since feature level 8. */
   readonly keepAuditMs?: number;

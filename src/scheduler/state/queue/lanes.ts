@@ -18,9 +18,11 @@ import { activePauses } from './pauses.ts';
 /** The wait's run and job must exist. */
 export function laneOf(state: State, wait: WaitRow): string {
   const run = runRow(state, wait.run);
-  const { executor, node, tags, targets } = run.change ?? {};
+  const { executor, executorConfig, node, tags, targets } = run.change ?? {};
+  // A run with its own command keeps its executor when the job's changes.
+  const hasCommand = executorConfig?.['command'] === undefined ? undefined : true;
   const own = wait.ordinal === null ? run.leftOut && 'free nodes' : retryTraits(state, run, wait);
-  const traits = [executor, node, tags, targets, latestPauseMs(state, run), own];
+  const traits = [executor, hasCommand, node, tags, targets, latestPauseMs(state, run), own];
   const hash = traits.every((trait) => trait === undefined) ? '' : `-${hashKey(JSON.stringify(traits))}`;
   return `${run.cause}${run.priority ?? 0}${hash}`;
 }

@@ -1,0 +1,331 @@
+/** Each job's queue on a leader: order, fairness, caps, and the migration from feature level 9. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readBlocker } from '../../src/api/reads/run-blocker.ts';
+import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
+import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { RunOutcome } from '../../src/scheduler/state/model/intent.ts';
+import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
+import { checkState } from './invariants.ts';
+import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
+import { leadingServer, put, type Server } from './server.ts';
+
+interface Wanted {
+  readonly change?: RunOverrides;
+  readonly terms?: EnqueueOptions;
+}
+
+function raise(server: Server, level: number): void {
+  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level, version: '' });
+}
+
+function setup({ slots = 1, level = KNOWN_LEVEL } = {}): Server {
+  const server = leadingServer(slots);
+  raise(server, level);
+  return server;
+}
+
+function submit(server: Server, name: string, runs: readonly Wanted[]): RunOutcome[] {
+  const outcomes: RunOutcome[] = [];
+  for (let from = 0; from < runs.length; from += 200) {
+    const [answer] = server.submit({ type: 'run-jobs', name, runs: runs.slice(from, from + 200), isLast: true });
+    assert.ok(answer?.type === 'done' && answer.result.type === 'runs', JSON.stringify(answer));
+    outcomes.push(...answer.result.runs);
+  }
+  return outcomes;
+}
+
+function enqueue(server: Server, name: string, runs: number | readonly Wanted[]): string[] {
+  const wanted = typeof runs === 'number' ? Array.from({ length: runs }, () => ({})) : runs;
+  return submit(server, name, wanted).map((outcome) => (outcome.type === 'run' ? outcome.run.id : outcome.code));
+}
+
+function assigned(server: Server): string[] {
+  return server.events.flatMap((event) => (event.type === 'assigned' ? [event.execution] : []));
+}
+
+function started(server: Server): string[] {
+  return assigned(server).map((execution) => execution.replace(/-\d+-\d+$/, ''));
+}
+
+/** Ends the newest attempt on n1, `times` times. */
+function finish(server: Server, times = 1, outcome: ExecutionOutcome = 'succeeded'): void {
+  for (let done = 0; done < times; done += 1) {
+    server.from({
+      type: 'finish',
+      node: 'n1',
+      boot: 1,
+      finishes: [makeFinish(assigned(server).at(-1) ?? '', outcome)],
+    });
+    server.advance(100, ['n1']);
+  }
+}
+
+function failOver(server: Server): void {
+  server.role({ role: 'follower', leader: 's2' });
+  server.lead();
+  server.advance(100, ['n1']);
+}
+
+function blocker({ machine }: Server, run: string | undefined): string | null {
+  const nodes = [{ name: 'n1', tags: {}, isServer: false }];
+  return readBlocker(machine.state, run ?? '', { schedules: machine.schedules, nodes, nowMs: machine.clock.now() });
+}
+
+for (const level of [9, KNOWN_LEVEL]) {
+  test(`jobs take turns, so a backlog does not delay another job (level ${level})`, () => {
+    const server = setup({ level });
+    put(server, { name: 'flood' });
+    put(server, { name: 'other' });
+    const flood = enqueue(server, 'flood', 500);
+    const other = enqueue(server, 'other', 2);
+
+    finish(server, 4);
+
+    assert.deepEqual(started(server), [flood[0], flood[1], other[0], flood[2], other[1]]);
+    checkState(server.machine);
+  });
+
+  test(`a run that can start is not starved by a thousand that each wait for another node (level ${level})`, () => {
+    const server = setup({ level });
+    put(server, { name: 'sync' });
+    const onDevice = (device: string) => ({ change: { tags: { device } } });
+    enqueue(
+      server,
+      'sync',
+      Array.from({ length: 1_200 }, (_, number) => onDevice(`offline-${number}`)),
+    );
+    const online = enqueue(server, 'sync', [onDevice('online')]);
+
+    server.hello('n2', { tags: { device: 'online' } });
+    server.advance(SECOND_MS, ['n1', 'n2']);
+
+    assert.deepEqual(started(server), online);
+  });
+
+  test(`each level of priority is worth a minute of waiting (level ${level})`, () => {
+    const server = setup({ level });
+    put(server, { name: 'mail' });
+    const [first, old] = enqueue(server, 'mail', 2);
+    server.advance(3 * MINUTE_MS, ['n1']);
+    const [low, high] = enqueue(server, 'mail', [{ terms: { priority: 2 } }, { terms: { priority: 4 } }]);
+
+    finish(server, 3);
+
+    assert.deepEqual(started(server), [first, high, old, low]);
+  });
+
+  test(`a retry starts when its backoff ends, also under a new leader (level ${level})`, () => {
+    const server = setup({ level });
+    put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: 20 * SECOND_MS } });
+    const [run] = enqueue(server, 'mail', 1);
+    finish(server, 1, 'failed');
+    failOver(server);
+
+    server.advance(19 * SECOND_MS, ['n1']);
+    assert.deepEqual(started(server), [run]);
+    server.advance(SECOND_MS, ['n1']);
+
+    assert.deepEqual(started(server), [run, run]);
+  });
+
+  test(`a manual run started during a pause passes the runs that the pause holds (level ${level})`, () => {
+    const server = setup({ level });
+    put(server, { name: 'mail' });
+    const [first] = enqueue(server, 'mail', 300);
+    server.advance(SECOND_MS, ['n1']);
+    server.submit({ type: 'set-pause', of: { type: 'job', name: 'mail' }, pause: { untilMs: null, reason: '' } });
+    const [manual] = enqueue(server, 'mail', 1);
+
+    finish(server, 2);
+
+    assert.deepEqual(started(server), [first, manual]);
+  });
+}
+
+test('with strict priority, no amount of waiting beats a higher priority', () => {
+  const server = setup();
+  put(server, { name: 'mail', priorityOrder: 'strict' });
+  const [first, old] = enqueue(server, 'mail', 2);
+  server.advance(5 * MINUTE_MS, ['n1']);
+  const [urgent] = enqueue(server, 'mail', [{ terms: { priority: 1 } }]);
+
+  finish(server, 2);
+
+  assert.deepEqual(started(server), [first, urgent, old]);
+});
+
+test('with on_pause: hold, runs are accepted during a pause and start in order after it, although slots are free', () => {
+  const server = setup({ slots: 8 });
+  put(server, { name: 'mail', onPause: 'hold' });
+  const of = { type: 'job', name: 'mail' } as const;
+  server.submit({ type: 'set-pause', of, pause: { untilMs: null, reason: '' } });
+  const [answer] = server.submit({ type: 'run-job', name: 'mail' });
+  assert.ok(answer?.type === 'done' && answer.result.type === 'run');
+  const runs = [answer.result.run.id, ...enqueue(server, 'mail', 2)];
+  server.advance(20 * MINUTE_MS, ['n1']);
+  assert.deepEqual([started(server), blocker(server, runs[0])], [[], 'paused']);
+
+  server.submit({ type: 'set-pause', of, pause: null });
+
+  assert.deepEqual(started(server), runs);
+});
+
+for (const [releaseLimits, startsMeanwhile] of [
+  ['after-run', false],
+  ['after-attempt', true],
+] as const) {
+  test(`release_limits: ${releaseLimits} decides whether another run gets the units during a backoff`, () => {
+    const server = setup({ slots: 8 });
+    server.submit({ type: 'set-limit', name: 'db', units: 1 });
+    put(server, { name: 'mail', limits: { db: 1 }, retries: 1, releaseLimits });
+    const [first, second] = enqueue(server, 'mail', 2);
+
+    finish(server, 1, 'failed');
+    server.advance(5 * SECOND_MS, ['n1']);
+    assert.deepEqual(started(server), [first, startsMeanwhile ? second : first]);
+    assert.equal(blocker(server, startsMeanwhile ? first : second), 'limit');
+    finish(server, 2);
+
+    assert.equal(started(server).length, 3);
+    assert.equal(server.machine.state.limits[0]?.used, 0);
+  });
+}
+
+test("a full backlog refuses the job's own runs, and neither refuses nor freezes those of another job", () => {
+  const server = setup();
+  server.submit({ type: 'set-settings', settings: { pendingRunsMax: 100 } });
+  put(server, { name: 'flood', executor: 'worker', executorConfig: null });
+  put(server, { name: 'other' });
+
+  const flood = submit(
+    server,
+    'flood',
+    Array.from({ length: 91 }, () => ({})),
+  );
+  const other = enqueue(server, 'other', [{}, { terms: { delayMs: SECOND_MS } }]);
+  server.advance(2 * SECOND_MS, ['n1']);
+  finish(server);
+
+  assert.equal(flood.filter(({ type }) => type === 'run').length, 90);
+  assert.match(JSON.stringify(flood.at(-1)), /the backlog of job 'flood' is full with 90 waiting runs.*max_backlog/);
+  assert.deepEqual(started(server), other);
+});
+
+test('max_backlog counts waiting and delayed runs, and sheds scheduled times', () => {
+  const server = setup();
+  const uid = put(server, { name: 'mail', schedule: '@every 10s', tags: { role: 'none' }, maxBacklog: 3 });
+
+  const runs = enqueue(server, 'mail', [{}, {}, { terms: { delayMs: MINUTE_MS } }, {}]);
+  server.advance(11 * SECOND_MS, ['n1']);
+
+  assert.equal(runs.at(-1), 'overloaded');
+  assert.deepEqual(runCounts(server.machine.status(uid)), { waiting: 2, delayed: 1, retrying: 0, running: 0 });
+  assert.match(server.machine.ledger(uid).join(), /^missed:shed 1/);
+});
+
+test('runs with ever new tags are refused before their lanes fill the leader, and other jobs go on', () => {
+  const server = setup();
+  server.submit({ type: 'set-settings', settings: { pendingRunsMax: 10 } });
+  put(server, { name: 'sync', maxBacklog: 1_000 });
+  put(server, { name: 'other' });
+
+  const runs = enqueue(
+    server,
+    'sync',
+    Array.from({ length: 10 }, (_, n) => ({ change: { tags: { device: `d${n}` } } })),
+  );
+  const other = enqueue(server, 'other', 1);
+
+  assert.deepEqual([runs.indexOf('overloaded'), started(server)], [9, other]);
+});
+
+test('a new leader reads no waiting run but the first of each lane', (context) => {
+  const server = setup();
+  put(server, { name: 'mail' });
+  const runs = enqueue(server, 'mail', 2_000);
+  const { state } = server.machine;
+  const [get, scan] = [context.mock.method(state, 'get'), context.mock.method(state, 'scan')];
+
+  failOver(server);
+  finish(server);
+
+  const read = get.mock.calls.map((call) => call.arguments[0]).filter((key) => key.startsWith('wait/'));
+  assert.ok(new Set(read).size <= 3, `${new Set(read).size} waits were read`);
+  assert.ok(scan.mock.calls.every((call) => call.arguments[0].from !== 'wait/'));
+  assert.deepEqual(started(server), runs.slice(0, 2));
+});
+
+test('runs expire at their start deadline however deep in the queue they are, and leave nothing behind', () => {
+  const server = setup();
+  const uid = put(server, { name: 'mail', startWithinMs: MINUTE_MS, keepRuns: 5_000 });
+  const runs = enqueue(server, 'mail', 2_500);
+  failOver(server);
+
+  server.advance(MINUTE_MS + 2 * SECOND_MS, ['n1']);
+
+  assert.equal(runs.filter((run) => server.machine.run(run)?.state === 'missed').length, 2_499);
+  assert.deepEqual(runCounts(server.machine.status(uid)), { waiting: 0, delayed: 0, retrying: 0, running: 1 });
+  checkState(server.machine);
+});
+
+test('runs from feature level 9 keep their order and their backoffs, and are counted, once the level is raised', () => {
+  const server = setup({ level: 9 });
+  const uid = put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: 30 * SECOND_MS } });
+  const old = enqueue(server, 'mail', 450);
+  finish(server, 1, 'failed');
+
+  raise(server, KNOWN_LEVEL);
+  const added = enqueue(server, 'mail', 1);
+  failOver(server);
+
+  assert.deepEqual(runCounts(server.machine.status(uid)), { waiting: 449, delayed: 0, retrying: 1, running: 1 });
+  checkState(server.machine);
+  finish(server, 450);
+  assert.deepEqual(started(server), [...old, ...added, old[0]]);
+});
+
+test('blocked_by names what each run waits for', () => {
+  const server = setup();
+  server.submit({ type: 'set-limit', name: 'db', units: 0 });
+  put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: MINUTE_MS } });
+  put(server, { name: 'worker', executor: 'worker', executorConfig: null });
+  put(server, { name: 'limited', limits: { db: 1 } });
+  put(server, { name: 'off' });
+  const inBackoff = enqueue(server, 'mail', 1);
+  finish(server, 1, 'failed');
+  const keyed = { terms: { concurrencyKey: 'a' } };
+  const runs = [
+    ...inBackoff,
+    ...enqueue(server, 'mail', [keyed, keyed, {}, { terms: { delayMs: MINUTE_MS } }, { change: { tags: { a: 'b' } } }]),
+    ...['worker', 'limited', 'off'].flatMap((name) => enqueue(server, name, 1)),
+  ];
+  server.advance(SECOND_MS, ['n1']);
+  server.submit({ type: 'toggle-job', name: 'off', disabled: true });
+
+  assert.deepEqual(
+    runs.map((run) => blocker(server, run)),
+    ['backoff', null, 'concurrency_key', 'slot', 'time', 'node', 'executor', 'limit', 'disabled'],
+  );
+});
+
+test('the response to a request is kept for as long as its run waits, without being moved again and again', () => {
+  const server = setup();
+  put(server, { name: 'mail', executor: 'worker', executorConfig: null });
+  const request = () => server.submit({ type: 'run-job', name: 'mail' }, 'once').at(0);
+  const first = request();
+
+  server.advance(11 * MINUTE_MS, ['n1']);
+  server.submit({ type: 'set-settings', settings: {} });
+  const again = request();
+
+  assert.ok(
+    first?.type === 'done' && first.result.type === 'run' && again?.type === 'done' && again.result.type === 'run',
+  );
+  assert.equal(again.result.run.id, first.result.run.id);
+  assert.equal(server.machine.state.meta.requests, 1);
+  checkState(server.machine);
+});
