@@ -122,6 +122,7 @@ export async function fetchPages(
   { ask }: Pick<Requester, 'ask'>,
   call: ClientCall,
   limit: number,
+  isWanted: (cursor: string) => boolean = () => true,
 ): Promise<CursorPage & { readonly text: string }> {
   const items: Document[] = [];
   const texts: string[] = [];
@@ -134,6 +135,7 @@ export async function fetchPages(
     items.push(...page.items);
     if (page.items.length > 0) texts.push(insideOf(reply));
     next = page.next ?? null;
+    if (next !== null && !isWanted(next)) break;
   }
   return { items, next, text: `{"items":[${texts.join()}],"next":${JSON.stringify(next)}}` };
 }

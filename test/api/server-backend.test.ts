@@ -56,7 +56,7 @@ test('while a snapshot takes the place of the state, a read waits for it and doe
     },
   });
 
-  assert.equal((await backend.runs('a'))?.items.length, 1);
+  assert.equal((await backend.runs('a', { end: null }))?.items.length, 1);
   assert.equal(looks, 3);
 });
 
@@ -75,7 +75,7 @@ test('a server that has no state yet does not say that there are no jobs', async
     },
   );
 
-  assert.equal((await backend.runs('a'))?.items.length, 1);
+  assert.equal((await backend.runs('a', { end: null }))?.items.length, 1);
 });
 
 test('a server that was removed shows nothing of its old state', async () => {
@@ -100,7 +100,7 @@ test('lists of runs and executions end at their bound, newest first, and let oth
   };
   setImmediate(count);
 
-  const runs = await backend.runs('a');
+  const runs = await backend.runs('a', { end: null });
   isOver = true;
   const executions = await backend.executions('a', { ...BY_ID, end: 30_000 });
   const reply = await call('GET', '/v1/jobs/a/runs?_end=1');
@@ -331,7 +331,7 @@ test('a server that had a leader since its start answers its first read at once 
 
   backend.readAhead();
   await turn();
-  const runs = await backend.runs('a');
+  const runs = await backend.runs('a', { end: null });
 
   assert.deepEqual([runs?.items.length, linearReads], [1, 1]);
   backend.close();

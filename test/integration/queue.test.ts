@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { CodedError, type Connection, connect } from '../../src/client/connect.ts';
-import { type DevNode, startDevNode } from '../helpers/dev-node.ts';
+import { type DevNode, metricOf, carillon as runCli, startDevNode } from '../helpers/dev-node.ts';
 
 let node: DevNode;
 let carillon: Connection;
@@ -141,4 +141,33 @@ test('a time that has passed, two times and a period without a key are refused b
     messages.map((message) => /^(\w+)/.exec(message)?.[1] ?? message),
     ['at', 'delay', 'key_for', 'scheduled_at'],
   );
+});
+
+test('a queue is created, filled, counted and worked off through its handle and the command line', async () => {
+  const cli = async (...args: string[]) => (await runCli(args, { CARILLON_URL: node.url })).out;
+  const created = await cli('queue', 'create', 'mail', '--retries', '2');
+  const mail = await carillon.queue('mail');
+  await mail.pause();
+  const first = await mail.enqueue({ to: 'ann' });
+  const ids = await mail.enqueueMany([{ payload: { to: 'bob' } }, { payload: 'later', delay: '1h' }]);
+
+  const held = await mail.counts();
+  const [list, shown, run] = await Promise.all([
+    cli('queue', 'list'),
+    cli('queue', 'show', 'mail'),
+    cli('run', 'show', first),
+  ]);
+  const gauge = await metricOf(node, 'carillon_queue_runs{job_name="mail",state="waiting"}');
+  const worker = mail.work((payload) => payload);
+  await mail.resume();
+  const { executions } = await carillon.wait(ids[0] ?? '');
+  const after = await mail.counts();
+  await worker.close();
+
+  assert.equal(created, 'queue mail is created\n');
+  assert.deepEqual([held.waiting, held.delayed, held.blocked_by, gauge], [2, 1, 'paused', 2]);
+  assert.match(list, /^mail +2 +1 +0 +0 +0 .* 0 +paused$/m);
+  assert.match(shown, /^blocked by: +paused: waits until the pause/m);
+  assert.match(run, /^payload \{"to":"ann"\}$/m);
+  assert.deepEqual([executions[0]?.result, after.waiting, after.workers], [{ to: 'bob' }, 0, 1]);
 });

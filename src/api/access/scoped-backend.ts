@@ -80,7 +80,7 @@ export function scopedBackend(
     failures: (filter) => unscoped.failures({ ...filter, ...own }),
     ended: (range) => unscoped.ended({ ...range, ...own }),
     starts: (range, nowMs) => unscoped.starts({ ...range, ...own }, nowMs),
-    runs: scopedRead((name) => unscoped.runs(name)),
+    runs: scopedRead((name, wanted) => unscoped.runs(name, wanted)),
     executions: scopedRead((name, order) => unscoped.executions(name, order)),
     execution: scopedRead((name, execution) => unscoped.execution(name, execution)),
     fires: scopedRead((name, range) => unscoped.fires(name, range)),

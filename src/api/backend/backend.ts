@@ -22,6 +22,7 @@ import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../
 import type { Check } from '../health-checks.ts';
 import type { ChangeListener } from '../reads/change-feed.ts';
 import type { FinishedCount, StartsRange } from '../reads/count-starts.ts';
+import type { RunsWanted } from '../reads/job-runs.ts';
 import type { AuditFilter, AuditPage, VersionView } from '../reads/list-audit.ts';
 import type { ExecutionOrder } from '../reads/list-executions.ts';
 import type { FailureFilter, FailuresPage } from '../reads/list-failures.ts';
@@ -124,7 +125,7 @@ export interface Backend {
   missed(job: string, range: MissedRange): Promise<(MissedTimes & Indexed) | undefined>;
   /** If `atMs` is null, returns the latest scheduled time that has an outcome. */
   nominalTime(job: string, atMs: number | null): Promise<(ScheduledTime & Indexed) | undefined>;
-  runs(job: string): Promise<(Page<RunView> & Indexed) | undefined>;
+  runs(job: string, wanted: RunsWanted): Promise<(Page<RunView> & Indexed) | undefined>;
   /** Runs across jobs. Undefined if the filter names an unknown job. */
   allRuns(filter: RunFilter): Promise<(RunsPage & Indexed) | undefined>;
   failures(filter: FailureFilter): Promise<FailuresPage & Indexed>;

@@ -24,16 +24,9 @@ import type { ChangeFeed, ChangeListener, JobNames } from '../reads/change-feed.
 import { countFinished, countStarts, type StartsRange } from '../reads/count-starts.ts';
 import type { DiskReader } from '../reads/disk-reader.ts';
 import { JobIndex } from '../reads/job-index.ts';
-import { nextTryMs, runsOfJob } from '../reads/job-runs.ts';
+import { listJobExecutions, listJobRuns, nextTryMs, type RunsWanted } from '../reads/job-runs.ts';
 import { type AuditFilter, listAudit, readVersions } from '../reads/list-audit.ts';
-import {
-  type ExecutionOrder,
-  LIST_MAX,
-  listBusy,
-  listExecutions,
-  listNodes,
-  readExecution,
-} from '../reads/list-executions.ts';
+import { type ExecutionOrder, listBusy, listNodes, readExecution } from '../reads/list-executions.ts';
 import { type FailureFilter, listFailures } from '../reads/list-failures.ts';
 import { type JobFilter, listJobs, SparseNameIndex } from '../reads/list-jobs.ts';
 import { listNotifications, type NotificationFilter } from '../reads/list-notifications.ts';
@@ -208,14 +201,12 @@ export class ServerBackend implements Backend {
     return finished?.job ? { ...finished, job: finished.job, index } : undefined;
   }
 
-  runs(job: string): ReturnType<Backend['runs']> {
+  runs(job: string, wanted: RunsWanted): ReturnType<Backend['runs']> {
     return this.#ofJob(job, async ({ uid }) => {
+      const page = await listJobRuns(this.#reader, uid, wanted);
       const items: RunView[] = [];
-      for await (const run of runsOfJob(this.#reader, uid)) {
-        if (items.length === LIST_MAX) return { items, total: LIST_MAX, isCut: true };
-        items.push(await this.#waiting.withRun(runView(run)));
-      }
-      return { items, total: items.length };
+      for (const run of page.items) items.push(await this.#waiting.withRun(runView(run)));
+      return { ...page, items };
     });
   }
 
@@ -250,7 +241,7 @@ export class ServerBackend implements Backend {
   }
 
   executions(job: string, order: ExecutionOrder): ReturnType<Backend['executions']> {
-    return this.#ofJob(job, ({ uid }) => listExecutions(this.#reader, uid, runsOfJob(this.#reader, uid), order));
+    return this.#ofJob(job, ({ uid }) => listJobExecutions(this.#reader, uid, order));
   }
 
   execution(job: string, execution: string): ReturnType<Backend['execution']> {

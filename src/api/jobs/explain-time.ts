@@ -76,6 +76,8 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
   return { status: 200, headers: indexHeader(time.index), body };
 }
 
+const SAMPLE = { end: null, isSample: true };
+
 const UNTIMED_SCHEDULES: ReadonlySet<string> = new Set(['@manually', '@reboot']);
 
 function quarantineText(subject: ExplainContext): string {
@@ -90,7 +92,7 @@ function hasTimes(job: Job): boolean {
 
 /** Used for jobs without scheduled times. Returns null if no run is retained. */
 async function newestRun({ backend }: ApiContext, job: string): Promise<FinishedRun | null> {
-  const [newest] = (await backend.runs(job))?.items ?? [];
+  const [newest] = (await backend.runs(job, { ...SAMPLE, end: 1 }))?.items ?? [];
   return (newest && (await backend.run(newest.id))) ?? null;
 }
 
@@ -99,7 +101,7 @@ const OPEN_RUNS_MAX = 10;
 /** Describes a run that is stuck because a process keeps its output open. It may be blocking other runs. */
 async function stuckRunText(context: ApiContext, job: string): Promise<string> {
   const { backend } = context;
-  const open = ((await backend.runs(job))?.items ?? []).filter(({ state }) => state === 'running');
+  const open = ((await backend.runs(job, SAMPLE))?.items ?? []).filter(({ state }) => state === 'running');
   const runs = await Promise.all(open.slice(0, OPEN_RUNS_MAX).map(({ id }) => backend.run(id)));
   const executions = runs.flatMap((run) => run?.executions ?? []);
   const said = [...(await fetchLiveStatus(context, executions))];
@@ -119,7 +121,7 @@ async function waitingRunText(
     explainedId,
   }: { readonly job: string; readonly words: RunExplainer; readonly explainedId: string | undefined },
 ): Promise<string> {
-  const runs = (await backend.runs(job))?.items ?? [];
+  const runs = (await backend.runs(job, SAMPLE))?.items ?? [];
   const run = runs.find(({ id, state, cause }) => state === 'pending' && isRequestedCause(cause) && id !== explainedId);
   const lacking = run && (await explainer.lacking(run));
   return lacking === undefined || !isHeldBy(lacking.blocker)
@@ -128,7 +130,7 @@ async function waitingRunText(
 }
 
 async function overlappingRunText({ backend }: ApiContext, subject: ExplainContext, atMs: number): Promise<string> {
-  const runs = (await backend.runs(subject.view.job.name))?.items ?? [];
+  const runs = (await backend.runs(subject.view.job.name, { end: null }))?.items ?? [];
   const open = runs.find(
     ({ cause, createdMs, finishedMs }) => cause !== CAUSE.backfill && createdMs <= atMs && (finishedMs ?? atMs) >= atMs,
   );

@@ -15,7 +15,7 @@ import type { RunCursor } from './run-cursor.ts';
 const SORTED_MAX = 1_000;
 const ROWS_PER_SCAN = 1_000;
 
-export interface FoundDelayed {
+export interface FoundRunId {
   readonly place: RunCursor;
   /** Non-matching rows skipped before this one. */
   readonly skipped?: number;
@@ -28,7 +28,7 @@ export async function* delayedRuns(
   reader: DiskReader,
   uid: string | null,
   after: RunCursor | null,
-): AsyncIterable<FoundDelayed> {
+): AsyncIterable<FoundRunId> {
   const status = uid === null ? undefined : reader.get<StatusRow>(keys.status(uid));
   if (uid !== null && status !== undefined && status.delayedRuns <= SORTED_MAX) {
     yield* inOrder(cursorsOfJob(reader, uid, status), after);
@@ -55,22 +55,30 @@ export async function* delayedRunsWithKey(
   uid: string | null,
   key: string,
   after: RunCursor | null,
-): AsyncIterable<FoundDelayed> {
+): AsyncIterable<FoundRunId> {
   const cursors: RunCursor[] = [];
-  const hashes = [...new Set([key, storedKey(key)])].map(hashKey);
+  const hashes = hashesOf(key);
   const lookUp = (own: string) => {
-    for (const hash of hashes) {
-      const row = reader.get<RunKeyRow>(keys.key(own, hash));
-      const run = row && reader.get<RunRow>(keys.run(own, row.run));
-      if (run?.state === 'delayed') cursors.push(cursorOf(run));
-    }
+    for (const run of runsWithKey(reader, own, hashes)) if (run.state === 'delayed') cursors.push(cursorOf(run));
   };
   if (uid === null) await reader.each<NameRow>('name/', 'name0', (row) => lookUp(row.uid));
   else lookUp(uid);
   yield* inOrder(cursors, after);
 }
 
-function* inOrder(cursors: readonly RunCursor[], after: RunCursor | null): Iterable<FoundDelayed> {
+/** A key may be stored escaped or as it is. */
+export function hashesOf(key: string): readonly string[] {
+  return [...new Set([key, storedKey(key)])].map(hashKey);
+}
+
+export function runsWithKey(reader: DiskReader, uid: string, hashes: readonly string[]): readonly RunRow[] {
+  return hashes.flatMap((hash) => {
+    const row = reader.get<RunKeyRow>(keys.key(uid, hash));
+    return (row && reader.get<RunRow>(keys.run(uid, row.run))) ?? [];
+  });
+}
+
+function* inOrder(cursors: readonly RunCursor[], after: RunCursor | null): Iterable<FoundRunId> {
   const afterKey = after === null ? '' : keyOf(after);
   const sorted = cursors.toSorted((left, right) => (keyOf(left) < keyOf(right) ? -1 : 1));
   for (const place of sorted) if (keyOf(place) > afterKey) yield { place };

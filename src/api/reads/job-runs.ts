@@ -1,31 +1,99 @@
 /** Iterates over the runs of one job on disk, yielding to the event loop during long scans. */
 
 import { pause } from '../../base/system-clock.ts';
+import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import { retainedRuns } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
+import { type ExecutionOrder, LIST_MAX, listExecutions } from './list-executions.ts';
+import type { Page } from './list-jobs.ts';
 
 const ROWS_PER_TURN = 200;
 
-/** Active runs, then finished runs, each newest first. */
-export async function* runsOfJob(reader: DiskReader, uid: string): AsyncIterable<RunRow> {
+export interface RunsWanted {
+  /** How many runs to return at most. */
+  readonly end: number | null;
+  /** The caller only looks for something among the newest and the running runs, and needs no total. */
+  readonly isSample?: boolean;
+}
+
+/** For readers that skip a backlog: this many of a job's newest active runs are read. */
+const ACTIVE_MAX = 500;
+const SAMPLE_MAX = 2_000;
+
+/** The first runs of `runsOfJob`. The total stops at `LIST_MAX`. */
+export async function listJobRuns(
+  reader: DiskReader,
+  uid: string,
+  { end, isSample = false }: RunsWanted,
+): Promise<Page<RunRow>> {
+  const isLong = (reader.get<StatusRow>(keys.status(uid))?.openRuns ?? 0) > LIST_MAX;
+  const itemsMax = Math.min(end ?? LIST_MAX, isSample ? SAMPLE_MAX : LIST_MAX);
+  const items: RunRow[] = [];
+  let total = 0;
+  for await (const run of isSample ? runsOfJob(reader, uid, ACTIVE_MAX) : runsOfJob(reader, uid)) {
+    const isFull = items.length === itemsMax;
+    if (total === LIST_MAX || (isFull && (isLong || isSample))) return { items, total: LIST_MAX, isCut: true };
+    if (!isFull) items.push(run);
+    total += 1;
+  }
+  return { items, total };
+}
+
+/** With a backlog, omits the attempts of older runs that are waiting to retry, and marks the list as cut. */
+export async function listJobExecutions(
+  reader: DiskReader,
+  uid: string,
+  order: ExecutionOrder,
+): Promise<Page<ExecutionView>> {
+  const { openRuns = 0, backoffRuns = 0 } = reader.get<StatusRow>(keys.status(uid)) ?? {};
+  const isLong = openRuns > LIST_MAX;
+  const page = await listExecutions(reader, uid, runsOfJob(reader, uid, isLong ? ACTIVE_MAX : LIST_MAX), order);
+  return isLong && backoffRuns > 0 ? { ...page, isCut: true } : page;
+}
+
+/**
+ * Active runs, then finished runs, each newest first. A caller that may read on to the finished runs sets `activeMax`:
+ * beyond that many active runs, only those with an attempt in progress are yielded.
+ */
+export async function* runsOfJob(
+  reader: DiskReader,
+  uid: string,
+  activeMax = Number.POSITIVE_INFINITY,
+): AsyncIterable<RunRow> {
   const status = reader.get<StatusRow>(keys.status(uid));
   if (status === undefined) return;
-  yield* openRunsOf(reader, uid, status);
+  yield* openRunsOf(reader, uid, status, activeMax);
   for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) yield run;
 }
 
-async function* openRunsOf(reader: DiskReader, uid: string, { openHead }: StatusRow): AsyncIterable<RunRow> {
+async function* openRunsOf(
+  reader: DiskReader,
+  uid: string,
+  { openHead, openRuns }: StatusRow,
+  activeMax: number,
+): AsyncIterable<RunRow> {
+  const assigned = new Set<string>();
+  if (openRuns > activeMax)
+    await reader.each(`open/${uid}-`, `open/${uid}.`, (_row, key) => {
+      assigned.add(parseExecutionId(key.slice('open/'.length))?.run ?? '');
+    });
   let rows = 0;
-  for (let key = openHead; key !== null; ) {
+  for (let key = openHead; key !== null && rows < activeMax; ) {
     if (++rows % ROWS_PER_TURN === 0) await pause();
     const run: RunRow | undefined = reader.get<RunRow>(keys.run(uid, key));
-    if (run === undefined) return;
+    if (run === undefined) break;
+    assigned.delete(run.id);
     yield run;
     key = run.older;
+  }
+  for (const id of [...assigned].reverse()) {
+    const run = reader.get<RunRow>(keys.run(...partsOfRun(id)));
+    if (run?.state === 'running') yield run;
   }
 }
 

@@ -144,7 +144,7 @@ export class QueueReader {
   /** Undefined if the job has been deleted meanwhile. */
   async #view(uid: string, workers: ReadonlyMap<string, readonly NodeView[]>): Promise<QueueView | undefined> {
     const reader = this.#reader;
-    const oldest = await oldestWaitingRun(reader, uid, this.#clock.now());
+    const oldest = await oldestWaitingRun(reader, uid);
     const [row, status] = [reader.get<JobRow>(keys.job(uid)), reader.get<StatusRow>(keys.status(uid))];
     if (row === undefined || status === undefined) return undefined;
     const figures = figuresOf(status);

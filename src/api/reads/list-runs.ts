@@ -4,16 +4,17 @@
  */
 
 import { pause } from '../../base/system-clock.ts';
-import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
+import { partsOfRun } from '../../jobs/ids.ts';
 import { isFinished, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
 import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
-import type { EndedRow, JobRow, NameRow, OpenRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
+import type { EndedRow, JobRow, NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
+import { ActiveRuns } from './active-runs.ts';
 import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { JobEntry } from './job-entry.ts';
@@ -74,12 +75,15 @@ export async function listRuns(
   if (uid === undefined) return undefined;
   const items: ListedRun[] = [];
   const isOfWantedJob = jobMatcher(reader, filter);
+  const isStartedOnly = filter.node !== null || !lists.includes('pending');
+  const active = new ActiveRuns(reader, { uid, isStartedOnly, key, isOfWantedJob });
   let rows = 0;
   for (const list of RUN_LISTS.slice(cursor === null ? 0 : RUN_LISTS.indexOf(cursor.list))) {
     if (list !== 'ended' && untilMs !== null) continue;
-    if (!lists.some((state) => listOf(state) === list)) continue;
+    if (!lists.some((state) => listOf(state) === (list === 'backlog' ? 'open' : list))) continue;
     const after = cursor?.list === list ? cursor : null;
-    for await (const { place, state, skipped = 0, isPassed } of runsFrom(reader, { ...filter, list, uid, after })) {
+    const runs = runsFrom(reader, active, { ...filter, list, uid, after });
+    for await (const { place, state, skipped = 0, isPassed } of runs) {
       rows += 1 + skipped;
       if (isPassed !== true && isWanted(state, filter.states) && isOfWantedJob(place.run)) {
         const found = readListedRun(reader, place.run);
@@ -112,41 +116,13 @@ function isWanted(state: RunRow['state'] | undefined, states: RunFilter['states'
   return state === undefined || states === null || states.includes(state);
 }
 
-function runsFrom(reader: DiskReader, wanted: Wanted): AsyncIterable<Found> {
+function runsFrom(reader: DiskReader, active: ActiveRuns, wanted: Wanted): AsyncIterable<Found> {
   const { list, uid, after, key } = wanted;
   if (list === 'delayed')
     return key === undefined ? delayedRuns(reader, uid, after) : delayedRunsWithKey(reader, uid, key, after);
-  if (list === 'open') return activeRuns(reader, uid, after);
+  if (list === 'open') return active.open(after);
+  if (list === 'backlog') return active.backlog(after);
   return uid === null ? endedRuns(reader, wanted) : endedRunsOf(reader, uid, wanted);
-}
-
-/** Yields active runs, most recently queued or assigned first. Slots and `pending-runs` bound their number. */
-async function* activeRuns(reader: DiskReader, uid: string | null, after: RunCursor | null): AsyncIterable<Found> {
-  const since = new Map<string, number>();
-  const note = (run: string, atMs: number) => since.set(run, Math.max(since.get(run) ?? 0, atMs));
-  // IDs start with the UID and `-`, and `.` is the next character in ASCII.
-  const [first, last] = uid === null ? ['', '~'] : [`${uid}-`, `${uid}.`];
-  await reader.each<OpenRow>(`open/${first}`, `open/${last}`, ({ assignedMs }, key) => {
-    const run = parseExecutionId(key.slice('open/'.length))?.run;
-    if (run !== undefined) note(run, assignedMs);
-  });
-  await reader.each<WaitRow>(`wait/${first}`, `wait/${last}`, ({ run, fromMs }) => note(run, fromMs));
-  // A run queued behind its job's other runs is in neither index (`open/`, `wait/`), but in the job's status row.
-  let visited = 0;
-  for (const own of new Set([...since.keys()].map((run) => partsOfRun(run)[0]))) {
-    if (++visited % ROWS_PER_TURN === 0) await pause();
-    const queued = reader.get<StatusRow>(keys.status(own))?.queued ?? null;
-    const row = queued === null ? undefined : reader.get<RunRow>(keys.run(own, queued));
-    if (row !== undefined) note(row.id, row.createdMs);
-  }
-  const cursors = [...since].map(([run, atMs]): RunCursor => ({ list: 'open', at: padded(atMs, 15), run }));
-  cursors.sort((left, right) => (isBefore(left, right) ? -1 : 1));
-  for (const place of cursors) if (after === null || isBefore(after, place)) yield { place };
-}
-
-/** Newest first. */
-function isBefore(left: RunCursor, right: RunCursor): boolean {
-  return left.at === right.at ? left.run > right.run : left.at > right.at;
 }
 
 /** Decodes a row of the finished-run index. It holds only a state, so the few distinct values are cached. */

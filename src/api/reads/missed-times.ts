@@ -107,6 +107,8 @@ function lackingParents({ job }: JobRow, arrived: StatusRow['arrived'], stretche
   return sinceMs === null ? [] : missingParents(job, arrived, sinceMs);
 }
 
+/** An active backfill behind this many newer active runs is overlooked. */
+const ACTIVE_MAX = 100_000;
 const HOUR_MS = 3_600_000;
 const LOST = { count: 1, outcome: 'lost', reason: '', index: null, kind: 'missed', reading: null } as const;
 const NOTHING: MissedTimes = {
@@ -167,7 +169,9 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
   const note = (times: Set<number>, atMs: number | null) => {
     if (atMs !== null && atMs >= fromMs && atMs <= toMs) times.add(atMs);
   };
-  for await (const run of runsOfJob(reader, uid)) {
+  // Of the active runs, only backfills matter.
+  const hasBackfills = (reader.get<StatusRow>(keys.status(uid))?.backfills ?? 0) > 0;
+  for await (const run of runsOfJob(reader, uid, hasBackfills ? ACTIVE_MAX : 0)) {
     // A run never finishes before its scheduled time.
     if (run.finishedMs !== null && run.finishedMs < fromMs) break;
     if (run.cause === CAUSE.backfill && run.state !== 'missed') note(backfilled, run.scheduledAtMs);

@@ -1,5 +1,5 @@
-/** The sections of the run list, in order: delayed (only on request), active (`open`) and finished (`ended`). */
-export const RUN_LISTS = ['delayed', 'open', 'ended'] as const;
+/** The run list's sections, in order: delayed (only on request), active (`open`, `backlog`) and finished (`ended`). */
+export const RUN_LISTS = ['delayed', 'open', 'backlog', 'ended'] as const;
 
 export interface RunCursor {
   readonly list: (typeof RUN_LISTS)[number];

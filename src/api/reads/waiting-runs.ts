@@ -2,21 +2,23 @@
 import type { Clock } from '../../base/clock.ts';
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
+import { EMPTY_META } from '../../scheduler/state/core/state.ts';
+import type { LaneRow } from '../../scheduler/state/model/queue-rows.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
-import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
+import { hasOldWaits } from '../../scheduler/state/queue/job-queue.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { nextTryMs } from './job-runs.ts';
 
 /**
  * One response may cover many jobs, so the oldest waiting time of each job is cached until a log entry is applied. The
- * cache also expires, since a backoff ends without a log entry. With many waiting runs, it lasts longer regardless.
+ * cache also expires, since a backoff ends without a log entry. With many rows to read, it lasts longer regardless.
  */
 const CACHE_MS = 1_000;
-const MANY_WAITS = 1_000;
+const MANY_ROWS = 1_000;
 const MANY_CACHE_MS = 5_000;
 
 interface CachedWaits {
@@ -49,10 +51,11 @@ export class WaitingRuns {
   }
 
   #oldestByJob(): Promise<ReadonlyMap<string, number>> {
-    const { waits = 0, appliedIndex: index = 0 } = this.#reader.get<MetaRow>(keys.meta) ?? {};
+    const { waits = 0, lanes = 0, appliedIndex: index = 0 } = this.#reader.get<MetaRow>(keys.meta) ?? {};
     if (waits === 0) return Promise.resolve(new Map());
     const atMs = this.#clock.monotonic();
-    const cacheMs = waits > MANY_WAITS ? MANY_CACHE_MS : index === this.#cached?.index ? CACHE_MS : 0;
+    const rows = hasLanes(this.#reader) ? lanes : waits;
+    const cacheMs = rows > MANY_ROWS ? MANY_CACHE_MS : index === this.#cached?.index ? CACHE_MS : 0;
     if (this.#cached !== null && atMs - this.#cached.atMs < cacheMs) return this.#cached.oldest;
     const oldest = oldestWaits(this.#reader, this.#clock.now());
     this.#cached = { oldest, index, atMs };
@@ -60,12 +63,13 @@ export class WaitingRuns {
   }
 }
 
-/** The job's run that has waited longest, among its first thousand. */
-export async function oldestWaitingRun(reader: DiskReader, uid: string, nowMs: number): Promise<RunView | null> {
-  const waits = (await reader.page(...keys.waitsOfJob(uid), MANY_WAITS)).map(({ value }) => decodeRow<WaitRow>(value));
-  const [first] = waits.filter(({ fromMs }) => fromMs <= nowMs).sort((left, right) => left.fromMs - right.fromMs);
-  const run = first && reader.get<RunRow>(keys.run(...partsOfRun(first.run)));
-  return first === undefined || run === undefined ? null : { ...runView(run), waitingSinceMs: first.fromMs };
+/** The job's run that has waited longest. It may not be found until the waits from before feature level 10 are indexed. */
+export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise<RunView | null> {
+  const heads: Head[] = [];
+  await eachLane(reader, uid, (lane, key) => heads.push(headOf(lane, key)));
+  const [head] = heads.sort((left, right) => left.fromMs - right.fromMs);
+  const run = head && reader.get<RunRow>(keys.run(...partsOfRun(head.run)));
+  return head === undefined || run === undefined ? null : { ...runView(run), waitingSinceMs: head.fromMs || null };
 }
 
 /** The longest current wait, excluding backfills and runs held back by a pause. */
@@ -74,7 +78,7 @@ export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<n
   const source = reader.asSource();
   const pauses = new Map<string, ReturnType<typeof activePauses>>();
   let oldestMs = nowMs;
-  await reader.each<WaitRow>('wait/', 'wait0', ({ run, fromMs }) => {
+  await eachHead(reader, ({ run, fromMs }) => {
     if (fromMs === 0 || fromMs >= oldestMs || causeOfRun(run) === CAUSE.backfill) return;
     const [uid] = partsOfRun(run);
     const known = pauses.get(uid) ?? activePauses(source, uid, nowMs);
@@ -87,9 +91,36 @@ export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<n
 /** Maps job UIDs to when their oldest waiting run began to wait. Skips rows from early builds, which lack the time. */
 export async function oldestWaits(reader: DiskReader, nowMs: number): Promise<ReadonlyMap<string, number>> {
   const oldest = new Map<string, number>();
-  await reader.each<WaitRow>('wait/', 'wait0', ({ run, fromMs }) => {
+  await eachHead(reader, ({ run, fromMs }) => {
     const [uid] = partsOfRun(run);
     if (fromMs > 0 && fromMs <= nowMs) oldest.set(uid, Math.min(fromMs, oldest.get(uid) ?? fromMs));
   });
   return oldest;
+}
+
+/** Whether every waiting run is in a lane. That is so shortly after the cluster has reached feature level 10. */
+export function hasLanes(reader: DiskReader): boolean {
+  return !hasOldWaits({ meta: reader.get<MetaRow>(keys.meta) ?? EMPTY_META });
+}
+
+/** `uid` selects one job; null means all jobs. */
+export function eachLane(
+  reader: DiskReader,
+  uid: string | null,
+  visit: (lane: LaneRow, key: string) => void,
+): Promise<void> {
+  const prefix = uid === null ? 'lane/' : keys.lane(uid, '');
+  return reader.each(prefix, `${prefix.slice(0, -1)}0`, visit);
+}
+
+type Head = Pick<WaitRow, 'run' | 'fromMs'>;
+
+/** Visits the first run of each lane. Without lanes it visits every waiting run, which a cluster-wide cap bounds. */
+function eachHead(reader: DiskReader, visit: (head: Head) => void): Promise<void> {
+  if (!hasLanes(reader)) return reader.each<WaitRow>('wait/', 'wait0', visit);
+  return eachLane(reader, null, (lane, key) => visit(headOf(lane, key)));
+}
+
+function headOf({ first, fromMs }: LaneRow, key: string): Head {
+  return { run: `${keys.partsOfLane(key).uid}-${first.split('/')[0]}`, fromMs };
 }

@@ -66,7 +66,7 @@ export const RUN_OPERATIONS = {
     isRead: true,
   },
   'run-list': {
-    does: 'lists the runs of all jobs: active, then finished, newest first; delayed runs, soonest first, only if `state` selects them',
+    does: 'lists the runs of all jobs: active, then finished, newest first, with long backlogs after the other active runs; delayed runs, soonest first, only if `state` selects them',
     role: 'viewer',
     http: ['GET /v1/runs'],
     nats: 'run.list',

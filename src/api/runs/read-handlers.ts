@@ -10,7 +10,6 @@ import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { quotedName, unknownJob } from '../problem.ts';
 import { invalidField, readExecutionsQuery, readFields, readMetadata } from '../query.ts';
-import { LIST_MAX } from '../reads/list-executions.ts';
 import type { RunFilter } from '../reads/list-runs.ts';
 import type { RunCursor } from '../reads/run-cursor.ts';
 import {
@@ -81,7 +80,7 @@ async function listAllRuns(context: ApiContext, request: ApiRequest): Promise<Ap
 
 async function listRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { start, end } = readExecutionsQuery({ _start: request.query['_start'], _end: request.query['_end'] });
-  const page = await context.backend.runs(request.name);
+  const page = await context.backend.runs(request.name, { end });
   if (page === undefined) throw unknownJob(request.name);
   const headers = { ...pageHeaders(page), ...truncationWarning(page, 'runs') };
   return { status: 200, headers, body: page.items.slice(start, end ?? undefined).map(writeRun) };
@@ -128,8 +127,11 @@ async function writeExecutions(
   return outputs.map(({ view, output }) => writeExecution(view, output));
 }
 
-function truncationWarning(page: { readonly isCut?: boolean }, what: string): Record<string, string> {
-  return warningHeader(page.isCut === true ? [`only the newest ${LIST_MAX} ${what} are listed: there are more`] : []);
+function truncationWarning(
+  page: { readonly total: number; readonly isCut?: boolean },
+  what: string,
+): Record<string, string> {
+  return warningHeader(page.isCut === true ? [`only the newest ${page.total} ${what} are listed: there are more`] : []);
 }
 
 const RUNS_DEFAULT = 100;

@@ -84,7 +84,9 @@ const RUNNING_MAX = 10_000;
 /** Maps job names to `running`, or to the next retry time if no attempt is running. Empty if the request fails. */
 async function activeRuns(ask: Session['ask'], nowMs: number): Promise<ReadonlyMap<unknown, string>> {
   const call = { operation: 'run-list', query: { state: 'running' } } as const;
-  const { items } = await fetchPages({ ask }, call, RUNNING_MAX).catch(() => ({ items: [] }));
+  // Do not search backlogs for retries: the list starts with a sample of them.
+  const isWanted = (cursor: string): boolean => !cursor.startsWith('backlog.');
+  const { items } = await fetchPages({ ask }, call, RUNNING_MAX, isWanted).catch(() => ({ items: [] }));
   const texts = items.map((run) => [run['job'], nextTryText(run, nowMs) ?? 'running'] as const);
   // Sort `running` last, so that it wins in the map.
   return new Map(texts.sort(([, left], [, right]) => Number(left === 'running') - Number(right === 'running')));

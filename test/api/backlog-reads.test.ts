@@ -1,0 +1,176 @@
+/** Reads cost the same whatever the size of a job's backlog, and still find the runs in and around it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DiskReader } from '../../src/api/reads/disk-reader.ts';
+import { JobEntries } from '../../src/api/reads/job-entry.ts';
+import { listJobExecutions, listJobRuns } from '../../src/api/reads/job-runs.ts';
+import { QueueReader } from '../../src/api/reads/list-queues.ts';
+import { listNewestRuns, listRuns, type RunFilter } from '../../src/api/reads/list-runs.ts';
+import { oldestWaitMs, WaitingRuns } from '../../src/api/reads/waiting-runs.ts';
+import { readRunsQuery } from '../../src/api/runs/read-handlers.ts';
+import { executionIdOf } from '../../src/jobs/ids.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
+import { UTC } from '../../src/jobs/schedule/time/zone.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import type { Storage } from '../../src/store/storage.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { Machine, MINUTE_MS, SECOND_MS } from '../scheduler/machine.ts';
+import { storageOf } from './machine-disk.ts';
+
+/**
+ * Job `mail` has, oldest first: `running`, `ready` (a retry whose backoff has ended), `retries` more in their backoff,
+ * `keyed`, and `waiting` other runs. The jobs before and after it have one waiting run each.
+ */
+function world(waiting: number, retries = 1) {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  const [, uid = ''] = ['first', 'mail', 'last'].map((name) =>
+    machine.put({ name, schedule: '@manually', targets: 1, retries: 3 }),
+  );
+  const enqueue = (name: string, count: number, terms: EnqueueOptions = {}): string[] => {
+    const ids: string[] = [];
+    for (let batch = {}; ids.length < count; ) {
+      machine.nowMs += 1;
+      const runs = Array.from({ length: Math.min(500, count - ids.length) }, () => ({ terms }));
+      const result = machine.submit({ type: 'run-jobs', name, runs, isLast: false, ...batch });
+      assert.ok(result.type === 'runs');
+      batch = { batch: result.batch };
+      ids.push(...result.runs.map((one) => (one.type === 'run' ? one.run.id : assert.fail(one.message))));
+    }
+    return ids;
+  };
+  const [running = '', ready = '', ...backoff] = enqueue('mail', 2 + retries);
+  const [keyed] = enqueue('mail', 1, { key: 'customer-7' });
+  const backlog = enqueue('mail', waiting);
+  const others = [...enqueue('first', 1), ...enqueue('last', 1)];
+  const targets = [machine.node('n1')];
+  for (const run of [running, ready, ...backoff]) {
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets }] });
+    if (run !== running) machine.finish(executionIdOf(run, 0, 1), 'failed');
+  }
+  machine.nowMs += MINUTE_MS;
+  machine.apply({ type: 'end-backoffs', nowMs: machine.nowMs, waits: [{ run: ready, ordinal: 0 }] });
+  const storage = storageOf(machine);
+  const meter = { rows: 0 };
+  const counting: Pick<Storage, 'get' | 'scan'> = {
+    get(key) {
+      meter.rows += 1;
+      return storage.get(key);
+    },
+    scan: (range, done) =>
+      storage.scan(range, (error, rows) => {
+        meter.rows += 1 + rows.length;
+        done(error, rows);
+      }),
+  };
+  const reader = new DiskReader(() => counting as Storage);
+  const jobs = new JobEntries(reader);
+  for (const name of ['first', 'mail', 'last']) jobs.read(machine.uid(name) as string);
+  const filterOf = (query: Record<string, string>) => readRunsQuery(query, { nowMs: machine.nowMs, zone: UTC });
+  const allIds = async (query: Record<string, string>): Promise<string[]> => {
+    const ids: string[] = [];
+    for (let cursor: RunFilter['cursor'] = null; ; ) {
+      const page = await listRuns(reader, { ...filterOf(query), cursor });
+      ids.push(...(page?.items ?? []).map(({ run }) => run.id));
+      cursor = page?.next ?? null;
+      if (cursor === null) return ids;
+    }
+  };
+  const runs = { running, ready, backoff, keyed, backlog, others };
+  return { machine, uid, reader, meter, jobs, filterOf, allIds, clock: new VirtualClock(machine.nowMs), ...runs };
+}
+
+type World = ReturnType<typeof world>;
+
+const QUERIES: readonly Record<string, string>[] = [
+  ...[{}, { job: 'mail' }, { job: 'last' }, { q: 'last' }, { node: 'n1' }, { key: 'customer-7' }, { since: '1h' }],
+  ...['pending', 'running', 'delayed', 'failed'].flatMap((state) => [{ state }, { state, job: 'mail' }]),
+];
+const ALL = { metadata: {}, text: '', start: 0, end: 10 };
+const NEWEST = { sort: 'id', isDescending: true, start: 0, end: 20 } as const;
+
+const READS: Readonly<Record<string, (given: World) => Promise<unknown>>> = {
+  ...Object.fromEntries(
+    QUERIES.map((query) => [JSON.stringify(query), ({ reader, filterOf }: World) => listRuns(reader, filterOf(query))]),
+  ),
+  'runs by job': ({ reader, jobs, filterOf }) => listNewestRuns(reader, jobs.all.values(), filterOf({ group: 'job' })),
+  'job list': ({ reader, clock, machine, uid }) =>
+    new WaitingRuns(reader, clock).withJobs([jobView(reader, machine.job(uid))]),
+  'oldest wait': ({ reader, clock }) => oldestWaitMs(reader, clock.now()),
+  'queue list': ({ reader, clock, jobs }) =>
+    new QueueReader(reader, clock).list(jobs.all.values(), { ...ALL, sort: 'oldest' }),
+  'runs of the job': ({ reader, uid }) => listJobRuns(reader, uid, { end: 20 }),
+  why: ({ reader, uid }) => listJobRuns(reader, uid, { end: null, isSample: true }),
+  executions: ({ reader, uid }) => listJobExecutions(reader, uid, NEWEST),
+};
+
+const LONG = world(11_000);
+
+test('no read gets more expensive as a backlog grows', async () => {
+  const costsOf = async (given: World) => {
+    const costs: Record<string, number> = {};
+    for (const [name, read] of Object.entries(READS)) {
+      given.meter.rows = 0;
+      await read(given);
+      costs[name] = given.meter.rows;
+    }
+    return costs;
+  };
+
+  const [long, longer] = [await costsOf(LONG), await costsOf(world(22_000))];
+
+  assert.deepEqual(longer, long);
+  assert.ok(Math.max(...Object.values(long)) < 2_000, JSON.stringify(long));
+});
+
+test('a backlog is listed after the running runs and those of other jobs, newest first and each run once', async () => {
+  const { allIds, running, ready, backoff, keyed, backlog, others } = world(250);
+
+  for (const limit of ['1', '7', '1000']) {
+    const ids = await allIds({ limit });
+
+    assert.deepEqual(new Set(ids.slice(0, 3)), new Set([running, ...others]), limit);
+    assert.deepEqual(new Set(ids.slice(3, -3)), new Set(backlog), limit);
+    assert.deepEqual([ids.length, ids.at(-3), new Set(ids.slice(-2))], [256, keyed, new Set([ready, ...backoff])]);
+  }
+});
+
+test('running runs, retries and a key are found behind a backlog, in the first page', async () => {
+  const { reader, filterOf, uid, running, ready, backoff, keyed } = LONG;
+  const firstPage = async (query: Record<string, string>) => {
+    const page = await listRuns(reader, filterOf(query));
+    assert.equal(page?.next, null);
+    return new Set(page?.items.map(({ run }) => run.id));
+  };
+  const started = new Set([running, ready, ...backoff]);
+
+  assert.deepEqual(await firstPage({ state: 'running' }), started);
+  assert.deepEqual(await firstPage({ node: 'n1', job: 'mail' }), started);
+  assert.deepEqual(await firstPage({ key: 'customer-7' }), new Set([keyed]));
+  const { items, isCut } = await listJobExecutions(reader, uid, NEWEST);
+  assert.deepEqual([items.map(({ run }) => run), isCut], [[running], true]);
+});
+
+test('thousands of retries are all listed, each once', async () => {
+  const { allIds, running, ready, backoff } = world(300, 1_200);
+
+  const ids = await allIds({ state: 'running', limit: '500' });
+
+  assert.deepEqual(ids.toSorted(), [running, ready, ...backoff].toSorted());
+});
+
+test('a queue has its counts and its oldest waiting run, and the longest wait comes first', async () => {
+  const { reader, clock, jobs, keyed } = LONG;
+
+  const { items } = await new QueueReader(reader, clock).list(jobs.all.values(), { ...ALL, sort: 'oldest' });
+
+  assert.deepEqual(
+    items.map(({ job }) => job.job.name),
+    ['mail', 'first', 'last'],
+  );
+  const { figures, oldest } = items[0] ?? assert.fail();
+  assert.deepEqual([figures.waiting, figures.retrying, figures.running, figures.enqueued], [11_002, 1, 1, 11_004]);
+  assert.equal(oldest?.id, keyed);
+  assert.equal(Math.floor((clock.now() - (oldest?.waitingSinceMs ?? 0)) / SECOND_MS), 60);
+});
