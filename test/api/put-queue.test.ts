@@ -29,7 +29,7 @@ test('a new queue is an ordinary job with at-least-once delivery, backoff, stric
   assert.deepEqual(json, { name: 'mail', outcome: 'created', changed: [] });
   const stored = await job();
   const expected = {
-    ...{ schedule: '@manually', executor: 'worker', targets: 1, retries: 10, on_lost: 'retry' },
+    ...{ schedule: '@manually', executor: 'worker', targets: 1, retries: 10, on_lost: 'retry', lease: '30s' },
     retry: { delay: '5s', factor: 2, max_delay: '1h0m0s', on: ['failed', 'timed-out'], node: 'any' },
     ...{ priority_order: 'strict', on_pause: 'hold', release_limits: 'after-attempt', max_backlog: 10_000_000 },
   };

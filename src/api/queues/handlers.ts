@@ -61,7 +61,8 @@ async function writeQueue(
     drain_ms: waiting === 0 ? 0 : (flow?.drainMs ?? null),
     workers: workers.length,
     slots: workers.reduce((sum, { slots }) => sum + slots, 0),
-    ...(oldest === null ? {} : await explainer.fields({ run: oldest })),
+    // A retry that is due waits like a pending run, although its state is `running`.
+    ...(oldest === null ? {} : await explainer.fields({ run: { ...oldest, state: 'pending' } })),
     paused: paused && !hasPauseEnded(paused, nowMs) ? writePause(paused) : null,
     disabled: job.disabled,
   };
