@@ -202,6 +202,30 @@ test('runs are found by their key, delayed ones first', async () => {
   assert.deepEqual(await idsOf({ key: 'customer' }), []);
 });
 
+test('runs behind a concurrency key are listed as delayed, after those with a start time', async () => {
+  const { machine, read } = world();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  machine.put({ name: 'a', keyRate: { count: 1, perMs: SECOND_MS } });
+  const begin = (name: string, terms: EnqueueOptions) => {
+    const result = machine.submit({ type: 'run-job', name, terms });
+    return result.type === 'run' ? result.run.id : '';
+  };
+  const [a = [], b = []] = ['a', 'b'].map((name) => [1, 2, 3].map(() => begin(name, { concurrencyKey: 'k' })).slice(1));
+  const timed = begin('b', { delayMs: SECOND_MS });
+  const idsOf = async (query: Record<string, string>) => {
+    const ids: string[] = [];
+    for (let cursor: RunFilter['cursor'] | undefined = null; cursor !== undefined; ) {
+      const page = await listRuns(diskOf(machine), { ...read({ state: 'delayed', limit: '2', ...query }), cursor });
+      ids.push(...(page?.items ?? []).map(({ run }) => run.id));
+      cursor = page?.next ?? undefined;
+    }
+    return ids;
+  };
+
+  assert.deepEqual(await idsOf({}), [timed, ...[...a, ...b].sort()]);
+  assert.deepEqual(await idsOf({ job: 'b' }), [timed, ...b]);
+});
+
 function door() {
   const { call, backend } = setup();
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };

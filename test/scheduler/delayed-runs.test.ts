@@ -420,6 +420,8 @@ function step(machine: Machine, random: Random): void {
           concurrency: pick(random, ['allow', 'forbid', 'queue', 'replace', 'queue-all']),
           natsSubjects: pick(random, [null, ['orders']]),
           gatherMs: pick(random, [null, MINUTE_MS]),
+          keyConcurrency: pick(random, [1, 2]),
+          keyRate: pick(random, [null, { count: 1, perMs: MINUTE_MS }]),
         });
       return;
     case 4: {

@@ -12,14 +12,9 @@ import type { RequestRow } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys, padded } from '../../src/scheduler/state/model/row-keys.ts';
-import {
-  type FireRow,
-  type GenerationRow,
-  NEVER_MS,
-  type RunRow,
-  type StateRow,
-} from '../../src/scheduler/state/model/rows.ts';
+import type { FireRow, GenerationRow, RunRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
+import { isBehindKey, turnsOf } from '../../src/scheduler/state/queue/serial-queues.ts';
 import { type Machine, makeJob } from './machine.ts';
 import { checkQueues } from './queue-invariants.ts';
 
@@ -180,20 +175,25 @@ function checkBatches(rows: ReadonlyMap<string, StateRow>): void {
     if (row.type !== 'batch') continue;
     const { runs, succeeded, failed, cancelled, missed, isWhole, endedMs } = row;
     const id = key.slice('batch/'.length);
-    const open = [...rows.values()].filter((run) => run.type === 'run' && run.batch === id && !isFinished(run.state));
+    const isOpen = (other: StateRow) =>
+      other.type === 'run'
+        ? other.batch === id && !isFinished(other.state)
+        : other.type === 'member' && other.batch === id;
+    const open = [...rows.values()].filter(isOpen);
     assert.equal(runs - succeeded - failed - cancelled - missed, open.length, `${key} counts its runs`);
     assert.equal(endedMs !== null, isWhole && open.length === 0, `${key} has ended with its last run`);
   }
 }
 
-/** One open run has its turn, and the others wait behind it, linked both ways. */
+/** Open runs have the turns, and the others wait behind them, linked both ways. */
 function checkLines(rows: ReadonlyMap<string, StateRow>): void {
   let listed = 0;
   for (const [key, line] of rows) {
     if (line.type !== 'line') continue;
     const runOf = (own: string) => rows.get(`run/${key.split('/')[1]}/${own}`) as RunRow | undefined;
-    const turn = runOf(line.turn);
-    assert.ok(turn !== undefined && !isFinished(turn.state), `${key}: an open run has its turn`);
+    const isOpen = (run: RunRow | undefined) => run !== undefined && !isFinished(run.state);
+    assert.ok(turnsOf(line).map(runOf).every(isOpen), `${key}: open runs have the turns`);
+    assert.ok(line.turn !== undefined || line.timerMs !== undefined, `${key}: a run or a timer will continue it`);
     let ahead: string | undefined;
     for (let own = line.first; own !== undefined; listed += 1) {
       const run = runOf(own);
@@ -207,9 +207,28 @@ function checkLines(rows: ReadonlyMap<string, StateRow>): void {
     assert.equal(line.last, ahead, `${key} ends with its last run`);
   }
   const waiting = [...rows.values()].filter(
-    (row) => (row.type === 'run' && row.beginsMs === NEVER_MS) || (row.type === 'wait' && row.isBehind === true),
+    (row) => (row.type === 'run' && isBehindKey(row)) || (row.type === 'wait' && row.isBehind === true),
   );
   assert.equal(listed, waiting.length, 'each run that waits for its turn stands in a line');
+  const behind = waiting.flatMap((row) => (row.type === 'run' && row.isBehind === true ? [keys.behind(row.id)] : []));
+  const indexed = [...rows.keys()].filter((key) => key.startsWith('behind/'));
+  assert.deepEqual(indexed.sort(), behind.sort(), 'each run behind its key is indexed');
+  for (const [key, row] of rows) if (row.type === 'status') checkKeysOfJob(rows, keys.uidAtEnd(key), row);
+}
+
+/** The job counts its runs behind keys, and lists exactly the keys that are marked as listed. */
+function checkKeysOfJob(rows: ReadonlyMap<string, StateRow>, uid: string, { behindRuns, keysHead }: StatusRow): void {
+  const rowsUnder = (prefix: string) => [...rows].flatMap(([key, row]) => (key.startsWith(prefix) ? [row] : []));
+  assert.equal(rowsUnder(keys.behind(`${uid}-`)).length, behindRuns, `${uid} counts its runs behind keys`);
+  let count = 0;
+  for (let hash = keysHead, newer: string | null = null; hash !== null; count += 1) {
+    const line: StateRow | undefined = rows.get(keys.line(uid, hash));
+    assert.ok(line?.type === 'line' && line.first !== undefined && line.listed?.newer === newer, `${hash} is listed`);
+    newer = hash;
+    hash = line.listed.older;
+  }
+  const marked = rowsUnder(keys.line(uid, '')).filter((row) => row.type === 'line' && row.listed !== undefined);
+  assert.equal(count, marked.length, `${uid} lists its keys`);
 }
 
 function checkDelayedRuns(machine: Machine, uid: string): void {
@@ -218,7 +237,8 @@ function checkDelayedRuns(machine: Machine, uid: string): void {
   for (let key = delayedHead, newer: string | null = null; key !== null; count += 1) {
     const run: RunRow | undefined = machine.state.get<RunRow>(keys.run(uid, key));
     assert.ok(run?.state === 'delayed' && run.newer === newer, `${uid} has the delayed run ${key}`);
-    assert.ok(machine.state.has(keys.later(run.beginsMs ?? 0, run.id)), `run ${run.id} begins at its time`);
+    const index = run.isBehind === true ? keys.behind(run.id) : keys.later(run.beginsMs ?? 0, run.id);
+    assert.ok(machine.state.has(index), `run ${run.id} begins at its time or in its turn`);
     newer = key;
     key = run.older;
   }

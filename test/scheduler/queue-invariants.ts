@@ -45,5 +45,6 @@ export function checkQueues(meta: MetaRow, rows: ReadonlyMap<string, StateRow>):
     const own = counted.filter(({ run }) => partsOfRun(run)[0] === uid);
     const backoffs = own.filter(({ phase }) => phase === 'backoff').length;
     assert.deepEqual([row.waitingRuns, row.backoffRuns], [own.length - backoffs, backoffs], `${uid} counts its waits`);
+    assert.equal(row.pendingRuns, own.filter(({ ordinal }) => ordinal === null).length, `${uid} counts pending runs`);
   }
 }

@@ -131,7 +131,20 @@ function stateWith(key: string, row: object) {
 test('a new cluster takes over rows of every kind, but for nodes, answers to requests and messages', () => {
   const taken: StateRow['type'][] = [
     ...(['name', 'job', 'status', 'orphans', 'generation', 'run', 'execution', 'open', 'later'] as const),
-    ...(['key', 'line', 'batch', 'held', 'wait', 'fire', 'purge', 'trigger', 'due', 'finished'] as const),
+    ...([
+      'key',
+      'line',
+      'behind',
+      'batch',
+      'member',
+      'held',
+      'wait',
+      'fire',
+      'purge',
+      'trigger',
+      'due',
+      'finished',
+    ] as const),
     ...(['ended', 'check', 'record', 'audit', 'version', 'versions'] as const),
   ];
 

@@ -1,16 +1,20 @@
 /**
- * Delayed runs begin at their time and not before it, and of those with the same key there is one. Runs of one line go one after another,
- * in the order in which they came.
+ * Delayed runs begin at their time and not before it, and of those with the same key there is one. Runs with the same
+ * concurrency key get their turns in the order in which they came, and start within the key's limits.
  */
 import { hashKey, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
+import { queuesAllRuns } from '../../src/jobs/job.ts';
 import { isFinished } from '../../src/jobs/run.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { SerialQueueRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import { NEVER_MS, type RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { isBatch } from '../../src/scheduler/state/queue/batches.ts';
+import { openRuns } from '../../src/scheduler/state/queue/long-waits.ts';
 import { isKey } from '../../src/scheduler/state/queue/run-keys.ts';
+import { isBehindKey, turnsOf } from '../../src/scheduler/state/queue/serial-queues.ts';
 import { check } from './violation.ts';
 
 /** For an entry, and for a leader that has just begun. */
@@ -20,14 +24,20 @@ export class DelayChecks {
   /** By job and key. */
   readonly #delayed = new Map<string, string>();
 
-  /** By job and concurrency key: who waits, the oldest first. */
-  readonly #lines = new Map<string, string[]>();
+  /** By job and concurrency key: who waited behind it when last seen, the oldest first. */
+  readonly #lines = new Map<string, readonly string[]>();
+
+  /** By job, generation and concurrency key: the start times of its runs. */
+  readonly #starts = new Map<string, readonly number[]>();
 
   record(state: State, event: StateEvent): void {
-    if (event.type === 'assigned') this.#checkBegin(state, parseExecutionId(event.execution)?.run ?? '');
+    const execution = event.type === 'assigned' ? parseExecutionId(event.execution) : undefined;
+    if (execution !== undefined) this.#checkBegin(state, execution.run);
+    if (execution?.ordinal === 0 && execution.attempt === 1) this.#checkLimits(state, execution.run);
+    if (event.type === 'waiting') this.#checkOrder(state, event.wait.run);
+    if (event.type === 'run-ended') this.#checkOrder(state, event.run);
     if (event.type !== 'later' || isKey(event.id) || isBatch(event.id)) return;
     const run = state.get<RunRow>(keys.run(...partsOfRun(event.id)));
-    if (run?.line !== undefined) this.#checkOrder(run, event.atMs);
     if (run?.key === undefined) return;
     const key = `${partsOfRun(event.id)[0]} ${run.key}`;
     const other = this.#delayed.get(key);
@@ -40,28 +50,59 @@ export class DelayChecks {
     this.#delayed.set(key, event.id);
   }
 
-  #checkOrder({ id, line, state }: RunRow, atMs: number | null): void {
-    const name = `${partsOfRun(id)[0]} ${line}`;
-    const waiting = this.#lines.get(name) ?? [];
-    const place = waiting.indexOf(id);
-    if (atMs === null && place !== -1) {
-      check(place === 0 || isFinished(state), () => `${id} has its turn before ${waiting[0]}, which came first`);
-      waiting.splice(place, 1);
-    }
-    if (atMs === NEVER_MS) waiting.push(id);
-    this.#lines.set(name, waiting);
+  /** Those that still wait behind the key are the newest of those that did, in the same order. */
+  #checkOrder(state: State, id: string): void {
+    const [uid] = partsOfRun(id);
+    const runOf = (own: string) => state.get<RunRow>(keys.run(uid, own));
+    const line = runOf(partsOfRun(id)[1])?.line;
+    if (line === undefined) return;
+    const now: string[] = [];
+    for (let own = queueOf(state, uid, line)?.first; own !== undefined; own = runOf(own)?.behind) now.push(own);
+    const behind = now.filter((own) => runOf(own)?.state === 'delayed');
+    const isActive = (own: string) => !isFinished(runOf(own)?.state ?? 'cancelled');
+    const before = (this.#lines.get(`${uid} ${line}`) ?? []).filter(isActive);
+    const left = before.filter((own) => behind.includes(own));
+    // A run that no node takes lets a later run for other nodes go first.
+    const isPassing = now.length > behind.length;
+    const isInOrder = left.every((own, at) => own === behind[at] && own === before.at(at - left.length));
+    check(isInOrder || isPassing, () => `${behind} wait behind key '${line}' of ${uid}, and before it was ${before}`);
+    for (const own of behind) check(isBehindKey(runOf(own) as RunRow), () => `${own} is linked, and not behind`);
+    this.#lines.set(`${uid} ${line}`, behind);
+  }
+
+  #checkLimits(state: State, id: string): void {
+    const [uid, key] = partsOfRun(id);
+    const { loggedMs } = state.meta;
+    const { job, generation } = state.get<JobRow>(keys.job(uid)) ?? {};
+    const run = state.get<RunRow>(keys.run(uid, key));
+    if (job === undefined || run?.state !== 'running' || !isAtLevel(state, 10)) return;
+    const running = [...openRuns(state, uid)].filter((other) => other.state === 'running');
+    check(!queuesAllRuns(job) || running.length <= 1, () => `${id} of a job with queue-all does not start alone`);
+    if (run.line === undefined || run.line === '') return;
+    const same = running.filter(({ line }) => line === run.line).length;
+    check(same <= job.keyConcurrency, () => `${id} is one of ${same} runs of its key, above ${job.keyConcurrency}`);
+    if (job.keyRate === null) return;
+    const { count, perMs } = job.keyRate;
+    const name = `${uid} ${generation} ${run.line}`;
+    const starts = [...(this.#starts.get(name) ?? []).filter((atMs) => atMs > loggedMs - perMs), loggedMs];
+    check(starts.length <= count, () => `${id} exceeds the rate of its key with starts at ${starts}`);
+    this.#starts.set(name, starts);
   }
 
   #checkBegin(state: State, id: string): void {
     const [uid, key] = partsOfRun(id);
     const { beginsMs = 0, line } = state.get<RunRow>(keys.run(uid, key)) ?? {};
-    const turn = line === undefined ? key : state.get<SerialQueueRow>(keys.line(uid, hashKey(line)))?.turn;
-    check(turn === key, () => `${id} begins, and it is the turn of ${turn}`);
+    const turns = line === undefined ? [key] : turnsOf(queueOf(state, uid, line) ?? { type: 'line' });
+    check(turns.includes(key), () => `${id} begins, and it is the turn of ${turns}`);
     check(
       beginsMs <= state.meta.loggedMs,
       () => `${id} begins at ${state.meta.loggedMs}, and was to wait until ${beginsMs}`,
     );
   }
+}
+
+function queueOf(state: State, uid: string, line: string): SerialQueueRow | undefined {
+  return state.get<SerialQueueRow>(keys.line(uid, hashKey(line)));
 }
 
 /** In the end, when a leader has led for long enough: all that is late has begun, as far as there is room to wait. */

@@ -90,6 +90,11 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
     draw: ({ random, job }) => (job.executor === 'worker' ? randomInteger(random, 15_000, 30_000) : null),
   },
   releaseLimits: { share: 0.4, draw: () => 'after-attempt' },
+  keyConcurrency: { share: 0.3, draw: ({ random }) => randomInteger(random, 2, 3) },
+  keyRate: {
+    share: 0.2,
+    draw: ({ random }) => ({ count: randomInteger(random, 1, 3), perMs: randomInteger(random, 1, 5) * 1_000 }),
+  },
 };
 
 /** Adds only fields that all servers know. */

@@ -1,19 +1,22 @@
-/** Lists delayed runs, soonest first, from the index by start time (`later/`) or from one job's own list. */
+/**
+ * Lists delayed runs, soonest first, from the index by start time (`later/`) or from one job's own list. Runs behind a
+ * concurrency key (`behind/`) have no start time, and come last.
+ */
 
-import { hashKey, partsOfRun } from '../../jobs/ids.ts';
+import { hashKey, parseRunId } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import type { RunKeyRow } from '../../scheduler/state/model/queue-rows.ts';
 import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
-import type { NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import { type NameRow, NEVER_MS, type RunRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
-import { isBatch } from '../../scheduler/state/queue/batches.ts';
-import { isKey } from '../../scheduler/state/queue/run-keys.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { RunCursor } from './run-cursor.ts';
 
 /** Up to this many of a job's delayed runs are sorted in memory. Beyond that, the global index is scanned. */
 const SORTED_MAX = 1_000;
 const ROWS_PER_SCAN = 1_000;
+/** The cursor time of runs in `behind/`, which is later than that of any timer. */
+const BEHIND_AT = padded(NEVER_MS + 1, 15);
 
 export interface FoundRunId {
   readonly place: RunCursor;
@@ -34,6 +37,19 @@ export async function* delayedRuns(
     yield* inOrder(cursorsOfJob(reader, uid, status), after);
     return;
   }
+  if (after?.at !== BEHIND_AT) yield* runsWithTimers(reader, uid, after);
+  // IDs start with the UID and `-`, and `.` is the next character in ASCII.
+  const [first, last] = uid === null ? ['', '~'] : [`${uid}-`, `${uid}.`];
+  const start = after?.at === BEHIND_AT && after.run >= first ? `${after.run}\0` : first;
+  for await (const rows of reader.pages(keys.behind(start), keys.behind(last), ROWS_PER_SCAN))
+    for (const { key } of rows) yield { place: { list: 'delayed', at: BEHIND_AT, run: key.slice('behind/'.length) } };
+}
+
+async function* runsWithTimers(
+  reader: DiskReader,
+  uid: string | null,
+  after: RunCursor | null,
+): AsyncIterable<FoundRunId> {
   const from = after === null ? 'later/' : `${keyOf(after)}\0`;
   for await (const rows of reader.pages(from, 'later0', ROWS_PER_SCAN)) {
     const last = rows.at(-1);
@@ -41,7 +57,9 @@ export async function* delayedRuns(
     for (const row of rows) {
       const [, at = '', run = ''] = row.key.split('/');
       const place = { list: 'delayed', at, run } as const;
-      const isWanted = !isKey(run) && !isBatch(run) && (uid === null || partsOfRun(run)[0] === uid);
+      // Other timers belong to keys and batches.
+      const owner = parseRunId(run)?.uid;
+      const isWanted = owner !== undefined && (uid === null || owner === uid);
       if (isWanted) yield { place, skipped };
       else if (row === last) yield { place, skipped, isPassed: true };
       skipped = isWanted ? 0 : skipped + 1;
@@ -84,8 +102,8 @@ function* inOrder(cursors: readonly RunCursor[], after: RunCursor | null): Itera
   for (const place of sorted) if (keyOf(place) > afterKey) yield { place };
 }
 
-function cursorOf({ beginsMs = 0, id }: RunRow): RunCursor {
-  return { list: 'delayed', at: padded(beginsMs, 15), run: id };
+function cursorOf({ beginsMs = 0, isBehind, id }: RunRow): RunCursor {
+  return { list: 'delayed', at: isBehind === true ? BEHIND_AT : padded(beginsMs, 15), run: id };
 }
 
 function cursorsOfJob(reader: DiskReader, uid: string, { delayedHead }: StatusRow): RunCursor[] {

@@ -20,6 +20,7 @@ import type { ApiContext } from '../request.ts';
 import { isOpen } from '../view-json.ts';
 
 const TURN = 'waits for its turn: earlier runs of its job, or with its concurrency key, are still active';
+const KEY_RATE = "waits because its concurrency key has reached the job's key_rate";
 
 type Waiting = Pick<RunView, 'job' | 'state' | 'reason' | 'lack' | 'change' | 'needsSinceMs'> &
   Partial<Pick<RunView, 'id' | 'finishedMs'>>;
@@ -41,6 +42,7 @@ export class RunExplainer {
   /** Returns '' if there is nothing to explain. */
   async why({ run, telling }: Pick<ListedRun, 'run' | 'telling'>): Promise<string> {
     const { state, reason } = run;
+    if (state === 'delayed' && this.#blocker(run) === 'rate') return KEY_RATE;
     if (state === 'delayed') return run.beginsMs === undefined ? TURN : `waits until ${writeInstant(run.beginsMs)}`;
     if (state === 'pending') return `waits ${describeWait(reason, await this.lacking(run))}`;
     if (state === 'missed') return describeMiss(reason, await this.lacking(run));

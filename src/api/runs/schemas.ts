@@ -61,7 +61,9 @@ const RUN_FIELDS = {
   parents: optional(listOf(ARRIVAL, 'the parent runs that triggered it or that it waited for')),
   begins_at: optional(time('the start time of a delayed run')),
   key: optional(text('its deduplication key')),
-  concurrency_key: optional(text('runs of the job with the same concurrency key execute one at a time')),
+  concurrency_key: optional(
+    text('runs of the job with the same concurrency key start in order, within the limits per key'),
+  ),
   priority: optional(integer('higher values go first among the waiting runs of the job')),
   by: optional(text('who started the run manually, if known')),
   stopped_by: optional(text('who cancelled it')),

@@ -1,10 +1,12 @@
 /** Carillon's own job fields for jobs that serve as queues: backlog, ordering, delivery and kept failures. */
 
 import { WORKER_TIMEOUT_MS } from '../execution.ts';
-import { choice, count, duration } from '../values/field-types.ts';
+import { choice, count, duration, rate } from '../values/field-types.ts';
 import { field } from './field.ts';
 
 export const BACKLOG_MAX = 100_000_000;
+/** A key's row lists the runs that may execute, and is rewritten for each of them. */
+const KEY_CONCURRENCY_MAX = 100;
 
 const UP_TO_AN_HOUR = duration(3_600_000, '15s');
 /** A shorter lease could expire during a long poll. */
@@ -59,6 +61,20 @@ export const QUEUE_FIELDS = {
     standardText: '15s; 1m for an attempt that would not be retried, unless its worker has disconnected',
     meaning:
       'for the `worker` executor: how long a worker may be silent, as when its event loop is blocked, before its attempts are lost; `15s` to `1h`',
+    level: 10,
+  }),
+  keyConcurrency: field({
+    json: 'key_concurrency',
+    kind: count(1, KEY_CONCURRENCY_MAX),
+    standard: 1,
+    meaning: 'how many runs with the same `concurrency_key` may execute at once',
+    level: 10,
+  }),
+  keyRate: field({
+    json: 'key_rate',
+    kind: rate,
+    standard: null,
+    meaning: 'how often runs with the same `concurrency_key` may start, such as `100/minute`',
     level: 10,
   }),
 } as const;

@@ -75,11 +75,18 @@ export function withStarts<Limit extends RateLimited>(limit: Limit, count: numbe
   return { ...limit, started: updated };
 }
 
+/** Converts starts that were counted for a window of `perMs` to the slots of `rate`, as late as they may have been. */
+export function countsAtRate(started: StartCounts, perMs: number, rate: Rate, nowMs: number): StartCounts {
+  if (perMs === rate.perMs) return started;
+  const lastMs = (slot: number): number => Math.min(nowMs, (slot + 1) * slotMs({ perMs }) - 1);
+  return started.map(([slot, count]) => [Math.floor(lastMs(slot) / slotMs(rate)), count]);
+}
+
 function recent(started: StartCounts, rate: Rate, nowMs: number): StartCounts {
   const oldest = Math.floor(nowMs / slotMs(rate)) - SLOTS;
   return started.filter(([slot]) => slot >= oldest);
 }
 
-function slotMs({ perMs }: Rate): number {
+function slotMs({ perMs }: Pick<Rate, 'perMs'>): number {
   return Math.ceil(perMs / SLOTS);
 }

@@ -47,7 +47,8 @@ export const ENQUEUE_OPTIONS = {
   concurrencyKey: {
     json: 'concurrency_key',
     kind: { type: 'key' },
-    meaning: 'runs of the job with the same concurrency key execute one at a time, in order (FIFO)',
+    meaning:
+      'runs of the job with the same concurrency key start in order (FIFO): one at a time, unless the job sets `key_concurrency`',
   },
   priority: {
     json: 'priority',
@@ -60,7 +61,7 @@ export const ENQUEUE_OPTIONS = {
     kind: { type: 'word', words: ON_SAME_KEY },
     needsKey: true,
     meaning:
-      'what to do if an active run has the key: `keep` it; `update` a delayed run with the payload, inputs and other overrides of this request, keeping the rest; `postpone`, which updates it and moves it to the new `at` or `delay`; or `replace` it with a new run. Default: `keep`',
+      'what to do if an active run has the key: `keep` it; `update` a run that has not started with the payload, inputs, priority and other overrides of this request, keeping the rest; `postpone`, which updates it and moves it to the new `at` or `delay`; or `replace` it with a new run. Default: `keep`',
   },
   keyForMs: {
     json: 'key_for',

@@ -4,6 +4,7 @@
  */
 import type { ValidationError } from '../../base/errors.ts';
 import * as shapes from '../../base/json/shape.ts';
+import { parseRate, RATE_SYNTAX, type Rate, writeRate } from '../placement/rate-limit.ts';
 import { formatDuration, parseDuration } from '../schedule/time/duration.ts';
 import { readInstant, writeInstant } from '../schedule/time/instant.ts';
 import { formatSize, parseSize } from './size.ts';
@@ -53,6 +54,18 @@ export const flag: FieldType<boolean, boolean> = {
   read: (value, field, errors) =>
     typeof value === 'boolean' ? value : wrongType(errors, field, value, 'true or false'),
   write: (value) => value,
+};
+
+export const rate: FieldType<Rate, string> = {
+  type: 'rate',
+  shape: shapes.text(),
+  placeholder: '<rate>',
+  read(value, field, errors) {
+    if (typeof value !== 'string') return wrongType(errors, field, value, RATE_SYNTAX);
+    if (['', 'none'].includes(value.trim().toLowerCase())) return undefined;
+    return parseRate(value) ?? addError(errors, field, value, RATE_SYNTAX, 'is not a rate');
+  },
+  write: writeRate,
 };
 
 export function count(low: number, high: number): FieldType<number, number> {

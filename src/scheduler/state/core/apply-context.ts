@@ -31,7 +31,7 @@ export interface ApplyContext {
     children: number;
     /** Attempts dropped by retention. */
     dropped: number;
-    /** Runs examined in serial queues to find one that can go first. */
+    /** Runs examined or given a turn in serial queues, and batches that were told of a run's end. */
     linedUp: number;
     /** The job whose active runs were last scanned for long waits. A catch-up has many scheduled times per job. */
     scannedJob?: string;

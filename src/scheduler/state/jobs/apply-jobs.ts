@@ -42,6 +42,7 @@ import { keys } from '../model/row-keys.ts';
 import type { FireRow, JobRow, NameRow } from '../model/rows.ts';
 import { NEW_STATUS } from '../model/status-row.ts';
 import type { JobView } from '../model/views.ts';
+import { applyKeyLimits } from '../queue/key-turns.ts';
 import { runOnCreate } from '../runs/apply-enqueue.ts';
 import { applyFireItem } from '../runs/apply-fires.ts';
 import { removeJob } from '../runs/purge.ts';
@@ -313,6 +314,7 @@ function reopenJob(
   markSubjectsChanged(applying, job);
   countCalendars(state, row.job, -1);
   countCalendars(state, job, 1);
+  applyKeyLimits(applying, jobRow(state, uid) as JobRow, row.job);
 }
 
 /** Returns why the job's parents are invalid, phrased to follow the field name `parent_job`, which the API prepends. */

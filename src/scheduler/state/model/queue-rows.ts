@@ -1,5 +1,7 @@
 /** Row types for queued work: batches, timers, lanes, run keys, serial queues and deferred children. */
 
+import type { StartCounts } from '../../../jobs/placement/rate-limit.ts';
+import type { RunState } from '../../../jobs/run.ts';
 import type { ParentRunEnd } from './status-row.ts';
 import type { RunView } from './views.ts';
 
@@ -8,7 +10,7 @@ export interface BatchRow {
   readonly type: 'batch';
   readonly job: string;
   readonly createdMs: number;
-  /** Runs created so far. */
+  /** Runs created so far. Since feature level 10, also active runs that a request's key matched. */
   readonly runs: number;
   readonly succeeded: number;
   /** Failed on at least one node. */
@@ -19,6 +21,21 @@ export interface BatchRow {
   readonly isWhole: boolean;
   /** Null while runs are outstanding. */
   readonly endedMs: number | null;
+}
+
+/** `member/<id>`: a batch that counts a run which it did not create. Since feature level 10. */
+export interface BatchMemberRow {
+  readonly type: 'member';
+  readonly batch: string;
+  /** The id of the run's previous row of this type. */
+  readonly older?: string;
+  /** Set if the run has ended, and a timer will count it in this batch and the older ones. */
+  readonly ended?: { readonly state: RunState; readonly atMs: number };
+}
+
+/** `behind/<run>`: lists a run that waits behind its concurrency key. Since feature level 10. */
+export interface BehindRow {
+  readonly type: 'behind';
 }
 
 /** `later/<ms>/<id>`: a timer for the delayed run, deduplication key or batch with that id. */
@@ -51,15 +68,26 @@ export interface RunKeyRow {
   readonly ended?: RunView;
 }
 
-/** `line/<uid>/<hash of the key>`: runs that execute one at a time. `turn` is the run that may execute now. */
+/** `line/<uid>/<hash of the key>`: the runs of one concurrency key. */
 export interface SerialQueueRow {
   readonly type: 'line';
-  readonly turn: string;
+  /** The first run that may execute now. Always present below feature level 10. */
+  readonly turn?: string;
   /** Absent if no run is waiting. */
   readonly first?: string;
   readonly last?: string;
   /** The waiting scheduled or child run. Further ones are skipped. */
   readonly due?: string;
+  /** Further runs that may execute now. Since feature level 10, like the fields below (`key-turns.ts`). */
+  readonly others?: readonly string[];
+  /** Recent starts, counted for a `key_rate` with this window. */
+  readonly started?: { readonly perMs: number; readonly counts: StartCounts };
+  /** The time of the key's timer in `later/…`. */
+  readonly timerMs?: number;
+  /** Hashes of its neighbours among the job's keys with waiting runs. */
+  readonly listed?: { readonly newer: string | null; readonly older: string | null };
+  /** Edited limits have yet to be applied to this key and the older ones. */
+  readonly isSweepNext?: true;
 }
 
 /** `trigger/<n>`: children still to be started after a run. Since feature level 9. */

@@ -15,6 +15,8 @@ export const keys = {
   /** `id` is that of a run, a batch or a run key (`run-keys.ts`). */
   later: (atMs: number, id: string) => `later/${padded(atMs, 15)}/${id}`,
   batch: (id: string) => `batch/${id}`,
+  member: (id: string) => `member/${id}`,
+  behind: (run: string) => `behind/${run}`,
   line: (uid: string, hash: string) => `line/${uidKey(uid)}/${hash}`,
   key: (uid: string, hash: string) => `key/${uidKey(uid)}/${hash}`,
   execution: (uid: string, key: string, ordinal: number, attempt: number) =>

@@ -22,7 +22,9 @@ import type { RequestRow } from './intent.ts';
 import type { ClusterShortage, Restored, Restoring } from './meta-fields.ts';
 import type { CheckRow, MessageCounts, MessageRow } from './notification-rows.ts';
 import type {
+  BatchMemberRow,
   BatchRow,
+  BehindRow,
   DeadlineRow,
   LaneRow,
   RunKeyRow,
@@ -196,10 +198,14 @@ export interface RunRow extends Attributed {
   readonly priority?: number;
   /** Batch id. Since feature level 9. */
   readonly batch?: string;
+  /** The id of its newest `member/` row, if other batches count it too. Since feature level 10. */
+  readonly member?: string;
   /** The concurrency key of its serial queue, and its neighbours there while it waits. Since feature level 9. */
   readonly line?: string;
   readonly ahead?: string;
   readonly behind?: string;
+  /** A `delayed` run waits for its turn there, and has no `beginsMs`. Since feature level 10. */
+  readonly isBehind?: true;
   /** When it joined its serial queue after a delay. Defaults to `createdMs`. Since feature level 9. */
   readonly linedUpMs?: number;
   /** Neighbours in the list of active or delayed runs, as `<cause><key>`. */
@@ -370,7 +376,9 @@ export type StateRow =
   | DeadlineRow
   | RunKeyRow
   | SerialQueueRow
+  | BehindRow
   | BatchRow
+  | BatchMemberRow
   | HeldRow
   | WaitRow
   | FireRow

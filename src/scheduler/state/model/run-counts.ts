@@ -11,7 +11,13 @@ export interface RunCounts {
   readonly running: number;
 }
 
-export function runCounts({ openRuns, delayedRuns, waitingRuns, backoffRuns, queued }: StatusRow): RunCounts {
+export function runCounts(status: StatusRow): RunCounts {
+  const { openRuns, delayedRuns, behindRuns, waitingRuns, backoffRuns, queued } = status;
   const waiting = waitingRuns + (queued === null ? 0 : 1);
-  return { waiting, delayed: delayedRuns, retrying: backoffRuns, running: openRuns - waiting - backoffRuns };
+  return {
+    waiting: waiting + behindRuns,
+    delayed: delayedRuns - behindRuns,
+    retrying: backoffRuns,
+    running: openRuns - waiting - backoffRuns,
+  };
 }

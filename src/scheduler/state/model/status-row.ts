@@ -29,6 +29,12 @@ export interface StatusRow {
   /** Active runs that wait in the job's queue, and those in a backoff (`job-queue.ts`). Since feature level 10. */
   readonly waitingRuns: number;
   readonly backoffRuns: number;
+  /** Those of `waitingRuns` and `backoffRuns` that are pending. Since feature level 10. */
+  readonly pendingRuns: number;
+  /** Those of `delayedRuns` that wait behind a concurrency key. Since feature level 10. */
+  readonly behindRuns: number;
+  /** The hash of the newest concurrency key with runs behind it (`key-turns.ts`). Since feature level 10. */
+  readonly keysHead: string | null;
   /** Number of active runs that are backfills. */
   readonly backfills: number;
   /** The run that waits for the job's other runs to end. Only then does it start waiting for a slot. */
@@ -136,6 +142,9 @@ export const NEW_STATUS: StatusRow = {
   quarantine: null,
   waitingRuns: 0,
   backoffRuns: 0,
+  pendingRuns: 0,
+  behindRuns: 0,
+  keysHead: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

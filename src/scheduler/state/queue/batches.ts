@@ -1,6 +1,8 @@
-/** Batches: tracks the runs that one request enqueued, and how many of them have ended. */
-import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
-import type { BatchRow } from '../model/queue-rows.ts';
+/** Batches: tracks the runs that one request enqueued or matched by key, and how many of them have ended. */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { RunState } from '../../../jobs/run.ts';
+import { type ApplyContext, addTimer, patchRun, removeTimer } from '../core/apply-context.ts';
+import type { BatchMemberRow, BatchRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 
@@ -8,6 +10,9 @@ const RETENTION_MS = 7 * 86_400_000;
 /** A large request is applied in parts. After this long, the missing ones are assumed never to arrive. */
 const PARTS_TIMEOUT_MS = 3_600_000;
 const ID_PREFIX = 'm';
+const MEMBER_PREFIX = 'j';
+/** Per log entry. Any number of batches can wait for one run, so a timer counts it in the rest. */
+const MEMBERS_MAX = 200;
 
 /** Creates a batch. Its id comes from the entry's index, so an entry can create only one. */
 export function newBatch({ state, index, loggedMs }: ApplyContext, { job }: JobRow): string {
@@ -19,7 +24,7 @@ export function newBatch({ state, index, loggedMs }: ApplyContext, { job }: JobR
   return id;
 }
 
-/** Whether a timer's id is that of a batch. All other timer ids start with a job uid and a hyphen. */
+/** Whether a timer's id is that of a batch or a `member/` row. All other timer ids start with a job uid and a hyphen. */
 export function isBatch(id: string): boolean {
   return !id.includes('-');
 }
@@ -40,10 +45,47 @@ export function addToBatch(
   storeBatch(applying, id, { ...row, runs: row.runs + made, isWhole: row.isWhole || isLast });
 }
 
+/** Makes the batch wait for an active run that the request at `place` matched. False if it does so already. */
+export function joinBatch({ state, index }: ApplyContext, batch: string, run: RunRow, place: number): boolean {
+  const older = run.member;
+  const newest = older === undefined ? undefined : state.get<BatchMemberRow>(keys.member(older));
+  if (run.batch === batch || newest?.batch === batch) return false;
+  const member = `${MEMBER_PREFIX}${index}x${place}`;
+  state.create(keys.member(member), { type: 'member', batch, ...(older === undefined ? {} : { older }) });
+  patchRun(state, ...partsOfRun(run.id), { member });
+  return true;
+}
+
 /** Counts a run that has ended or is deleted with its job. */
-export function countInBatch(applying: ApplyContext, { batch, state: end }: RunRow): void {
-  const row = batch === undefined ? undefined : applying.state.get<BatchRow>(keys.batch(batch));
-  if (batch === undefined || row === undefined) return;
+export function countInBatch(applying: ApplyContext, { batch, member, state: end }: RunRow): void {
+  if (batch !== undefined) countEnd(applying, batch, end);
+  if (member !== undefined) countForMembers(applying, member, end);
+}
+
+function countForMembers(applying: ApplyContext, newest: string, end: RunState): void {
+  const { state, loggedMs, work } = applying;
+  for (let id: string | undefined = newest; id !== undefined; work.linedUp += 1) {
+    const row = state.get<BatchMemberRow>(keys.member(id)) as BatchMemberRow;
+    if (id !== newest && work.linedUp >= MEMBERS_MAX) {
+      state.put(keys.member(id), { ...row, ended: { state: end, atMs: loggedMs } });
+      return addTimer(applying, id, loggedMs);
+    }
+    state.delete(keys.member(id));
+    countEnd(applying, row.batch, end);
+    id = row.older;
+  }
+}
+
+function onMemberTimer(applying: ApplyContext, id: string): void {
+  const ended = applying.state.get<BatchMemberRow>(keys.member(id))?.ended;
+  if (ended === undefined) return void applying.events.push({ type: 'later', id, atMs: null });
+  removeTimer(applying, id, ended.atMs);
+  countForMembers(applying, id, ended.state);
+}
+
+function countEnd(applying: ApplyContext, batch: string, end: RunState): void {
+  const row = applying.state.get<BatchRow>(keys.batch(batch));
+  if (row === undefined) return;
   const field = end === 'partially-failed' ? 'failed' : end;
   const counted = field === 'succeeded' || field === 'failed' || field === 'missed' ? field : 'cancelled';
   storeBatch(applying, batch, { ...row, [counted]: row[counted] + 1 });
@@ -51,6 +93,7 @@ export function countInBatch(applying: ApplyContext, { batch, state: end }: RunR
 
 /** Handles a batch's timer: deletes an ended batch, or stops waiting for further parts. */
 export function onBatchTimer(applying: ApplyContext, id: string): void {
+  if (id.startsWith(MEMBER_PREFIX)) return onMemberTimer(applying, id);
   const { state, loggedMs, events } = applying;
   const row = state.get<BatchRow>(keys.batch(id));
   const untilMs = row === undefined ? null : timerOf(row);

@@ -10,10 +10,12 @@ import { awaitsParents } from '../dependencies/parent-runs.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import { type JobRow, NEVER_MS, type RunRow, type WaitRow } from '../model/rows.ts';
+import type { JobRow, RunRow, WaitRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
+import { isHeldByKeyRate } from './key-limits.ts';
 import { isAnyRunning, mustStartAlone } from './long-waits.ts';
 import { activePauses, deferringPause } from './pauses.ts';
+import { isBehindKey } from './serial-queues.ts';
 
 /** What the rows do not say. A caller omits what it cannot know: `apply` evaluates no calendar and chooses no node. */
 export interface Circumstances {
@@ -37,12 +39,12 @@ export function blockerOf(
   wait: WaitRow | undefined,
   circumstances: Circumstances,
 ): Blocker | null {
-  if (wait === undefined) return blockerOutsideQueue(run);
+  if (wait === undefined) return blockerOutsideQueue(source, run, circumstances.nowMs);
   const { nowMs, isBlackout = false, limits = source.meta.limits ?? [], attempts = 1, lack } = circumstances;
   const [uid] = partsOfRun(run.id);
   const row = source.get<JobRow>(keys.job(uid)) as JobRow;
   const isWhole = wait.ordinal === null;
-  if (wait.isBehind === true) return 'concurrency_key';
+  if (wait.isBehind === true) return blockerOfKey(source, run, nowMs);
   if (wait.phase === 'backoff' && wait.fromMs > nowMs) return 'backoff';
   if (source.get<StatusRow>(keys.status(uid))?.quarantine) return 'quarantined';
   if (isBlackout) return 'blackout';
@@ -61,10 +63,17 @@ export function needsUnits(wait: WaitRow): boolean {
   return wait.ordinal === null || wait.needsUnits === true;
 }
 
-function blockerOutsideQueue({ state, beginsMs }: RunRow): Blocker | null {
-  switch (state) {
+/** A run without a key is in the queue of a job with `queue-all`. */
+function blockerOfKey(source: StateSource, { id, line = '' }: RunRow, nowMs: number): Blocker {
+  if (line === '') return 'overlap';
+  const job = source.get<JobRow>(keys.job(partsOfRun(id)[0]));
+  return job !== undefined && isHeldByKeyRate(source, job, line, nowMs) ? 'rate' : 'concurrency_key';
+}
+
+function blockerOutsideQueue(source: StateSource, run: RunRow, nowMs: number): Blocker | null {
+  switch (run.state) {
     case 'delayed':
-      return beginsMs === NEVER_MS ? 'concurrency_key' : 'time';
+      return isBehindKey(run) ? blockerOfKey(source, run, nowMs) : 'time';
     // It joins the queue when the job's other runs have ended.
     case 'pending':
       return 'overlap';

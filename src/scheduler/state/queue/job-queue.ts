@@ -142,5 +142,6 @@ function track(state: State, wait: WaitRow, sign: 1 | -1): void {
   // A deleted job has no counters, and a run on several nodes counts as running between attempts.
   if (status === undefined || (ordinal !== null && runRow(state, run).targets > 1)) return;
   const counter = phase === 'backoff' ? 'backoffRuns' : 'waitingRuns';
-  state.put(key, { ...status, [counter]: status[counter] + sign });
+  const pendingRuns = status.pendingRuns + (ordinal === null ? sign : 0);
+  state.put(key, { ...status, [counter]: status[counter] + sign, pendingRuns });
 }

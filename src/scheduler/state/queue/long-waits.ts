@@ -5,7 +5,7 @@
  */
 
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { forbidsOverlap } from '../../../jobs/job.ts';
+import { forbidsOverlap, queuesAllRuns } from '../../../jobs/job.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
 import { jobRow, linkedRun, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -77,9 +77,11 @@ export function* openRuns(state: StateSource, uid: string): Iterable<RunRow> {
 /** False for every run that `isAnyRunning` counts, so two runs never wait for each other. */
 export function mustStartAlone(state: StateSource, id: string): boolean {
   const row = isAtLevel(state, 10) ? jobRow(state, partsOfRun(id)[0]) : undefined;
-  if (row === undefined || !forbidsOverlap(row.job)) return false;
+  if (row === undefined || !(forbidsOverlap(row.job) || queuesAllRuns(row.job))) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(id)));
   if (run === undefined) return false;
+  // The job's serial queue has neither runs with a concurrency key, nor those from before an edit.
+  if (queuesAllRuns(row.job)) return run.state === 'pending';
   // Manual runs and backfills always start.
   if (run.cause === CAUSE.hand || run.cause === CAUSE.backfill || isBootRun(run)) return false;
   // A run that skips busy nodes (`leftOut`) cannot overlap: it goes only to nodes that the others do not use.
@@ -88,9 +90,23 @@ export function mustStartAlone(state: StateSource, id: string): boolean {
 
 /** Examines only the newest active runs. Assuming that an unexamined one is running could block the job forever. */
 export function isAnyRunning(state: StateSource, uid: string): boolean {
+  const row = jobRow(state, uid);
+  if (row !== undefined && queuesAllRuns(row.job)) return hasStartedRun(state, uid);
   for (const run of openRuns(state, uid))
     if (run.state === 'running' && run.cause !== CAUSE.backfill && longWaits(state, run).length === 0) return true;
   return false;
+}
+
+/** Includes runs between attempts. The list confirms the counters, since id collisions left `openRuns` too high. */
+function hasStartedRun(state: StateSource, uid: string): boolean {
+  const status = statusRow(state, uid);
+  if (status.openRuns <= status.pendingRuns + (status.queued === null ? 0 : 1)) return false;
+  let next: string | null = null;
+  for (const run of openRuns(state, uid)) {
+    if (run.state === 'running') return true;
+    next = run.older;
+  }
+  return next !== null && state.get<RunRow>(keys.run(uid, next)) !== undefined;
 }
 
 /** Whether a run triggered by an event is still pending. A later event would only wait for the same nodes. */

@@ -2,6 +2,7 @@
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { isFinished } from '../../../jobs/run.ts';
 import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
+import { isAtLevel } from '../model/feature-level.ts';
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -15,7 +16,10 @@ const ID_PREFIX = 'k';
 export function runWithKey({ state, loggedMs }: ApplyContext, uid: string, key: string): RunRow | RunView | undefined {
   const row = state.get<RunKeyRow>(keys.key(uid, hashKey(key)));
   if (row === undefined || (row.ended !== undefined && (row.untilMs ?? 0) <= loggedMs)) return undefined;
-  return state.get<RunRow>(keys.run(uid, row.run)) ?? row.ended;
+  const run = state.get<RunRow>(keys.run(uid, row.run));
+  // A stopped run will not do the work, although its process may take a while to exit.
+  const isFreed = run?.isStopped === true && (row.untilMs ?? 0) <= loggedMs && isAtLevel(state, 10);
+  return isFreed ? undefined : (run ?? row.ended);
 }
 
 export function acquireKey(

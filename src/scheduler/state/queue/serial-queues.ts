@@ -1,9 +1,9 @@
 /**
- * Serial queues: runs of a job that execute one at a time in FIFO order. A queue holds the runs with the same
- * concurrency key, or all runs of a job with `concurrency: queue-all` (or `queue`, if events trigger it). One run has
- * the turn; the others are stored as delayed runs, so they cost the leader nothing.
+ * Serial queues: runs of a job that start in FIFO order. A queue holds the runs with the same concurrency key, or the
+ * runs without one of a job with `concurrency: queue-all` (or `queue`, if events trigger it). Only runs with a turn
+ * wait for a slot or execute, so the others cost the leader nothing. `key-turns.ts` decides who gets a turn.
  *
- *   line/<uid>/<hash>   turn    first ◄──► … ◄──► last ◄── new run
+ *   line/<uid>/<hash>   turn, others    first ◄──► … ◄──► last ◄── new run
  */
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { type Job, queuesAllRuns } from '../../../jobs/job.ts';
@@ -12,7 +12,7 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { SerialQueueRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { RunRow } from '../model/rows.ts';
+import { NEVER_MS, type RunRow } from '../model/rows.ts';
 
 /** Limits for `passTurn`: runs that it may always examine, and the total per log entry beyond which it stops. */
 const EXAMINED_MIN = 20;
@@ -23,9 +23,18 @@ export function queueKeyOfJob(job: Job): string | undefined {
   return queuesAllRuns(job) ? '' : undefined;
 }
 
-/** Whether a new run in this queue would have to wait. */
-export function isQueueBusy(state: State, uid: string, line: string): boolean {
-  return state.has(keyOf(uid, line));
+/** Whether a delayed run waits for its turn. Below feature level 10 it was stored with a start time that never comes. */
+export function isBehindKey({ isBehind, beginsMs }: RunRow): boolean {
+  return isBehind === true || beginsMs === NEVER_MS;
+}
+
+/** Returns the runs that may execute now, in the order in which they got their turn. */
+export function turnsOf({ turn, others = [] }: SerialQueueRow): readonly string[] {
+  return turn === undefined ? [] : [turn, ...others];
+}
+
+export function withTurns(row: SerialQueueRow, [turn, ...others]: readonly string[]): SerialQueueRow {
+  return withoutUndefined({ ...row, turn, others: others.length === 0 ? undefined : others }) as SerialQueueRow;
 }
 
 export function hasDueRunQueued(state: State, uid: string): boolean {
@@ -33,37 +42,30 @@ export function hasDueRunQueued(state: State, uid: string): boolean {
 }
 
 /** Adds a run to its queue. Returns false if it must wait behind others. */
-export function joinQueue(state: State, { id, line }: RunRow): boolean {
-  if (line === undefined) return true;
+export function joinBelowLevel10(state: State, id: string, line: string): boolean {
   const [uid, own] = partsOfRun(id);
   const row = state.get<SerialQueueRow>(keyOf(uid, line));
-  if (row === undefined) {
-    state.put(keyOf(uid, line), { type: 'line', turn: own });
-    return true;
-  }
-  if (row.turn === own) return true;
-  const due = isRequestedCause(own[0] as RunRow['cause']) ? {} : { due: own };
-  linkRun(state, uid, { ...row, ...due }, { line, own, ahead: row.last });
-  return false;
+  if (row?.turn === own) return true;
+  state.put(keyOf(uid, line), row === undefined ? { type: 'line', turn: own } : appendRun(state, uid, row, own));
+  return row === undefined;
 }
 
-/** Removes an ended run from its queue. If it had the turn, returns the next run, if any. */
-export function leaveQueue(state: State, { id, line }: RunRow): RunRow | undefined {
-  if (line === undefined) return undefined;
+/** Removes an ended run from its queue. If it had the turn, returns the id of the next run, if any. */
+export function leaveBelowLevel10(state: State, id: string, line: string): readonly string[] {
   const [uid, own] = partsOfRun(id);
   const row = state.get<SerialQueueRow>(keyOf(uid, line));
-  if (row === undefined) return undefined;
-  const { turn, first } = row;
-  const next = turn === own ? first : undefined;
-  if (turn === own && next === undefined) return void state.delete(keyOf(uid, line));
-  state.put(keyOf(uid, line), { ...unlinkRun(state, uid, row, next ?? own), turn: next ?? turn });
-  return next === undefined ? undefined : state.get<RunRow>(keys.run(uid, next));
+  if (row === undefined) return [];
+  const next = row.turn === own ? row.first : undefined;
+  if (next !== undefined) state.put(keyOf(uid, line), withTurns(unlinkRun(state, uid, row, next), [next]));
+  else if (row.turn === own) state.delete(keyOf(uid, line));
+  else state.put(keyOf(uid, line), unlinkRun(state, uid, row, own));
+  return next === undefined ? [] : [`${uid}-${next}`];
 }
 
 export function hasRunsBehind(state: State, { id, line }: RunRow): boolean {
   const [uid, own] = partsOfRun(id);
   const row = line === undefined ? undefined : state.get<SerialQueueRow>(keyOf(uid, line));
-  return row?.turn === own && row.first !== undefined;
+  return row?.first !== undefined && turnsOf(row).includes(own);
 }
 
 /**
@@ -95,41 +97,37 @@ export function passTurn(
   }
   const turn = next ?? passed.shift();
   if (turn === undefined) return undefined;
-  linkRun(state, uid, { ...unlinkRun(state, uid, row, turn), turn }, { line, own, ahead: passed.at(-1) });
+  const turns = [...turnsOf(row).filter((other) => other !== own), turn];
+  const without = withTurns(unlinkRun(state, uid, row, turn), turns);
+  state.put(keyOf(uid, line), linkRun(state, uid, without, own, passed.at(-1)));
   return state.get<RunRow>(keys.run(uid, turn));
 }
 
-export function dropQueue(state: State, { id, line }: RunRow): void {
-  if (line !== undefined) state.delete(keyOf(partsOfRun(id)[0], line));
+// The following functions change the links of runs, and return the queue's row for the caller to store.
+
+export function appendRun(state: State, uid: string, row: SerialQueueRow, own: string): SerialQueueRow {
+  const due = isRequestedCause(own[0] as RunRow['cause']) ? {} : { due: own };
+  return linkRun(state, uid, { ...row, ...due }, own, row.last);
 }
 
-interface QueuePosition {
-  readonly line: string;
-  readonly own: string;
-  /** Undefined for the front of the queue. */
-  readonly ahead: string | undefined;
-}
-
-function linkRun(state: State, uid: string, row: SerialQueueRow, { line, own, ahead }: QueuePosition): void {
+/** Inserts the run behind `ahead`, or at the front without it. */
+export function linkRun(state: State, uid: string, row: SerialQueueRow, own: string, ahead?: string): SerialQueueRow {
   const behind = ahead === undefined ? row.first : state.get<RunRow>(keys.run(uid, ahead))?.behind;
   if (ahead !== undefined) patch(state, uid, ahead, { behind: own });
   if (behind !== undefined) patch(state, uid, behind, { ahead: own });
   patch(state, uid, own, { ahead, behind });
   const { first = own, last = own } = row;
-  state.put(keyOf(uid, line), {
-    ...row,
-    first: ahead === undefined ? own : first,
-    last: behind === undefined ? own : last,
-  });
+  return { ...row, first: ahead === undefined ? own : first, last: behind === undefined ? own : last };
 }
 
-function unlinkRun(state: State, uid: string, { turn, first, last, due }: SerialQueueRow, own: string): SerialQueueRow {
+export function unlinkRun(state: State, uid: string, row: SerialQueueRow, own: string): SerialQueueRow {
+  const { type, turn, first, last, due, ...rest } = row;
   const { ahead, behind } = state.get<RunRow>(keys.run(uid, own)) as RunRow;
   if (ahead !== undefined) patch(state, uid, ahead, { behind });
   if (behind !== undefined) patch(state, uid, behind, { ahead });
   patch(state, uid, own, { ahead: undefined, behind: undefined });
   const ends = { first: first === own ? behind : first, last: last === own ? ahead : last };
-  return withoutUndefined({ type: 'line', turn, ...ends, due: due === own ? undefined : due }) as SerialQueueRow;
+  return withoutUndefined({ type, turn, ...ends, due: due === own ? undefined : due, ...rest }) as SerialQueueRow;
 }
 
 function patch(

@@ -38,9 +38,10 @@ import { addDeadlines } from '../notifications/sla-deadlines.ts';
 import { countInBatch } from '../queue/batches.ts';
 import { canWaitForFreeNodes, SKIPPED_NODES_PENDING } from '../queue/busy-nodes.ts';
 import { endWait } from '../queue/job-queue.ts';
+import { leaveKey } from '../queue/key-turns.ts';
 import { hasBlockingRun, isEventWaiting } from '../queue/long-waits.ts';
 import { releaseKey } from '../queue/run-keys.ts';
-import { hasDueRunQueued, leaveQueue } from '../queue/serial-queues.ts';
+import { hasDueRunQueued } from '../queue/serial-queues.ts';
 import { createRun, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
 import { removeJob } from './purge.ts';
 import { trimRuns } from './retention.ts';
@@ -91,8 +92,7 @@ export function endRun(applying: ApplyContext, before: RunRow, end: RunState, re
     ...statusAfterRun(applying, job, listed, run),
   });
   if (status.queued !== null && mayStartQueued(applying, job, status)) releaseQueued(applying, job, status.queued);
-  const next = leaveQueue(state, run);
-  if (next !== undefined) startNextInQueue(applying, job, next);
+  for (const next of leaveKey(applying, job, run)) startNextInQueue(applying, job, runRow(state, next));
   notifyEnd(applying, job, run);
   // Keep the entry cheap: a large run is left out of the event, and waiting clients read its rows instead.
   const isKept =

@@ -2,9 +2,8 @@
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
-import { CAUSE, type RunOverrides } from '../../../jobs/run.ts';
+import { CAUSE, isFinished, type RunOverrides } from '../../../jobs/run.ts';
 import { type EnqueueOptions, withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
-import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
@@ -23,19 +22,19 @@ import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { backlogRefusal } from '../limits/backlog-caps.ts';
 import type { Command } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
-import type { EventRun, Refusal, RunOutcome } from '../model/intent.ts';
+import type { EventRun, RunOutcome } from '../model/intent.ts';
 import type { BatchRow } from '../model/queue-rows.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import { type JobRow, type NameRow, NEVER_MS, type RunRow } from '../model/rows.ts';
-import type { RunView } from '../model/views.ts';
-import { addToBatch, newBatch } from '../queue/batches.ts';
+import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
+import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
+import { isKeyBusy } from '../queue/key-turns.ts';
 import { activePauses } from '../queue/pauses.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
-import { isQueueBusy, queueKeyOfJob } from '../queue/serial-queues.ts';
+import { queueKeyOfJob } from '../queue/serial-queues.ts';
 import { cancelActiveRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
 import { createRun } from './apply-runs.ts';
-import { postponeRun } from './transitions.ts';
+import { deduplicate } from './deduplicate.ts';
 
 type RunJob = Extract<Command, { type: 'run-job' }>;
 type RunJobs = Extract<Command, { type: 'run-jobs' }>;
@@ -72,10 +71,15 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   // A retried part would have got its stored response, so this part is from a longer list with the same request id.
   if (isAtLevel(applying.state, 10) && applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
     return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
-  const runs = command.runs.map((run, place) =>
-    submitRun(applying, found, { ...run, batch, targets: [], requestId: `${requestId} ${place}` }),
-  );
-  const made = runs.filter((outcome) => outcome.type === 'run' && outcome.isRepeated !== true).length;
+  let made = 0;
+  const runs = command.runs.map((run, place) => {
+    const outcome = submitRun(applying, found, { ...run, batch, targets: [], requestId: `${requestId} ${place}` });
+    if (outcome.type !== 'run') return outcome;
+    const isAwaited = !isFinished(outcome.run.state) && isAtLevel(applying.state, 10);
+    if (outcome.isRepeated !== true) made += 1;
+    else if (isAwaited && joinBatch(applying, batch, runRow(applying.state, outcome.run.id), place)) made += 1;
+    return outcome;
+  });
   addToBatch(applying, batch, { made, isLast });
   return appliedRuns(batch, runs);
 }
@@ -137,13 +141,13 @@ function submitRun(applying: ApplyContext, row: JobRow, requested: RunRequest): 
   }
   const beginsMs = terms.atMs ?? loggedMs + (terms.delayMs ?? 0);
   const known = terms.key === undefined ? undefined : runWithKey(applying, row.uid, terms.key);
-  const shared = known && deduplicate(applying, known, change, { terms, beginsMs });
+  const shared = known && deduplicate(applying, row, known, { ...requested, onSameKey: terms.onSameKey, beginsMs });
   if (shared !== undefined && 'type' in shared) return shared;
   // An event that joins an existing run is not a duplicate.
   if (shared !== undefined) return { type: 'run', run: shared, ...(isEvent ? {} : { isRepeated: true }) };
 
   const { concurrencyKey: line = queueKeyOfJob(row.job) } = terms;
-  const isDelayed = beginsMs > loggedMs || (line !== undefined && isQueueBusy(state, row.uid, line));
+  const isDelayed = beginsMs > loggedMs || (line !== undefined && isKeyBusy(applying, row, line));
   const mustWait =
     targets.length === 0 || (row.job.onPause === 'hold' && activePauses(state, row.uid, loggedMs).length > 0);
   const full = backlogRefusal(state, row, { isDelayed, mustWait, reservesKey: terms.keyForMs !== undefined, change });
@@ -189,34 +193,6 @@ interface RunPlan {
   readonly beginsMs: number;
   /** The run waits for the runs that it replaces to end. */
   readonly isQueued?: boolean;
-}
-
-/** Deduplicates a request against the run that holds its key. Returns undefined if a new run is required. */
-function deduplicate(
-  applying: ApplyContext,
-  known: RunRow | RunView,
-  change: RunOverrides | undefined,
-  { terms: { onSameKey = 'keep' }, beginsMs }: RunPlan,
-): RunView | Refusal | undefined {
-  const { state, signature } = applying;
-  const run = 'type' in known ? known : undefined;
-  if (onSameKey === 'keep') return run === undefined ? (known as RunView) : runView(run);
-  // Only a delayed run can be updated; a started run has already read its payload.
-  if (onSameKey === 'replace' || run?.state !== 'delayed') return undefined;
-  const isMerging = isAtLevel(state, 10);
-  const merged =
-    isMerging && change !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, change) : change;
-  if (typeof merged === 'string') {
-    const message = `run ${run.id} cannot be updated: ${merged}; use on_same_key replace instead`;
-    return { type: 'refused', code: 'conflict', message };
-  }
-  // A run waiting in a serial queue keeps its position.
-  const isPostponed = onSameKey === 'postpone' && run.beginsMs !== NEVER_MS;
-  if (isPostponed) postponeRun(applying, run, beginsMs);
-  const updates = merged === undefined ? {} : { change: merged, ...secretsFlag(state, merged) };
-  const isUpdated = isMerging && (isPostponed || merged !== undefined);
-  const updater = isUpdated && signature.by !== undefined ? { updatedBy: signature.by } : {};
-  return runView(patchRun(state, ...partsOfRun(run.id), { ...updates, ...updater }));
 }
 
 function createRequestedRun(

@@ -18,9 +18,10 @@ import { watchWait } from '../notifications/sla-deadlines.ts';
 import { blockerOf, needsUnits } from '../queue/blocker.ts';
 import { placeAfterWait } from '../queue/busy-nodes.ts';
 import { addWait, endWait, findWait, replaceWait } from '../queue/job-queue.ts';
-import { isQueueBusy, joinQueue, queueKeyOfJob } from '../queue/serial-queues.ts';
+import { chargeKeyRate, isKeyBusy, joinKey, revokeTurns } from '../queue/key-turns.ts';
+import { queueKeyOfJob } from '../queue/serial-queues.ts';
 import { startByOf, waitDeadlines } from '../queue/start-deadlines.ts';
-import { insertRun, markRunning } from './transitions.ts';
+import { behindKeyFields, insertRun, markRunning } from './transitions.ts';
 
 /** What caused a run. `key` is the scheduled time, the request id or the parent's run id. */
 export type Origin = (ScheduledOrigin | UnscheduledOrigin) & {
@@ -65,9 +66,9 @@ export function createRun(
   const [, key] = partsOfRun(id);
   const wanted: Pick<UnscheduledOrigin, 'line' | 'beginsMs' | 'priority'> = origin;
   const { line = queueKeyOfJob(job) } = wanted;
-  const isBehind = line !== undefined && isQueueBusy(state, uid, line) && (wanted.beginsMs ?? 0) <= loggedMs;
-  const beginsMs = isBehind ? NEVER_MS : (wanted.beginsMs ?? 0);
-  const isDelayed = beginsMs > loggedMs;
+  const { beginsMs = 0 } = wanted;
+  const isBehind = line !== undefined && beginsMs <= loggedMs && isKeyBusy(applying, row, line);
+  const isDelayed = isBehind || beginsMs > loggedMs;
   const lacksUnits = !isDelayed && !hasUnits(state.limits, job.limits, loggedMs, targets.length);
   const nodes = isDelayed || isQueued || lacksUnits ? null : openNodes(state, targets);
   const startByMs = startByOf(applying, row, origin.scheduledAtMs, status.nextMs);
@@ -100,13 +101,13 @@ export function createRun(
       // Older levels store the units at this position in the row.
       ...(nodes === null || isCurrent ? {} : acquireUnits(applying, job, nodes.length)),
       ...(isRequestedCause(origin.cause) ? signature : {}),
-      ...(isDelayed ? { beginsMs } : {}),
+      ...(isBehind ? behindKeyFields(state) : isDelayed ? { beginsMs } : {}),
       ...(line === undefined ? {} : { line }),
       ...(wanted.priority === undefined ? {} : { priority: wanted.priority }),
     },
     isCurrent ? fields : {},
   );
-  if (line !== undefined && (isBehind || !isDelayed)) joinQueue(state, run);
+  if (isBehind || !isDelayed) joinKey(applying, row, run);
   if (isQueued && !isDelayed) patchStatus(state, uid, { queued: key });
   else if (nodes !== null && !(isCurrent && isBlocked(applying, run, nodes.length)))
     startRun(applying, row, run, nodes, isCurrent ? acquireUnits(applying, job, nodes.length) : {});
@@ -139,6 +140,7 @@ function startRun(
   change: Partial<RunRow>,
 ): void {
   const { attempts: attempt } = markRunning(applying.state, run, nodes.length, { attempts: 1, ...change });
+  chargeKeyRate(applying, row, run);
   assignTargets(applying, run.id, nodes, { job: row.job, startByMs: run.startByMs, attempt });
   if (attempt === 1) notifyStart(applying, row, run.id);
 }
@@ -169,6 +171,14 @@ function waitForSlot(applying: ApplyContext, job: JobRow, run: string, untilMs: 
   const until = waitDeadlines(applying, { run, ordinal: null }, untilMs);
   addWait(applying, { run, ordinal: null, fromMs, ...until, node: null, attempt: 1, tries: 0, ...first });
   if (fireTimeOf(row) !== null) watchWait(applying, job, fromMs, untilMs);
+}
+
+/** Takes the wait of a run that has lost its turn out of its lane. */
+function suspendWait(applying: ApplyContext, run: string): void {
+  const { state } = applying;
+  const wait = state.get<WaitRow>(keys.wait(run, null)) as WaitRow;
+  replaceWait(applying, { ...wait, untilMs: wait.endMs ?? wait.untilMs, isBehind: true });
+  patchRun(state, ...partsOfRun(run), { reason: 'overlap' });
 }
 
 /** Resumes the wait of a run that gave up its turn in a serial queue. `untilMs` is the time of the next check. */
@@ -217,6 +227,9 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
     events.push({ type: 'waiting', wait: waiting });
     return;
   }
+  const revoked = ordinal === null ? revokeTurns(applying, owner, row) : [];
+  for (const id of revoked) suspendWait(applying, id);
+  if (revoked.length > 0) return;
   endWait(applying, run, ordinal);
   const { attempt, tries, untilMs, endMs = 0 } = waiting;
   if (!needsUnits(waiting)) chargeRateLimits(applying, job);
@@ -231,6 +244,7 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
     });
   }
   patchRun(state, ...partsOfRun(run), { attempts: Math.max(attempt, row.attempts), ...units });
+  if (row.targets === 1) chargeKeyRate(applying, owner, row);
   assignTargets(applying, run, nodes, { job, startByMs: Math.max(untilMs, endMs), ordinal, attempt, tries });
 }
 

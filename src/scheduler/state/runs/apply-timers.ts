@@ -1,4 +1,4 @@
-/** Handles due timers: delayed runs start waiting for a slot, run keys are released and batches expire. */
+/** Handles due timers: delayed runs start waiting for a slot, keys are released or give turns, and batches expire. */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import { CAUSE } from '../../../jobs/run.ts';
@@ -7,13 +7,13 @@ import { contain, containUnlessSuspended } from '../core/quarantine.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import { NEVER_MS, type RunRow } from '../model/rows.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
 import { isBatch, onBatchTimer } from '../queue/batches.ts';
+import { isTurnTimer, joinKey, onTurnTimer } from '../queue/key-turns.ts';
 import { isKey, onKeyTimer } from '../queue/run-keys.ts';
-import { joinQueue } from '../queue/serial-queues.ts';
-import { endRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
+import { endRun, isForbidden, prepareExclusiveRun, startNextInQueue } from './apply-ends.ts';
 import { startWaiting } from './apply-runs.ts';
-import { endDelay, postponeRun } from './transitions.ts';
+import { endDelay, holdBehindKey, postponeRun } from './transitions.ts';
 
 /** A blocked run is rechecked after the longer of this and a tenth of its age, since each check costs an entry. */
 const RECHECK_MS = 1_000;
@@ -24,10 +24,16 @@ export function endDelays(applying: ApplyContext, ids: readonly string[]): void 
     if (isBatch(id)) contain(applying, undefined, () => onBatchTimer(applying, id));
     else
       containUnlessSuspended(applying, partsOfRun(id)[0], () =>
-        (isKey(id) ? onKeyTimer : releaseDelayed)(applying, id),
+        (isKey(id) ? onKeyTimer : isTurnTimer(id) ? startTurns : releaseDelayed)(applying, id),
       );
   }
   applying.events.push({ type: 'delays-ended' });
+}
+
+function startTurns(applying: ApplyContext, id: string): void {
+  const { state } = applying;
+  for (const next of onTurnTimer(applying, id))
+    startNextInQueue(applying, jobRow(state, partsOfRun(id)[0]) as JobRow, runRow(state, next));
 }
 
 /** Ends a run's delay. Two leaders may both propose this; the first wins. */
@@ -36,7 +42,7 @@ function releaseDelayed(applying: ApplyContext, id: string): void {
   const [uid, key] = partsOfRun(id);
   const job = jobRow(state, uid);
   const run = state.get<RunRow>(keys.run(uid, key));
-  const atMs = run?.state === 'delayed' && job !== undefined ? (run.beginsMs ?? 0) : null;
+  const atMs = run?.state === 'delayed' && job !== undefined ? (run.beginsMs ?? null) : null;
   if (job === undefined || run === undefined || atMs === null || atMs > loggedMs)
     return void events.push({ type: 'later', id, atMs });
   // The cluster that made the backup may have run it.
@@ -59,7 +65,6 @@ function releaseDelayed(applying: ApplyContext, id: string): void {
     patchStatus(state, uid, { queued: key });
     return void patchRun(state, uid, key, { reason: 'overlap' });
   }
-  if (joinQueue(state, run)) return startWaiting(applying, job, endDelay(applying, run));
-  patchRun(state, uid, key, { reason: 'overlap', linedUpMs: loggedMs });
-  postponeRun(applying, run, NEVER_MS);
+  if (joinKey(applying, job, run)) return startWaiting(applying, job, endDelay(applying, run));
+  holdBehindKey(applying, patchRun(state, uid, key, { reason: 'overlap', linedUpMs: loggedMs }));
 }

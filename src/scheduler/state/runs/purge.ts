@@ -18,8 +18,8 @@ import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow, RunRow } fro
 import { takeChecks } from '../notifications/checks.ts';
 import { countInBatch } from '../queue/batches.ts';
 import { endWait } from '../queue/job-queue.ts';
+import { dropKey } from '../queue/key-turns.ts';
 import { releaseKey } from '../queue/run-keys.ts';
-import { dropQueue } from '../queue/serial-queues.ts';
 import { removeRun } from './transitions.ts';
 
 /** Approximate number of rows that one entry removes. */
@@ -89,7 +89,7 @@ function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: P
     if (linkedRun(state, uid, delayedHead) === null) return { rest: others, removed: 1 };
     const run = state.get<RunRow>(keys.run(uid, delayedHead)) as RunRow;
     releaseKey(applying, run);
-    dropQueue(state, run);
+    dropKey(applying, run);
     countInBatch(applying, run);
     removeRun(applying, run);
     return { rest: run.older === null ? others : { ...others, delayedHead: run.older }, removed: ROWS_OF_DELAYED };
@@ -186,7 +186,7 @@ function dropRun(applying: ApplyContext, uid: string, key: string): RunRow | und
   }
   if (isOpen) orphanUnits(state, run, attempts);
   if (isOpen) releaseKey(applying, run);
-  if (isOpen) dropQueue(state, run);
+  if (isOpen) dropKey(applying, run);
   if (isOpen) countInBatch(applying, run);
   removeRun(applying, run);
   return run;

@@ -8,8 +8,11 @@
  *
  *   `markPending` takes a run from running back to pending if no worker has received it.
  *
+ *   A delayed run waits either for its time or, after `holdBehindKey`, for a turn of its concurrency key. Then it counts
+ *   as waiting. `delayAgain` takes a run from pending back to delayed if a request postpones it.
+ *
  *   state              list                         index
- *   delayed            `delayedHead`, newest first  `later/`
+ *   delayed            `delayedHead`, newest first  `later/` until its time, `behind/` until its turn
  *   pending, running   `openHead`, newest first     `wait/` while it needs a slot (`job-queue.ts`), `open/` per attempt
  *   ended              `finished/`, by number       `ended/`
  *
@@ -24,6 +27,7 @@ import {
   patchRun,
   patchStatus,
   removeTimer,
+  runRow,
   statusRow,
 } from '../core/apply-context.ts';
 import { dropUnlistedResponse, relistResponse } from '../core/idempotency.ts';
@@ -31,10 +35,11 @@ import type { State } from '../core/state.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type RunRow } from '../model/rows.ts';
+import { isBehindKey } from '../queue/serial-queues.ts';
 
 const SUCCESSORS: Readonly<Record<RunState, readonly RunState[]>> = {
   delayed: ['pending'],
-  pending: ['running', 'cancelled', 'missed'],
+  pending: ['delayed', 'running', 'cancelled', 'missed'],
   running: ['pending', 'succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'],
   succeeded: [],
   'partially-failed': [],
@@ -59,27 +64,45 @@ export function insertRun(
   const isDelayed = run.state === 'delayed';
   const row = { ...run, ...link(applying.state, isDelayed ? 'delayed' : 'active', run), ...later };
   applying.state.create(keys.run(...partsOfRun(run.id)), row);
-  if (isDelayed) addTimer(applying, run.id, run.beginsMs ?? 0);
+  if (isDelayed) indexDelay(applying, row, 1);
   return row;
 }
 
 /** Makes a delayed run pending. The caller must then queue it for a slot or end it. */
 export function endDelay(applying: ApplyContext, before: RunRow): RunRow {
   const { state, loggedMs } = applying;
-  const { id, beginsMs = 0, request } = before;
-  removeTimer(applying, id, beginsMs);
+  const { isBehind: _isBehind, ...run } = before;
+  const { beginsMs = 0, request } = run;
+  indexDelay(applying, before, -1);
   unlink(state, 'delayed', before);
   const links = link(state, 'active', before);
   if (request !== undefined && !isAtLevel(state, 10)) relistResponse(applying, request);
   // A run that waited in a serial queue has no start time of its own.
-  return move(state, before, { state: 'pending', beginsMs: beginsMs === NEVER_MS ? loggedMs : beginsMs, ...links });
+  return move(state, run, { state: 'pending', beginsMs: isBehindKey(before) ? loggedMs : beginsMs, ...links });
 }
 
 /** Changes when a delayed run becomes pending. */
-export function postponeRun(applying: ApplyContext, { id, beginsMs = 0 }: RunRow, untilMs: number): void {
-  removeTimer(applying, id, beginsMs);
-  addTimer(applying, id, untilMs);
-  patchRun(applying.state, ...partsOfRun(id), { beginsMs: untilMs });
+export function postponeRun(applying: ApplyContext, { id }: RunRow, untilMs: number): void {
+  changeDelay(applying, id, ({ isBehind: _isBehind, ...run }) => ({ ...run, beginsMs: untilMs }));
+}
+
+/** Makes a delayed run that is due wait for a turn of its concurrency key. */
+export function holdBehindKey(applying: ApplyContext, run: RunRow): void {
+  if (!isAtLevel(applying.state, 10)) return postponeRun(applying, run, NEVER_MS);
+  changeDelay(applying, run.id, ({ beginsMs: _beginsMs, ...due }) => ({ ...due, isBehind: true }));
+}
+
+/** Returns the fields of a new run that waits for a turn of its concurrency key. */
+export function behindKeyFields(state: State): Pick<RunRow, 'isBehind' | 'beginsMs'> {
+  return isAtLevel(state, 10) ? { isBehind: true } : { beginsMs: NEVER_MS };
+}
+
+/** Makes a pending run delayed again. The caller must have ended its wait. */
+export function delayAgain(applying: ApplyContext, { lack: _lack, ...before }: RunRow, untilMs: number): void {
+  const { state } = applying;
+  unlink(state, 'active', before);
+  const links = link(state, 'delayed', before);
+  indexDelay(applying, move(state, before, { state: 'delayed', reason: '', beginsMs: untilMs, ...links }), 1);
 }
 
 /** Makes a pending run running, with one target on each of `targets` nodes. */
@@ -109,11 +132,30 @@ export function markEnded(applying: ApplyContext, before: RunRow, end: RunState,
 /** Deletes a run's row and index entries. Its job is deleted, or retention has taken it off the list of ended runs. */
 export function removeRun(applying: ApplyContext, run: RunRow): void {
   const { state } = applying;
-  const { id, beginsMs = 0, finishedMs, request } = run;
-  if (run.state === 'delayed') removeTimer(applying, id, beginsMs);
+  const { id, finishedMs, request } = run;
+  if (run.state === 'delayed') indexDelay(applying, run, -1);
   if (finishedMs !== null) state.delete(keys.ended(finishedMs, id));
   else if (request !== undefined) dropUnlistedResponse(applying, request);
   state.delete(keys.run(...partsOfRun(id)));
+}
+
+function changeDelay(applying: ApplyContext, id: string, change: (run: RunRow) => RunRow): void {
+  const before = runRow(applying.state, id);
+  const run = change(before);
+  indexDelay(applying, before, -1);
+  indexDelay(applying, run, 1);
+  applying.state.put(keys.run(...partsOfRun(id)), run);
+}
+
+/** Adds a delayed run to the index of its condition, or removes it. */
+function indexDelay(applying: ApplyContext, { id, beginsMs = 0, isBehind }: RunRow, sign: 1 | -1): void {
+  if (isBehind !== true) return (sign === 1 ? addTimer : removeTimer)(applying, id, beginsMs);
+  const { state } = applying;
+  const [uid] = partsOfRun(id);
+  if (sign === 1) state.create(keys.behind(id), { type: 'behind' });
+  else state.delete(keys.behind(id));
+  // A deleted job has no counters.
+  if (state.has(keys.status(uid))) patchStatus(state, uid, { behindRuns: statusRow(state, uid).behindRuns + sign });
 }
 
 /** Below feature level 10, colliding run ids could cause other transitions, and released builds apply them. */

@@ -1,0 +1,96 @@
+/** Applies `on_same_key` to a request whose deduplication key another run holds. */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { RunOverrides } from '../../../jobs/run.ts';
+import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
+import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
+import { type ApplyContext, patchRun, runRow, secretsFlag } from '../core/apply-context.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import type { Refusal } from '../model/intent.ts';
+import { runView } from '../model/reader.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, RunRow, WaitRow } from '../model/rows.ts';
+import type { RunView } from '../model/views.ts';
+import { endWait, replaceWait } from '../queue/job-queue.ts';
+import { leaveKey } from '../queue/key-turns.ts';
+import { isBehindKey } from '../queue/serial-queues.ts';
+import { overtakeLongWaits, startNextInQueue } from './apply-ends.ts';
+import { delayAgain, postponeRun } from './transitions.ts';
+
+export interface Duplicate {
+  readonly onSameKey: EnqueueOptions['onSameKey'];
+  readonly beginsMs: number;
+  readonly change?: RunOverrides;
+  /** As requested, without the job's defaults. */
+  readonly terms?: EnqueueOptions;
+  readonly isEvent?: boolean;
+}
+
+/** Returns the run that serves the request, or undefined if a new run is required. */
+export function deduplicate(
+  applying: ApplyContext,
+  job: JobRow,
+  known: RunRow | RunView,
+  request: Duplicate,
+): RunView | Refusal | undefined {
+  const { onSameKey = 'keep', isEvent = false } = request;
+  const run = 'type' in known ? known : undefined;
+  if (onSameKey === 'keep') return run === undefined ? (known as RunView) : runView(run);
+  if (onSameKey === 'replace' || run === undefined) return undefined;
+  if (!isAtLevel(applying.state, 10)) return updateBelowLevel10(applying, run, request);
+  // A started run has already read its payload. Events are gathered only during the delay.
+  const isUpdatable = run.state === 'delayed' || (run.state === 'pending' && !isEvent);
+  return isUpdatable ? update(applying, job, run, request) : undefined;
+}
+
+function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Duplicate): RunView | Refusal {
+  const { state, signature } = applying;
+  const { change, onSameKey, beginsMs, terms: { priority } = {} } = request;
+  const merged = change !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, change) : change;
+  if (typeof merged === 'string') {
+    const message = `run ${run.id} cannot be updated: ${merged}; use on_same_key replace instead`;
+    return { type: 'refused', code: 'conflict', message };
+  }
+  const isPostponed = onSameKey === 'postpone' && postpone(applying, job, run, beginsMs);
+  if (!isPostponed && merged === undefined && priority === undefined) return runView(run);
+  const ranked = priority === undefined ? {} : { priority };
+  // The reason why no node took the run may not apply to its new tags.
+  const { lack: _lack, ...placeable } = runRow(state, run.id);
+  const updated: RunRow = {
+    ...((change?.tags ?? change?.node) === undefined ? runRow(state, run.id) : placeable),
+    ...(merged === undefined ? {} : { change: merged, ...secretsFlag(state, merged) }),
+    ...ranked,
+    ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
+  };
+  state.put(keys.run(...partsOfRun(run.id)), updated);
+  const wait = state.get<WaitRow>(keys.wait(run.id, null));
+  if (wait !== undefined) replaceWait(applying, { ...wait, ...ranked });
+  return runView(updated);
+}
+
+/** Returns false if the run keeps its position: behind its key, or after it was handed back by a node. */
+function postpone(applying: ApplyContext, job: JobRow, run: RunRow, untilMs: number): boolean {
+  const { state, loggedMs } = applying;
+  if (isBehindKey(run)) return false;
+  if (run.state === 'delayed') {
+    postponeRun(applying, run, untilMs);
+    return true;
+  }
+  if (untilMs <= loggedMs || run.attempts > 0 || !state.has(keys.wait(run.id, null))) return false;
+  endWait(applying, run.id, null);
+  const admitted = leaveKey(applying, job, run);
+  delayAgain(applying, runRow(state, run.id), untilMs);
+  for (const next of admitted) startNextInQueue(applying, job, runRow(state, next));
+  // A scheduled run may have waited for this one.
+  overtakeLongWaits(applying, job);
+  return true;
+}
+
+/** Only a delayed run is updated, and the request's overrides replace all of its own. */
+function updateBelowLevel10(applying: ApplyContext, run: RunRow, request: Duplicate): RunView | undefined {
+  const { state } = applying;
+  const { change, onSameKey, beginsMs } = request;
+  if (run.state !== 'delayed') return undefined;
+  if (onSameKey === 'postpone' && !isBehindKey(run)) postponeRun(applying, run, beginsMs);
+  const updates = change === undefined ? {} : { change, ...secretsFlag(state, change) };
+  return runView(patchRun(state, ...partsOfRun(run.id), updates));
+}

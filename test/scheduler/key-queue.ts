@@ -1,0 +1,51 @@
+/** A leader with one node and one job, for the tests of deduplication keys and concurrency keys. */
+import assert from 'node:assert/strict';
+import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent, Result } from '../../src/scheduler/state/model/intent.ts';
+import { checkState } from './invariants.ts';
+import { makeFinish, SECOND_MS } from './machine.ts';
+import { leadingServer, put } from './server.ts';
+
+export function keyQueue(fields: Partial<Job> = {}, { slots = 8, level = KNOWN_LEVEL } = {}) {
+  const server = leadingServer(slots);
+  const { machine } = server;
+  const setLevel = (featureLevel: number): void => {
+    machine.state.meta = { ...machine.state.meta, featureLevel };
+  };
+  setLevel(level);
+  const pass = (ms = SECOND_MS): void => server.advance(ms, ['n1']);
+  const edit = (changes: Partial<Job>): string => put(server, { name: 'job', targets: 1, ...changes });
+  const uid = edit(fields);
+  const submit = (intent: Intent): Result => {
+    const answers = server.submit(intent);
+    pass(0);
+    const [answer] = answers;
+    assert.ok(answer?.type === 'done', JSON.stringify(answer));
+    return answer.result;
+  };
+  const enqueue = (terms: EnqueueOptions = {}, change?: RunOverrides): string => {
+    const result = submit({ type: 'run-job', name: 'job', terms, ...(change === undefined ? {} : { change }) });
+    assert.ok(result.type === 'run', JSON.stringify(result));
+    return result.run.id;
+  };
+  const enqueueMany = (concurrencyKey: string, length: number): string[] =>
+    Array.from({ length }, () => enqueue({ concurrencyKey }));
+  const attempts = (): string[] =>
+    [...machine.rows().keys()].flatMap((key) => (key.startsWith('open/') ? [key.slice('open/'.length)] : []));
+  /** Those of `runs` that have an attempt on a node. */
+  const running = (runs: readonly string[]): string[] => {
+    checkState(machine);
+    const open = attempts();
+    return runs.filter((run) => open.some((attempt) => attempt.startsWith(run)));
+  };
+  const finish = (runs: readonly string[], outcome: ExecutionOutcome = 'succeeded'): void => {
+    const ended = attempts().filter((attempt) => runs.some((run) => attempt.startsWith(run)));
+    server.from({ type: 'finish', node: 'n1', boot: 1, finishes: ended.map((one) => makeFinish(one, outcome)) });
+    pass(100);
+  };
+  return { server, machine, uid, setLevel, pass, edit, submit, enqueue, enqueueMany, running, finish };
+}
