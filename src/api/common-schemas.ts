@@ -28,7 +28,9 @@ export const PROBLEM = object(
     title: text('a short summary of the code'),
     status: integer('the HTTP status'),
     code: text('the machine-readable error code'),
-    reason: optional(word(ERROR_REASONS, 'a more specific cause, for some `conflict` and `unauthorized` errors')),
+    reason: optional(
+      word(ERROR_REASONS, 'a more specific cause, for some `conflict`, `not-found` and `unauthorized` errors'),
+    ),
     detail: text('a human-readable explanation'),
     errors: optional(
       listOf(

@@ -18,6 +18,7 @@ import { getEvents } from './cluster/change-stream.ts';
 import { CLUSTER_HANDLERS } from './cluster/handlers.ts';
 import { MEMBERSHIP_HANDLERS } from './cluster/membership-handlers.ts';
 import { DKRON_HANDLERS } from './dkron/handlers.ts';
+import { FAILURE_HANDLERS } from './failures/handlers.ts';
 import { UNTIL_HEADER } from './http-constants.ts';
 import { ignoredWarnings } from './ignored-input.ts';
 import { explainTime } from './jobs/explain-time.ts';
@@ -86,6 +87,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...JOB_HANDLERS,
   ...RUN_START_HANDLERS,
   ...BULK_RUN_HANDLERS,
+  ...FAILURE_HANDLERS,
   ...WEBHOOK_HANDLERS,
   ...MEMBERSHIP_HANDLERS,
   ...CLUSTER_HANDLERS,

@@ -9,6 +9,7 @@ import { BACKUP_OPERATIONS } from './backup/definitions.ts';
 import { CALENDAR_OPERATIONS } from './calendars/definitions.ts';
 import { CLUSTER_OPERATIONS } from './cluster/definitions.ts';
 import { DKRON_OPERATIONS } from './dkron/definitions.ts';
+import { FAILURE_OPERATIONS } from './failures/definitions.ts';
 import { JOB_OPERATIONS } from './jobs/definitions.ts';
 import { MESSAGE_OPERATIONS } from './notifications/definitions.ts';
 import { type OperationDefinition, param } from './operation-definition.ts';
@@ -30,6 +31,7 @@ export const OPERATIONS = {
   ...CALENDAR_OPERATIONS,
   ...DKRON_OPERATIONS,
   ...WORKER_OPERATIONS,
+  ...FAILURE_OPERATIONS,
   ...QUEUE_OPERATIONS,
 };
 

@@ -74,6 +74,8 @@ export function writeRun(view: RunView) {
     ...(view.concurrencyKey === undefined ? {} : { concurrency_key: view.concurrencyKey }),
     ...(view.priority === undefined ? {} : { priority: view.priority }),
     ...(view.by === undefined ? {} : { by: formatCaller(view.by) }),
+    ...(view.retriedAs === undefined ? {} : { retried_as: view.retriedAs }),
+    ...(view.isDiscarded === true ? { discarded: true } : {}),
     ...(view.stoppedBy === undefined ? {} : { stopped_by: formatCaller(view.stoppedBy) }),
     ...(view.updatedBy === undefined ? {} : { updated_by: formatCaller(view.updatedBy) }),
   } satisfies JsonOut;

@@ -39,6 +39,7 @@ export const ERROR_REASONS = [
   'token-wrong',
   'token-unknown',
   'token-expired',
+  'expired',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 

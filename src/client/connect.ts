@@ -21,11 +21,13 @@ import { openClient } from './open-client.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
 
 export type { Member } from '../api/cluster/schemas.ts';
+export type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/failures/schemas.ts';
 export type { Fire, Job, JobDocument } from '../api/job-schemas.ts';
 export type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 export type { Execution, ListedRun, Run, WholeRun } from '../api/runs/schemas.ts';
 export type { ErrorCode } from '../base/errors.ts';
 export type { BatchRun } from './connection.ts';
+export type { FailureFilter } from './failures.ts';
 export type { EnqueueOptions, Queue, QueueOptions } from './queue.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
 export type { CloseOptions, Work, WorkContext, Worker, WorkOptions } from './worker.ts';

@@ -1,6 +1,7 @@
 /** The `Connection` that `connect()` returns: the client library's methods, with retries over either transport. */
 
 import { randomUUID } from 'node:crypto';
+import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/failures/schemas.ts';
 import type { Job } from '../api/job-schemas.ts';
 import type { BATCH_RUN_PARAMS, OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
@@ -9,6 +10,7 @@ import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
 import {
   type Client,
+  type ClientCall,
   type ClientReply,
   parseItems,
   pollUntilFinished,
@@ -17,6 +19,7 @@ import {
   throwIfError,
   warningOf,
 } from './client.ts';
+import { type FailureFilter, settleFailures } from './failures.ts';
 import { everyItem, fetchList } from './pagination.ts';
 import { Queue, type QueueOptions } from './queue.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
@@ -126,6 +129,26 @@ export class Connection {
       'deadline',
       `run ${run} is still ${last.state} after ${timeoutMs / 1_000} s; it has not been cancelled`,
     );
+  }
+
+  /** Lists the failed runs that a job keeps, grouped by error. */
+  failures(job: string, query: CallOf<'queue-failures'>['query'] = {}): Promise<KeptFailures> {
+    return this.call('queue-failures', { name: job, query });
+  }
+
+  /** Retries any number of kept failures, such as `{ since: '1h' }` or `{ all: true }`. Check `problem` and `skipped`. */
+  retryFailures(job: string, filter: FailureFilter): Promise<RetriedFailures> {
+    return this.#settle(serializeCall('queue-retry', { name: job, query: filter }));
+  }
+
+  discardFailures(job: string, filter: FailureFilter): Promise<DiscardedFailures> {
+    return this.#settle(serializeCall('queue-discard', { name: job, query: filter }));
+  }
+
+  async #settle<Answer extends RetriedFailures | DiscardedFailures>(call: ClientCall): Promise<Answer> {
+    const total = await settleFailures<Answer>(this.#ask, call);
+    if (total.problem !== undefined) this.#warn(`${call.operation} stopped early: ${total.problem.detail}`);
+    return total;
   }
 
   /**

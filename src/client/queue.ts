@@ -4,8 +4,9 @@ import type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
 import type { BatchRun, Connection, EndedRun } from './connection.ts';
+import type { FailureFilter } from './failures.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
-import type { AnswerOf, BodyOf } from './typed-call.ts';
+import type { AnswerOf, BodyOf, CallOf } from './typed-call.ts';
 import type { Work, Worker, WorkOptions } from './worker.ts';
 
 /** Job fields, such as `retries` or `limits`. */
@@ -74,6 +75,20 @@ export class Queue {
     const call = { name: this.name, query: { consistent: true } };
     const { history: _history, worker_list: _workers, ...counts } = await this.#connection.call('queue', call);
     return counts;
+  }
+
+  /** The failed runs that the queue keeps, grouped by error. */
+  failures(query: CallOf<'queue-failures'>['query'] = {}): Promise<AnswerOf<'queue-failures'>> {
+    return this.#connection.failures(this.name, query);
+  }
+
+  /** See `Connection.retryFailures`. */
+  retryFailures(filter: FailureFilter): Promise<AnswerOf<'queue-retry'>> {
+    return this.#connection.retryFailures(this.name, filter);
+  }
+
+  discardFailures(filter: FailureFilter): Promise<AnswerOf<'queue-discard'>> {
+    return this.#connection.discardFailures(this.name, filter);
   }
 
   /** Running attempts finish. New runs are accepted, and wait until `resume` or `until`. */

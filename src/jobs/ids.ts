@@ -94,6 +94,11 @@ export function orderedRunIdOf(uid: string, cause: Cause, { createdMs, ordinal, 
   return `${uid}-${cause}${order}${hashKey(`${index} ${order}`).slice(order.length)}`;
 }
 
+/** The creation time in an id from `orderedRunIdOf`, or a run's scheduled time. Meaningless for an older, hashed id. */
+export function timeOfRunId({ key, nominalMs }: RunIdParts): number {
+  return nominalMs ?? [...key.slice(0, TIME_LENGTH)].reduce((ms, char) => 32 * ms + SORTED_BASE32.indexOf(char), 0);
+}
+
 function sortable(value: number, length: number): string {
   let text = '';
   for (let rest = value; text.length < length; rest = Math.floor(rest / 32)) text = SORTED_BASE32[rest % 32] + text;

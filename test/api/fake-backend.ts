@@ -246,6 +246,14 @@ export class FakeBackend implements Backend {
     return this.#page(isGivenUp ? this.givenUp : []);
   }
 
+  async keptFailures(): ReturnType<Backend['keptFailures']> {
+    return undefined;
+  }
+
+  async jobOfExpiredRun(): ReturnType<Backend['jobOfExpiredRun']> {
+    return undefined;
+  }
+
   async audit(_filter: AuditFilter) {
     return { items: this.auditItems, next: null, newest: { change: 0, run: 0, refusal: 0 }, index: this.index };
   }

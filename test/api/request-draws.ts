@@ -127,6 +127,8 @@ export class RequestDraws {
       [1, () => post(`${this.#job()}/versions/${this.#index(-20)}/restore`)],
       [6, () => post(`/v1/runs/${this.#runId()}/stop?${this.#waiting()}`)],
       [3, () => post(`/v1/runs/again?state=${this.#one('failed,missed', 'succeeded,cancelled')}&limit=5`)],
+      [2, () => ({ method: 'GET', url: this.#failures('') })],
+      [4, () => post(this.#failures(this.#one('/retry', '/discard')))],
       [2, () => post(`${this.#job()}/run?wait=false&again=${this.#runId()}`)],
       [8, () => this.#backfill(this.#name())],
       [6, () => post(`/v1/hooks/${this.#name()}?key=${SECRET}`, this.#one(undefined, 'a', { b: 1 }))],
@@ -144,6 +146,11 @@ export class RequestDraws {
         }),
       ],
     ];
+  }
+
+  #failures(action: string): string {
+    const filter = this.#one('all=true', 'all=true', 'since=1m', `key=${this.#name()}`, `run=${this.#runId()}`);
+    return `/v1/queues/${this.#name()}/failures${action}?${filter}`;
   }
 
   #workerCall(): ApiRequest {
@@ -195,6 +202,8 @@ export class RequestDraws {
       targets: () => this.#one(1, 2, 'all'),
       start_within: duration,
       keep_runs_for: duration,
+      keep_failures_for: duration,
+      keep_results_for: duration,
       catch_up: () => this.#one('none', 'all'),
       pause_after: () => this.#one(1, 2),
       limits: () => Object.fromEntries([[this.#name(), this.#one(1, 2)]]),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { partsOfRun, uidFromKey } from '../../src/jobs/ids.ts';
-import { isFinished } from '../../src/jobs/run.ts';
+import { isFinished, isProblem } from '../../src/jobs/run.ts';
 import { countInstants } from '../../src/jobs/schedule/next.ts';
 import type { ScheduledJob } from '../../src/jobs/schedule/schedule-settings.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
@@ -27,6 +27,7 @@ export function checkState(machine: Machine): void {
   checkChildren(rows);
   checkEnded(rows);
   checkListed(rows);
+  checkFailures(rows);
   checkAudit(machine, rows);
   checkVersions(rows);
   for (const [, row] of rows) {
@@ -119,9 +120,48 @@ function checkVersions(rows: ReadonlyMap<string, StateRow>): void {
 function checkListed(rows: ReadonlyMap<string, StateRow>): void {
   const ended = [...rows.values()].flatMap((row) => (row.type === 'run' && isFinished(row.state) ? [row.id] : []));
   const listed = [...rows].flatMap(([key, row]) => {
-    return row.type === 'finished' ? [`${uidFromKey(key.split('/')[1] ?? '')}-${row.run}`] : [];
+    const isListed = row.type === 'finished' || (row.type === 'failure' && row.isUnlisted === true);
+    return isListed ? [`${uidFromKey(key.split('/')[1] ?? '')}-${row.run}`] : [];
   });
   assert.deepEqual(listed.sort(), ended.sort(), 'each ended run is listed once');
+}
+
+/** Each job's kept failures are linked in order, counted in total and by error, and have a timer. */
+function checkFailures(rows: ReadonlyMap<string, StateRow>): void {
+  const counts = { failure: 0, errors: 0, timers: 0 };
+  for (const [statusKey, status] of rows) {
+    if (status.type !== 'status') continue;
+    const uid = keys.uidAtEnd(statusKey);
+    const groups: Record<string, number> = {};
+    let [count, older]: [number, number | null] = [0, null];
+    for (let number = status.oldestFailure; number !== null; count += 1) {
+      const row = rows.get(keys.failure(uid, number));
+      assert.ok(
+        row?.type === 'failure' && row.older === older && number > (older ?? -1),
+        `failure ${number} is linked`,
+      );
+      const run = rows.get(keys.run(uid, row.run));
+      assert.ok(run?.type === 'run' && run.failure === number && isProblem(run.state), `${row.run} has failed`);
+      assert.ok(run.retriedAs === undefined && run.isDiscarded === undefined, `${run.id} is not settled`);
+      groups[row.group] = (groups[row.group] ?? 0) + 1;
+      [older, number] = [number, row.newer];
+    }
+    assert.deepEqual([count, older], [status.failedRuns, status.newestFailure], `failures of ${uid} are counted`);
+    const errors = rows.get(keys.errors(uid));
+    const stored = errors?.type === 'errors' ? errors.groups.map((group) => [group.id, group.count]) : [];
+    assert.deepEqual(Object.fromEntries(stored), groups, `failures of ${uid} are counted by error`);
+    const { retentionMs } = status;
+    assert.ok(
+      retentionMs === null ? count === 0 : rows.has(keys.later(retentionMs, `${uid}-r`)),
+      `${uid} has its timer`,
+    );
+    counts.failure += count;
+    counts.errors += Math.min(1, count);
+    counts.timers += retentionMs === null ? 0 : 1;
+  }
+  const keysLike = (pattern: RegExp) => [...rows.keys()].filter((key) => pattern.test(key)).length;
+  const found = { failure: keysLike(/^failure\//), errors: keysLike(/^errors\//), timers: keysLike(/^later\/.*-r$/) };
+  assert.deepEqual(found, counts, 'each row of retention belongs to a job');
 }
 
 /** All kept answers are in one list, in the order of time. */

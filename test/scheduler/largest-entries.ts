@@ -90,6 +90,16 @@ export const LARGEST: Entries = {
     endedRuns(machine, { name: 'job' });
     return completed(machine, { type: 'forget-runs', name: 'job' });
   },
+  'settle-failures': (machine) => {
+    nodes(machine, 1);
+    machine.put({ name: 'job', keepRuns: 1, keepFailuresForMs: MINUTE_MS });
+    const runs = many(COMMAND_ITEMS_MAX, (place) => {
+      const run = runOf(machine, 'job', { key: String(place), keyForMs: MINUTE_MS, concurrencyKey: String(place) });
+      machine.finish(`${run}-0-1`, 'failed');
+      return run;
+    });
+    return completed(machine, { type: 'settle-failures', name: 'job', action: 'retry', runs });
+  },
   restore: (machine) => {
     const notes = many(60, () => ({ operation: 'put', about: 'job' }));
     // A backup goes into a cluster that never had jobs, and so few notes.

@@ -7,11 +7,12 @@ import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../src/jobs/runs/enqueue-options.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { FailureRow } from '../../src/scheduler/state/model/failure-rows.ts';
 import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { ImportedResults, Intent, PauseChange, VersionCondition } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordChange, RecordKind, Records } from '../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
+import type { FinishedRow, JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { chance, pick } from './draw.ts';
@@ -118,6 +119,24 @@ const INTENTS: IntentDraws = {
       const uid = state.get<NameRow>(keys.name(drawName(random)))?.uid;
       const run = uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid))?.openHead;
       return run == null ? undefined : { type: 'stop-run', run: `${uid}-${run}` };
+    },
+  },
+  /** Kept failures from both ends of the list, and the newest finished run. */
+  'settle-failures': {
+    weight: 6,
+    level: 10,
+    draw: ({ random, state }) => {
+      const name = drawName(random);
+      const uid = state.get<NameRow>(keys.name(name))?.uid;
+      const status = uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid));
+      if (uid === undefined || status === undefined) return undefined;
+      const { oldestFailure, newestFailure, finishedNext } = status;
+      const listed = [oldestFailure, newestFailure].map((number) => keys.failure(uid, number ?? 0));
+      const runs = [...listed, keys.finished(uid, Math.max(0, finishedNext - 1))]
+        .flatMap((key) => state.get<FailureRow | FinishedRow>(key)?.run ?? [])
+        .filter(() => chance(random, 0.7))
+        .map((run) => `${uid}-${run}`);
+      return { type: 'settle-failures', name, action: pick(random, ['retry', 'discard', 'replay'] as const), runs };
     },
   },
   'drain-node': {

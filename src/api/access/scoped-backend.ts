@@ -81,6 +81,11 @@ export function scopedBackend(
     ended: (range) => unscoped.ended({ ...range, ...own }),
     starts: (range, nowMs) => unscoped.starts({ ...range, ...own }, nowMs),
     runs: scopedRead((name, wanted) => unscoped.runs(name, wanted)),
+    keptFailures: scopedRead((name, query) => unscoped.keptFailures(name, query)),
+    async jobOfExpiredRun(run) {
+      const name = await unscoped.jobOfExpiredRun(run);
+      return name !== undefined && own.fits(await lastVersion(unscoped, name)) ? name : undefined;
+    },
     executions: scopedRead((name, order) => unscoped.executions(name, order)),
     execution: scopedRead((name, execution) => unscoped.execution(name, execution)),
     fires: scopedRead((name, range) => unscoped.fires(name, range)),

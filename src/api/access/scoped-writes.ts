@@ -52,6 +52,13 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       if (stored !== undefined) for (const { change } of intent.runs) authorizeRun(check, stored.job, change);
       return intent;
     }
+    case 'settle-failures': {
+      const stored = await ownJob(check, intent.name);
+      if (stored === undefined || intent.action === 'discard') return intent;
+      const found = await Promise.all(intent.runs.map((run) => backend.run(run)));
+      for (const one of found) authorizeRun(check, stored.job, one?.run.change);
+      return intent;
+    }
     case 'stop-run':
       // Throws if the run is out of scope.
       await check.backend.run(intent.run);

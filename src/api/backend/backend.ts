@@ -23,6 +23,7 @@ import type { Check } from '../health-checks.ts';
 import type { ChangeListener } from '../reads/change-feed.ts';
 import type { FinishedCount, StartsRange } from '../reads/count-starts.ts';
 import type { RunsWanted } from '../reads/job-runs.ts';
+import type { KeptFailuresPage, KeptFailuresQuery } from '../reads/kept-failures.ts';
 import type { AuditFilter, AuditPage, VersionView } from '../reads/list-audit.ts';
 import type { ExecutionOrder } from '../reads/list-executions.ts';
 import type { FailureFilter, FailuresPage } from '../reads/list-failures.ts';
@@ -129,6 +130,10 @@ export interface Backend {
   /** Runs across jobs. Undefined if the filter names an unknown job. */
   allRuns(filter: RunFilter): Promise<(RunsPage & Indexed) | undefined>;
   failures(filter: FailureFilter): Promise<FailuresPage & Indexed>;
+  /** Undefined for an unknown job. */
+  keptFailures(job: string, query: KeptFailuresQuery): Promise<(KeptFailuresPage & Indexed) | undefined>;
+  /** For a run that was not found: the name of its job, if retention has probably removed the run. */
+  jobOfExpiredRun(run: string): Promise<string | undefined>;
   audit(filter: AuditFilter): Promise<AuditPage & Indexed>;
   /** Versions of an existing or recently deleted job, newest first. */
   versions(job: string): Promise<{ readonly versions: readonly VersionView[] } & Indexed>;

@@ -24,7 +24,8 @@ import type { ChangeFeed, ChangeListener, JobNames } from '../reads/change-feed.
 import { countFinished, countStarts, type StartsRange } from '../reads/count-starts.ts';
 import type { DiskReader } from '../reads/disk-reader.ts';
 import { JobIndex } from '../reads/job-index.ts';
-import { listJobExecutions, listJobRuns, nextTryMs, type RunsWanted } from '../reads/job-runs.ts';
+import { jobOfExpiredRun, listJobExecutions, listJobRuns, nextTryMs, type RunsWanted } from '../reads/job-runs.ts';
+import { type KeptFailuresQuery, readKeptFailures } from '../reads/kept-failures.ts';
 import { type AuditFilter, listAudit, readVersions } from '../reads/list-audit.ts';
 import { type ExecutionOrder, listBusy, listNodes, readExecution } from '../reads/list-executions.ts';
 import { type FailureFilter, listFailures } from '../reads/list-failures.ts';
@@ -223,6 +224,14 @@ export class ServerBackend implements Backend {
   async failures(filter: FailureFilter): ReturnType<Backend['failures']> {
     const index = await this.#stored();
     return { ...(await listFailures(this.#reader, await this.#jobIndex.entries(index), filter)), index };
+  }
+
+  keptFailures(job: string, query: KeptFailuresQuery): ReturnType<Backend['keptFailures']> {
+    return this.#ofJob(job, (row) => readKeptFailures(this.#reader, row, query));
+  }
+
+  async jobOfExpiredRun(run: string): ReturnType<Backend['jobOfExpiredRun']> {
+    return jobOfExpiredRun(this.#reader, run);
   }
 
   async audit(filter: AuditFilter): ReturnType<Backend['audit']> {

@@ -12,13 +12,8 @@ import {
   wholeNumber,
   yesOrNo,
 } from '../query-parsers.ts';
+import type { FailureRange } from '../reads/kept-failures.ts';
 import { DISCARDED_FAILURES, KEPT_FAILURES, RETRIED_FAILURES } from './schemas.ts';
-
-/** The positions [from, to) in a job's list of finished runs. */
-export interface FailureRange {
-  readonly from: number;
-  readonly to: number;
-}
 
 const failureCursor: QueryParser<FailureRange> = {
   allowed: 'the `next` of an earlier response',

@@ -1,5 +1,4 @@
 import { as, integer, listOf, object, optional, orNull, text, time, type ValueOf } from '../../base/json/shape.ts';
-import { PROBLEM } from '../common-schemas.ts';
 
 export const FAILURE_GROUP = object(
   {
@@ -43,6 +42,12 @@ export const KEPT_FAILURES = object(
 export type KeptFailures = ValueOf<typeof KEPT_FAILURES>;
 
 const PROGRESS = {
+  problem: optional(
+    as(
+      object({ code: text('the error code'), detail: text('a human-readable explanation') }),
+      'why the request stopped early, such as a full backlog',
+    ),
+  ),
   remaining: integer('the number of failures that the job still keeps, whether or not they match the filter'),
   next: orNull(text('null if all matching failures were handled; otherwise repeat the request with this `cursor`')),
 };
@@ -54,7 +59,6 @@ export const RETRIED_FAILURES = object(
     skipped: integer('failures that stay because they cannot be retried now, as when another run holds their key'),
     skipped_because: optional(text('why the first of them was skipped')),
     run: optional(text('with the filter `run`: the ID of the retry')),
-    problem: optional(as(PROBLEM, 'why the request stopped early, such as a full backlog')),
     ...PROGRESS,
   },
   'RetriedFailures',
@@ -65,7 +69,6 @@ export const DISCARDED_FAILURES = object(
   {
     job: text('the name of the job'),
     discarded: integer('the number of failures that were discarded'),
-    problem: optional(as(PROBLEM, 'why the request stopped early')),
     ...PROGRESS,
   },
   'DiscardedFailures',

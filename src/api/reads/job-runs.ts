@@ -1,18 +1,20 @@
 /** Iterates over the runs of one job on disk, yielding to the event loop during long scans. */
 
 import { pause } from '../../base/system-clock.ts';
-import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
-import { retainedRuns } from '../../scheduler/state/model/reader.ts';
+import { parseExecutionId, parseRunId, partsOfRun, timeOfRunId } from '../../jobs/ids.ts';
+import { historyOf, retainedRuns } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow, MetaRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
+import { failureRows } from './kept-failures.ts';
 import { type ExecutionOrder, LIST_MAX, listExecutions } from './list-executions.ts';
 import type { Page } from './list-jobs.ts';
 
 const ROWS_PER_TURN = 200;
+const HOUR_MS = 3_600_000;
 
 export interface RunsWanted {
   /** How many runs to return at most. */
@@ -103,11 +105,30 @@ export async function* finishedRuns(
   status: StatusRow,
   before: number,
 ): AsyncIterable<{ readonly number: number; readonly run: RunRow }> {
-  let rows = 0;
+  let [rows, oldest] = [0, before];
   for (const { number, run } of retainedRuns(reader, uid, status, before)) {
     if (++rows % ROWS_PER_TURN === 0) await pause();
     if (run !== undefined) yield { number, run };
+    oldest = number;
   }
+  // Kept failures outlive the history.
+  for await (const { number, row } of failureRows(reader, uid, status, { from: 0, to: oldest }, true)) {
+    if (++rows % ROWS_PER_TURN === 0) await pause();
+    const run = reader.get<RunRow>(keys.run(uid, row.run));
+    if (run !== undefined) yield { number, run };
+  }
+}
+
+/** For a run that was not found: the name of its job, if the job has dropped runs as old as this one. */
+export function jobOfExpiredRun(reader: DiskReader, run: string): string | undefined {
+  const parts = parseRunId(run);
+  const status = parts && reader.get<StatusRow>(keys.status(parts.uid));
+  if (parts === undefined || status === undefined || status.finishedFirst === 0) return undefined;
+  const atMs = timeOfRunId(parts);
+  // A time far in the future comes from a hashed id, whose age is unknown.
+  const isHashed = parts.nominalMs === null && atMs > (reader.get<MetaRow>(keys.meta)?.loggedMs ?? 0) + HOUR_MS;
+  const isRecent = !isHashed && atMs > (historyOf(reader, parts.uid, status).allMs ?? Number.POSITIVE_INFINITY);
+  return isRecent ? undefined : reader.get<JobRow>(keys.job(parts.uid))?.job.name;
 }
 
 /** Pending retries examined per run. */

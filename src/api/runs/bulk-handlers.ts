@@ -1,4 +1,4 @@
-/** Handlers that enqueue a batch of runs, report a batch's progress, and replay finished runs. */
+/** Handlers that enqueue a batch of runs and report its progress. */
 
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -6,37 +6,24 @@ import { sha256Hex } from '../../base/hash.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { pause } from '../../base/system-clock.ts';
 import { decodeText } from '../../base/text/decode.ts';
-import { withNearestName } from '../../base/text/nearest-name.ts';
 import { fullJob, type Json } from '../../jobs/job.ts';
-import { isFinished } from '../../jobs/run.ts';
-import { repeatKey } from '../../jobs/runs/repeat-key.ts';
-import { missingParents } from '../../jobs/triggers.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
 import type { ManyRuns, RunOutcome } from '../../scheduler/state/model/intent.ts';
-import type { JobView, ListedRun } from '../../scheduler/state/model/views.ts';
-import { checkJson, type JsonOut, parseBody, parseJson, shorten } from '../json.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import { checkJson, type JsonOut, parseBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
-import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
 import { invalid, problem, unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  jobWallClock,
-  wallClockIn,
-  whileWaiting,
-} from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { RUN_OPERATIONS } from './definitions.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
-import { readRunsQuery, writeRunCursor } from './read-handlers.ts';
 import { batchResponse, countRefusedRuns } from './refused-runs.ts';
 import { forbidSecretReferences } from './start-handlers.ts';
 
-export const BULK_RUN_HANDLERS = { 'run-many': runMany, batch: getBatch, 'run-again': replayRuns };
+export const BULK_RUN_HANDLERS = { 'run-many': runMany, batch: getBatch };
 
 const RUNS_MAX = 10_000;
 /** Maximum size of a part: the runs of a request that go into one Raft log entry. It leaves some headroom. */
@@ -181,100 +168,4 @@ async function getBatch(context: ApiContext, request: ApiRequest): Promise<ApiRe
     ended_at: writeInstantOrNull(endedMs),
   };
   return { status: 200, headers: {}, body };
-}
-
-const FAILED = 'failed,partially-failed,missed';
-/** A failed run is replayed at most once in this period. The replay can itself be replayed. */
-const REPLAY_KEY_MS = 7 * 86_400_000;
-
-async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { backend } = context;
-  rejectUnknownFilters(request);
-  await backend.catchUp();
-  const filter = readRunsQuery({ state: FAILED, ...request.query }, await jobWallClock(context, request.query['job']));
-  if (filter.states?.some((state) => !isFinished(state)) !== false)
-    throw new CodedError('invalid', 'only finished runs can be replayed, but state includes an unfinished state');
-  const page = await backend.allRuns(filter);
-  if (page === undefined) throw unknownJob(filter.job ?? '');
-  const answers = new Map<string, JsonOut>();
-  for (const name of new Set(page.items.map(({ run }) => run.job))) {
-    // Oldest first, to preserve the order of runs with the same concurrency key.
-    const listed = page.items.filter(({ run }) => run.job === name).toReversed();
-    const view = (await backend.job(name))?.job;
-    for (const { run } of listed) {
-      const missing = view && missingParentsError(run, view);
-      if (missing !== undefined) answers.set(run.id, { of: run.id, job: name, ...refusal(missing) });
-    }
-    const runs = listed.filter(({ run }) => !answers.has(run.id));
-    const parts: Part[] = [];
-    for (const [index, found] of runs.entries()) addToParts(parts, index, replayOf(found));
-    for (const part of parts) {
-      const ids = part.places.map((index) => runs[index]?.run.id ?? '');
-      await submitReplays(context, request, { name, runs: part.runs, ids }, answers);
-    }
-  }
-  const next = page.next === null ? null : writeRunCursor(page.next);
-  const body = { items: page.items.map(({ run }) => answers.get(run.id) ?? null), next };
-  return { status: 202, headers: {}, body };
-}
-
-/** Rejects a filter that would be ignored, which would replay more runs than intended. */
-function rejectUnknownFilters({ query, body, name, id }: ApiRequest): void {
-  const known = Object.keys({ ...OPERATIONS['run-again'].query, ...COMMON_QUERY });
-  const given = [...Object.keys(query), ...(name === '' ? [] : ['name']), ...(id === '' ? [] : ['id'])];
-  const unknown = given.find((field) => !known.includes(field.replace(/\[.*$/s, '')));
-  if (unknown !== undefined)
-    throw new CodedError('invalid', `unknown field: ${withNearestName(shorten(unknown, 60), known)}`);
-  // Over NATS, the body holds the query fields.
-  const sent = body.byteLength === 0 ? {} : parseJson(body);
-  if (!isJsonMap(sent) || Object.entries(sent).some(([field, value]) => value !== '' && !Object.hasOwn(query, field)))
-    throw new CodedError('invalid', 'the request has a body: filters belong in the query string, such as ?job=backup');
-}
-
-/** A replay is a manual run, which waits for no parents, so it would bypass `after`. */
-function missingParentsError(
-  { needsSinceMs }: ListedRun['run'],
-  { job, arrived = [] }: JobView,
-): CodedError | undefined {
-  const missing = needsSinceMs === undefined ? [] : missingParents(job, arrived, needsSinceMs);
-  if (missing.length === 0) return undefined;
-  const reason = `the run waited for ${missing.join(' and ')}, which ${missing.length === 1 ? 'has' : 'have'} not ended as the job needs (after)`;
-  return new CodedError('conflict', `${reason}; to run the job anyway: carillon job run ${job.name}`);
-}
-
-/** A replay keeps the original run's overrides and scheduled time. */
-function replayOf({ run: { id, change, concurrencyKey, priority, scheduledAtMs } }: ListedRun): Part['runs'][number] {
-  return {
-    ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
-    ...(change === undefined ? {} : { change }),
-    terms: {
-      delayMs: 0,
-      key: repeatKey(id),
-      keyForMs: REPLAY_KEY_MS,
-      ...(concurrencyKey === undefined ? {} : { concurrencyKey }),
-      ...(priority === undefined ? {} : { priority }),
-    },
-  };
-}
-
-/** `ids` are the IDs of the original runs. */
-async function submitReplays(
-  context: ApiContext,
-  request: ApiRequest,
-  { name, runs, ids }: { readonly name: string; readonly runs: Part['runs']; readonly ids: readonly string[] },
-  answers: Map<string, JsonOut>,
-): Promise<void> {
-  const { requestId: _requestId, ...own } = request;
-  const note = (index: number, outcome: object) =>
-    answers.set(ids[index] ?? '', { of: ids[index] ?? '', job: name, ...outcome });
-  try {
-    // The runs' deduplication keys make this idempotent.
-    const intent = { type: 'run-jobs', name, runs, isLast: true } as const;
-    const result = expectResult(await submit(context, own, intent), 'runs');
-    for (const [index, outcome] of result.runs.entries()) note(index, writeOutcome(outcome));
-  } catch (error) {
-    // A disabled or deleted job must not block the other jobs.
-    if (!(error instanceof CodedError) || !['not-found', 'conflict'].includes(error.code)) throw error;
-    for (const index of ids.keys()) note(index, refusal(error));
-  }
 }

@@ -1,19 +1,19 @@
 /** The `logs` operation: merges the output of all executions of a run into one resumable event stream. */
 
 import type { Timer } from '../../base/clock.ts';
-import { CodedError, noSuch } from '../../base/errors.ts';
+import { CodedError } from '../../base/errors.ts';
 import { parseExecutionId } from '../../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { isFinished } from '../../jobs/run.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
-import { shorten } from '../json.ts';
 import { problem } from '../problem.ts';
 import { type LogsQuery, readLogsQuery } from '../query.ts';
 import { LOGS_END } from '../query-parsers.ts';
 import type { ApiContext, ApiRequest, ApiResponse, StreamEvent } from '../request.ts';
 import { isOpen, writeRun } from '../view-json.ts';
 import { type ExecutionEvent, followExecution } from './follow-execution.ts';
+import { unknownRun } from './unknown-run.ts';
 
 const POLL_MS = 500;
 /** Poll interval while an attempt is running; its end triggers an immediate poll. */
@@ -26,7 +26,7 @@ const EXECUTIONS_MAX = 100;
 export async function getLogs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const query = readLogsQuery(request.query);
   const found = await context.backend.run(request.id);
-  if (found === undefined) throw new CodedError('not-found', noSuch('run', shorten(request.id, 78)));
+  if (found === undefined) throw await unknownRun(context, request.id);
   if (query.isOver) return { status: 204, headers: {}, body: null, events: nothing() };
   const { waiting } = context;
   if (waiting.count >= waiting.countMax) {

@@ -26,6 +26,7 @@ import {
 import { writeExecution, writeInstantOrNull, writeListedRun, writeOverrides, writeRun } from '../view-json.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import { RunExplainer } from './run-explainer.ts';
+import { unknownRun } from './unknown-run.ts';
 
 export const RUN_READ_HANDLERS = {
   'run-get': getRun,
@@ -42,10 +43,8 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
   const waitMs = readRunWait(request.query);
   const ended = waitMs === null ? undefined : await whileWaiting(context, () => backend.untilEnded(request.id, waitMs));
   const found = ended ?? (await backend.run(request.id));
-  if (found === undefined || (request.name !== '' && found.run.job !== request.name)) {
-    const whose = request.name === '' ? 'there is' : `job ${quotedName(request.name)} has`;
-    throw new CodedError('not-found', `${whose} no run ${quotedName(request.id)}`);
-  }
+  if (found === undefined || (request.name !== '' && found.run.job !== request.name))
+    throw await unknownRun(context, request.id, request.name);
   const executions = await writeExecutions(context, found.executions, null, ended && ARRIVAL_MS);
   const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
   const telling = decisiveAttempt(found.executions, ({ state }) => state);

@@ -66,6 +66,8 @@ const RUN_FIELDS = {
   ),
   priority: optional(integer('higher values go first among the waiting runs of the job')),
   by: optional(text('who started the run manually, if known')),
+  retried_as: optional(text('the run that retries it')),
+  discarded: optional(bool('`true`: its failure was discarded')),
   stopped_by: optional(text('who cancelled it')),
   updated_by: optional(text('who last updated or postponed it by its key')),
 };
@@ -176,10 +178,26 @@ export const MANY_RUNS = object(
   'ManyRuns',
 );
 
-export const REPEATED_RUN = object(
+const REPEATED_RUN = object(
   { of: text('the original run'), job: text('the name of its job'), ...ENQUEUED_RUN },
   'RepeatedRun',
 );
+
+export const REPEATED_RUNS = object({
+  items: listOf(REPEATED_RUN),
+  next: orNull(text('the `cursor` for the next page; null on the last page')),
+  dropped: optional(
+    listOf(
+      object({
+        job: text('the name of the job'),
+        count: integer('how many it has dropped in total'),
+        until: time('when the newest of them failed'),
+      }),
+      'jobs whose `keep_failures` or `keep_runs` has dropped failed runs of the period before they were retried',
+    ),
+  ),
+});
+export type RepeatedRuns = ValueOf<typeof REPEATED_RUNS>;
 
 export const BATCH = object(
   {

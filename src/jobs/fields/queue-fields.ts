@@ -7,6 +7,9 @@ import { field } from './field.ts';
 export const BACKLOG_MAX = 100_000_000;
 /** A key's row lists the runs that may execute, and is rewritten for each of them. */
 const KEY_CONCURRENCY_MAX = 100;
+const KEEP_MAX = 10_000_000;
+/** Ten years. */
+const KEEP_MS_MAX = 10 * 366 * 86_400_000;
 
 const UP_TO_AN_HOUR = duration(3_600_000, '15s');
 /** A shorter lease could expire during a long poll. */
@@ -75,6 +78,36 @@ export const QUEUE_FIELDS = {
     kind: rate,
     standard: null,
     meaning: 'how often runs with the same `concurrency_key` may start, such as `100/minute`',
+    level: 10,
+  }),
+  keepFailuresForMs: field({
+    json: 'keep_failures_for',
+    kind: duration(KEEP_MS_MAX),
+    standard: null,
+    standardText: '14 days; if the job sets `keep_runs` or `keep_runs_for`, no longer than they allow',
+    meaning: 'how long a failed or missed run that has a payload or key is kept, unless it is retried or discarded',
+    level: 10,
+  }),
+  keepFailures: field({
+    json: 'keep_failures',
+    kind: count(1, KEEP_MAX),
+    standard: 1_000_000,
+    meaning: 'the maximum number of runs that `keep_failures_for` keeps; the oldest are dropped and counted',
+    level: 10,
+  }),
+  keepResultsForMs: field({
+    json: 'keep_results_for',
+    kind: duration(KEEP_MS_MAX),
+    standard: null,
+    standardText: '1 hour; none if the job sets `keep_runs` or `keep_runs_for`',
+    meaning: 'how long an enqueued, manual or event run and its result stay available, even beyond `keep_runs`',
+    level: 10,
+  }),
+  keepResults: field({
+    json: 'keep_results',
+    kind: count(1, KEEP_MAX),
+    standard: 100_000,
+    meaning: 'the maximum number of runs that `keep_results_for` keeps; the oldest are dropped and counted',
     level: 10,
   }),
 } as const;

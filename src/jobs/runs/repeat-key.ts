@@ -1,4 +1,4 @@
-/** `run again` replays a run under a generated deduplication key. This file keeps callers' keys from colliding. */
+/** Below feature level 10, `run again` replays a run under a generated key. Callers' keys must not collide with it. */
 import { parseRunId } from '../ids.ts';
 
 /** Returns the deduplication key for the replay of `run`, which prevents a duplicate replay. */
@@ -14,6 +14,11 @@ export function storedKey(key: string): string {
 /** Reverses `storedKey`. */
 export function unescapeKey(key: string): string {
   return looksLikeRepeat(key) ? key.replace(/^'/, '') : key;
+}
+
+/** Whether a stored key is a `repeatKey`. */
+export function isRepeatKey(key: string): boolean {
+  return !key.startsWith("'") && looksLikeRepeat(key);
 }
 
 function looksLikeRepeat(key: string): boolean {

@@ -97,6 +97,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'note':
     case 'note-results':
     case 'forget-runs':
+    case 'settle-failures':
     case 'restore':
       return command({ ...intent, nowMs, request });
     case 'set-settings':

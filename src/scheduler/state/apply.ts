@@ -37,6 +37,7 @@ import { applyFireItem } from './runs/apply-fires.ts';
 import { assignWaiting, recordNodeShortage } from './runs/apply-runs.ts';
 import { endDelays } from './runs/apply-timers.ts';
 import { purge } from './runs/purge.ts';
+import { settleFailures } from './runs/settle-failures.ts';
 
 export function apply(
   state: State,
@@ -96,6 +97,7 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
       return command.of.type === 'job' ? jobNamed(state, command.of.name)?.uid : undefined;
     case 'take-job':
     case 'unquarantine-job':
+    case 'settle-failures':
     case 'forget-runs':
       return jobNamed(state, command.name)?.uid;
     default:
@@ -126,7 +128,8 @@ const STALE: Result = { type: 'refused', code: 'conflict', message: 'the job cha
 
 function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
   if (isRestoring(applying.state) && command.type !== 'restore') return refused('conflict', RESTORING_MESSAGE);
-  const isRun = command.type === 'run-job' || command.type === 'run-jobs';
+  const isRetry = command.type === 'settle-failures' && command.action !== 'discard';
+  const isRun = command.type === 'run-job' || command.type === 'run-jobs' || isRetry;
   const refusal = isRun ? refusedByQuarantine(applying.state, command.name) : undefined;
   if (refusal !== undefined) return { result: refusal, answer: refusal };
   switch (command.type) {
@@ -162,6 +165,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return importResults(applying, command.results);
     case 'forget-runs':
       return forgetRuns(applying, command.name);
+    case 'settle-failures':
+      return settleFailures(applying, command);
     case 'restore':
       return restore(applying, command);
     case 'refuse':

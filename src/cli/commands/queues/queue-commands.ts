@@ -10,6 +10,9 @@ const LOADERS: CommandLoaders = {
   create: async () => (await import('./create.ts')).addQueueCreate,
   list: async () => (await import('./list.ts')).addQueueList,
   show: async () => (await import('./show.ts')).addQueueShow,
+  failures: async () => (await import('./failures.ts')).addQueueFailures,
+  retry: async () => (await import('./failures.ts')).addQueueFailures,
+  discard: async () => (await import('./failures.ts')).addQueueFailures,
 };
 
 const SUGGESTIONS: Readonly<Record<string, string>> = {

@@ -40,6 +40,13 @@ export function changesOf(
     const isRefused = result.type === 'runs' && result.runs.every(({ type }) => type === 'refused');
     return command.events !== undefined && isRefused ? [] : [{ operation: operationOf(command), about: command.name }];
   }
+  if (result.type === 'settled') {
+    const runs = result.outcomes.filter(
+      (one) => one.type === 'discarded' || (one.type === 'retried' && !one.isRepeated),
+    );
+    const record = { operation: operationOf(command), about: subjectName(command, result) };
+    return runs.length === 0 ? [] : [{ ...record, after: { runs: runs.length } }];
+  }
   if (result.type === 'jobs')
     return result.jobs.flatMap((noted) =>
       noted.type === 'job' ? [{ operation: operationOf(command), about: noted.job.job.name }] : [],
@@ -185,6 +192,8 @@ function operationOf(command: ClientCommand): string {
       return RECORD_OPERATIONS[command.kind][command.value === null ? 1 : 0];
     case 'forget-runs':
       return 'delete-executions';
+    case 'settle-failures':
+      return command.action === 'discard' ? 'queue-discard' : 'queue-retry';
     case 'set-settings':
       return 'settings-set';
     case 'note-results':

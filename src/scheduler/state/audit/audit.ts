@@ -37,6 +37,7 @@ const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['
   'run-job',
   'run-jobs',
   'stop-run',
+  'settle-failures',
 ]);
 
 /** Applies a client command and records its changes. */

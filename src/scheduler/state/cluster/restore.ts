@@ -56,6 +56,8 @@ const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   due: true,
   finished: true,
   ended: true,
+  failure: true,
+  errors: true,
   check: true,
   record: true,
   audit: true,

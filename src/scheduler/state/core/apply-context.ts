@@ -31,6 +31,8 @@ export interface ApplyContext {
     children: number;
     /** Attempts dropped by retention. */
     dropped: number;
+    /** Rows that retention has touched, roughly. Since feature level 10. */
+    retentionRows?: number;
     /** Runs examined or given a turn in serial queues, and batches that were told of a run's end. */
     linedUp: number;
     /** The job whose active runs were last scanned for long waits. A catch-up has many scheduled times per job. */

@@ -214,7 +214,7 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   const { answer } = row;
   if (answer.type === 'refused' || answer.type === 'node' || answer.type === 'record' || answer.type === 'noted')
     return answer;
-  if (answer.type === 'restore') return answer;
+  if (answer.type === 'restore' || answer.type === 'settled') return answer;
   if (answer.type === 'deleted') return { type: 'job', job: answer.job, isNew: false };
   if (answer.type === 'settings') return { type: 'settings', settings: state.meta.settings };
   if (answer.type === 'pauses') return { type: 'pauses', pauses: state.pauses };

@@ -40,7 +40,7 @@ export function affectsStatus(state: State, { state: end, isStopped, change }: R
 }
 
 /** A run with another payload, environment or tags still does the job's work; one with another command does not. */
-function isOwnWork(change: RunOverrides | undefined): boolean {
+export function isOwnWork(change: RunOverrides | undefined): boolean {
   return Object.keys(change?.executorConfig ?? {}).every((option) => INPUTS.has(option));
 }
 

@@ -46,6 +46,7 @@ import { applyKeyLimits } from '../queue/key-turns.ts';
 import { runOnCreate } from '../runs/apply-enqueue.ts';
 import { applyFireItem } from '../runs/apply-fires.ts';
 import { removeJob } from '../runs/purge.ts';
+import { scheduleRetention } from '../runs/retention.ts';
 import { tooManyBootJobs } from './boot-jobs.ts';
 
 /** Maximum children per job, since its status row lists them all. */
@@ -315,6 +316,7 @@ function reopenJob(
   countCalendars(state, row.job, -1);
   countCalendars(state, job, 1);
   applyKeyLimits(applying, jobRow(state, uid) as JobRow, row.job);
+  if (isAtLevel(state, 10)) scheduleRetention(applying, jobRow(state, uid) as JobRow);
 }
 
 /** Returns why the job's parents are invalid, phrased to follow the field name `parent_job`, which the API prepends. */

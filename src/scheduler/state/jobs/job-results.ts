@@ -12,12 +12,14 @@ import {
   refused,
   statusRow,
 } from '../core/apply-context.ts';
+import { detachFailures } from '../failures/kept-failures.ts';
 import { greatest } from '../history/fires.ts';
 import type { ImportedResults, JobResult } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { PurgeRow } from '../model/rows.ts';
 import { purge } from '../runs/purge.ts';
+import { setRetentionTimer } from '../runs/retention-timer.ts';
 
 /** Keeps the higher count and the later time, so that the import is idempotent. */
 export function importResults(applying: ApplyContext, results: readonly ImportedResults[]): Applied {
@@ -54,6 +56,7 @@ export function forgetRuns(applying: ApplyContext, name: string): Applied {
     finishedNext,
     failedFirst: left?.failedFirst ?? failedFirst,
     failedNext,
+    ...detachFailures(state, row.uid),
     fireHead: null,
     generation: 0,
   });
@@ -67,6 +70,7 @@ export function forgetRuns(applying: ApplyContext, name: string): Applied {
     failedFirst: failedNext,
     failuresSinceMs: loggedMs,
   });
+  setRetentionTimer(applying, row.uid, null);
   purge(applying, row.uid);
   return appliedToJob(state, row);
 }

@@ -50,6 +50,8 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'run-jobs':
     case 'restore':
       return true;
+    case 'settle-failures':
+      return intent.action !== 'discard';
     case 'delete-job':
     case 'stop-run':
     case 'drain-node':

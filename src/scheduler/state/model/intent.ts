@@ -8,7 +8,7 @@ import type { Attributed } from '../../../jobs/caller.ts';
 import type { JobStatus, ShortJob } from '../../../jobs/job.ts';
 import type { Label, Pause, SharedPause } from '../../../jobs/pause.ts';
 import type { LimitChange, SharedLimit } from '../../../jobs/placement/concurrency-limit.ts';
-import type { RunOverrides } from '../../../jobs/run.ts';
+import type { RunOverrides, RunState } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { AuditNote } from './audit-rows.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
@@ -65,6 +65,8 @@ export type DirectIntent =
   | ({ readonly type: 'set-record' } & RecordChange)
   /** Only adds records to the audit log. Since feature level 8. */
   | { readonly type: 'note'; readonly notes: readonly AuditNote[] }
+  /** Since feature level 10. */
+  | ({ readonly type: 'settle-failures' } & SettleFailures)
   /** Imports job counters from another scheduler. Since feature level 8. */
   | { readonly type: 'note-results'; readonly results: readonly ImportedResults[] }
   /** Deletes a job's ended runs and resets its counters. Since feature level 8. */
@@ -91,6 +93,32 @@ export interface ManyRuns {
 /** An event that shares a log entry with others. It is deduplicated as if it had been submitted alone, as `run-job`. */
 export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'by'> {
   readonly change?: RunOverrides;
+}
+
+/** `retry` and `discard` act on kept failures only; `replay` retries any finished run. */
+export type FailureAction = 'retry' | 'discard' | 'replay';
+
+export interface SettleFailures {
+  readonly name: string;
+  readonly action: FailureAction;
+  readonly runs: readonly string[];
+}
+
+export type SettleOutcome =
+  /** `run` is the retry. `isRepeated`: an earlier request created it, and retention may have removed it since. */
+  | { readonly type: 'retried'; readonly run: string; readonly state?: RunState; readonly isRepeated?: true }
+  | { readonly type: 'discarded' }
+  /** The run does not exist or is no longer a kept failure. */
+  | { readonly type: 'gone' }
+  | Refusal;
+
+export interface Settled {
+  readonly type: 'settled';
+  /** In request order. Runs that did not fit into the entry have no outcome. */
+  readonly outcomes: readonly SettleOutcome[];
+  /** From the job's status row, after the entry. */
+  readonly failedRuns: number;
+  readonly finishedNext: number;
 }
 
 export interface PauseChange {
@@ -167,6 +195,7 @@ export type Result =
   | { readonly type: 'limits'; readonly limits: readonly SharedLimit[] }
   | { readonly type: 'record' }
   | { readonly type: 'noted' }
+  | Settled
   | { readonly type: 'restore'; readonly progress: RestoreProgress }
   | Refusal;
 
@@ -237,6 +266,7 @@ export interface RequestRow {
     | { readonly type: 'limits' }
     | { readonly type: 'record' }
     | { readonly type: 'noted' }
+    | Settled
     | { readonly type: 'restore'; readonly progress: RestoreProgress }
     | Refusal;
 }

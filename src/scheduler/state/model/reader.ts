@@ -52,6 +52,9 @@ export function jobView(source: RowSource, row: JobRow): JobView {
     ...(row.by === undefined ? {} : { by: row.by }),
     ...(status.taken === null ? {} : { taken: status.taken }),
     ...(status.quarantine === null ? {} : { quarantine: status.quarantine }),
+    ...(status.droppedUntilMs === null
+      ? {}
+      : { dropped: { count: status.droppedFailures, untilMs: status.droppedUntilMs } }),
     ...parentsView(source, row, status),
   };
 }
@@ -127,6 +130,8 @@ export function runView(row: RunRow): RunView {
     ...(by === undefined ? {} : { by }),
     ...(stoppedBy === undefined ? {} : { stoppedBy }),
     ...(row.updatedBy === undefined ? {} : { updatedBy: row.updatedBy }),
+    ...(row.retriedAs === undefined ? {} : { retriedAs: row.retriedAs }),
+    ...(row.isDiscarded === undefined ? {} : { isDiscarded: row.isDiscarded }),
     ...(holds === undefined ? {} : { holds }),
     ...(parents === undefined ? {} : { parents }),
     ...(needsSinceMs === undefined ? {} : { needsSinceMs }),

@@ -30,6 +30,8 @@ export const keys = {
     `deadline/${padded(atMs, 15)}/${run}${ordinal === null ? '' : `/${ordinal}`}`,
   finished: (uid: string, number: number) => `finished/${uidKey(uid)}/${padded(number, 12)}`,
   failed: (uid: string, number: number) => `failed/${uidKey(uid)}/${padded(number, 12)}`,
+  failure: (uid: string, number: number) => `failure/${uidKey(uid)}/${padded(number, 12)}`,
+  errors: (uid: string) => `errors/${uidKey(uid)}`,
   ended: (finishedMs: number, run: string) => `ended/${padded(finishedMs, 15)}/${run}`,
   fire: (uid: string, firstMs: number) => `fire/${uidKey(uid)}/${padded(firstMs, 15)}`,
   node: (node: string) => `node/${node}`,

@@ -17,6 +17,7 @@ import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
 import type { AuditCounts, AuditRow, ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
+import type { ErrorsRow, FailureRow } from './failure-rows.ts';
 import type { ClusterLevel } from './feature-level.ts';
 import type { RequestRow } from './intent.ts';
 import type { ClusterShortage, Restored, Restoring } from './meta-fields.ts';
@@ -208,6 +209,11 @@ export interface RunRow extends Attributed {
   readonly isBehind?: true;
   /** When it joined its serial queue after a delay. Defaults to `createdMs`. Since feature level 9. */
   readonly linedUpMs?: number;
+  /** Its number in `failure/…`, if it is or was a kept failure. Since feature level 10, like the next two. */
+  readonly failure?: number;
+  /** The run that retries it. */
+  readonly retriedAs?: string;
+  readonly isDiscarded?: true;
   /** Neighbours in the list of active or delayed runs, as `<cause><key>`. */
   readonly newer: string | null;
   readonly older: string | null;
@@ -389,6 +395,8 @@ export type StateRow =
   | DueRow
   | FinishedRow
   | EndedRow
+  | FailureRow
+  | ErrorsRow
   | MessageRow
   | CheckRow
   | RecordRow
@@ -410,6 +418,8 @@ export interface PurgeRow {
   /** Absent if there are no retained failures. */
   readonly failedFirst?: number;
   readonly failedNext?: number;
+  /** The first row in `failure/…` to remove with its run; `newer` leads to the next. Since feature level 10. */
+  readonly failureHead?: number;
   readonly fireHead: number | null;
   readonly generation: number;
 }

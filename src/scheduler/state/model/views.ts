@@ -41,6 +41,8 @@ export interface JobView extends Attributed {
   /** The acknowledgement, if any. It has expired if its `untilMs` is in the past. */
   readonly taken?: Acknowledgement;
   readonly quarantine?: Quarantine;
+  /** Kept failures that a count limit has dropped, and when the newest of them failed. */
+  readonly dropped?: { readonly count: number; readonly untilMs: number };
   /** For a child: the outcome of its latest triggers, if any are recorded. */
   readonly triggered?: TriggerView;
   /** When its oldest active run started waiting for a slot, or null. Absent in the response to a change. */
@@ -77,6 +79,9 @@ export interface RunView extends Attributed {
   readonly needsSinceMs?: number;
   readonly stoppedBy?: Caller;
   readonly updatedBy?: Caller;
+  /** The run that retries it. */
+  readonly retriedAs?: string;
+  readonly isDiscarded?: true;
   /** When a delayed run's delay ends or ended. */
   readonly beginsMs?: number;
   readonly key?: string;

@@ -44,7 +44,8 @@ import { releaseKey } from '../queue/run-keys.ts';
 import { hasDueRunQueued } from '../queue/serial-queues.ts';
 import { createRun, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
 import { removeJob } from './purge.ts';
-import { trimRuns } from './retention.ts';
+import { retainRun } from './retention.ts';
+import { trimRunsBelowLevel10 } from './retention-below-10.ts';
 import { endDelay, markEnded, postponeRun } from './transitions.ts';
 
 /** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
@@ -86,9 +87,10 @@ export function endRun(applying: ApplyContext, before: RunRow, end: RunState, re
   countInBatch(applying, run);
   recordOutcome(applying, uid, run);
   const job = jobRow(state, uid) as JobRow;
+  if (isAtLevel(state, 10)) retainRun(applying, job, run);
   const listed = statusRow(state, uid);
   const status = patchStatus(state, uid, {
-    ...trimRuns(applying, job, listed),
+    ...(isAtLevel(state, 10) ? {} : trimRunsBelowLevel10(applying, job, listed)),
     ...statusAfterRun(applying, job, listed, run),
   });
   if (status.queued !== null && mayStartQueued(applying, job, status)) releaseQueued(applying, job, status.queued);

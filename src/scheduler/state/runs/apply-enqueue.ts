@@ -116,7 +116,7 @@ function appliedRuns(batch: string, runs: readonly RunOutcome[]): Applied {
   return { result: { type: 'runs', batch, runs }, answer: { type: 'runs', batch, runs: kept } };
 }
 
-function jobToRun({ state }: ApplyContext, command: Pick<RunJob, 'name' | 'uid' | 'isEvent'>): JobRow | Applied {
+export function jobToRun({ state }: ApplyContext, command: Pick<RunJob, 'name' | 'uid' | 'isEvent'>): JobRow | Applied {
   const name = state.get<NameRow>(keys.name(command.name));
   if (name === undefined) return refused('not-found', noSuch('job', command.name));
   if (name.uid !== command.uid) throw new StaleCommand();
@@ -126,7 +126,7 @@ function jobToRun({ state }: ApplyContext, command: Pick<RunJob, 'name' | 'uid' 
   return refused('not-found', `job '${command.name}' is disabled: ${remedy}`);
 }
 
-function submitRun(applying: ApplyContext, row: JobRow, requested: RunRequest): RunOutcome {
+export function submitRun(applying: ApplyContext, row: JobRow, requested: RunRequest): RunOutcome {
   const { state, loggedMs } = applying;
   const { isEvent = false, change, targets, scheduledAtMs } = requested;
   const terms = isEvent

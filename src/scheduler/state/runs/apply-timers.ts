@@ -1,4 +1,4 @@
-/** Handles due timers: delayed runs start waiting for a slot, keys are released or give turns, and batches expire. */
+/** Handles due timers: delayed runs start waiting for a slot, keys are released or give turns, batches and runs expire. */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import { CAUSE } from '../../../jobs/run.ts';
@@ -13,6 +13,8 @@ import { isTurnTimer, joinKey, onTurnTimer } from '../queue/key-turns.ts';
 import { isKey, onKeyTimer } from '../queue/run-keys.ts';
 import { endRun, isForbidden, prepareExclusiveRun, startNextInQueue } from './apply-ends.ts';
 import { startWaiting } from './apply-runs.ts';
+import { onRetentionTimer } from './retention.ts';
+import { isRetentionTimer } from './retention-timer.ts';
 import { endDelay, holdBehindKey, postponeRun } from './transitions.ts';
 
 /** A blocked run is rechecked after the longer of this and a tenth of its age, since each check costs an entry. */
@@ -22,6 +24,8 @@ const RECHECK_SHARE = 0.1;
 export function endDelays(applying: ApplyContext, ids: readonly string[]): void {
   for (const id of ids) {
     if (isBatch(id)) contain(applying, undefined, () => onBatchTimer(applying, id));
+    else if (isRetentionTimer(id))
+      containUnlessSuspended(applying, partsOfRun(id)[0], () => onRetentionTimer(applying, id));
     else
       containUnlessSuspended(applying, partsOfRun(id)[0], () =>
         (isKey(id) ? onKeyTimer : isTurnTimer(id) ? startTurns : releaseDelayed)(applying, id),

@@ -10,8 +10,10 @@ import { countCalendars } from '../cluster/records.ts';
 import { type ApplyContext, linkedRun, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
 import { contain, endQuarantine } from '../core/quarantine.ts';
 import { detachFromParent, orphanChildren } from '../dependencies/children.ts';
+import { detachFailures } from '../failures/kept-failures.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, attemptsOfTarget, isLarge } from '../history/large-run.ts';
 import { orphanUnits } from '../limits/shared-limits.ts';
+import type { FailureRow } from '../model/failure-rows.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow, RunRow } from '../model/rows.ts';
@@ -20,6 +22,7 @@ import { countInBatch } from '../queue/batches.ts';
 import { endWait } from '../queue/job-queue.ts';
 import { dropKey } from '../queue/key-turns.ts';
 import { releaseKey } from '../queue/run-keys.ts';
+import { setRetentionTimer } from './retention-timer.ts';
 import { removeRun } from './transitions.ts';
 
 /** Approximate number of rows that one entry removes. */
@@ -31,6 +34,8 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
   const status = statusRow(state, uid);
   endQuarantine(applying, uid);
   takeChecks(state, uid, () => true);
+  setRetentionTimer(applying, uid, null);
+  const failures = detachFailures(state, uid);
   moveDue(applying, uid, status.nextMs, null);
   detachFromParent(applying, row);
   markSubjectsChanged(applying, row.job);
@@ -49,6 +54,7 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
     finishedFirst,
     finishedNext: status.finishedNext,
     ...(status.failedNext === 0 ? {} : { failedFirst, failedNext: status.failedNext }),
+    ...failures,
     fireHead: status.fireHead,
     generation: status.generation,
   });
@@ -109,6 +115,19 @@ function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: P
     const run = dropListedRun(applying, uid, listed);
     return { rest: { ...row, failedFirst: failedFirst + 1 }, removed: 1 + (run?.targets ?? 0) };
   }
+  const { failureHead, ...rest } = row;
+  if (failureHead !== undefined) {
+    const failure = state.get<FailureRow>(keys.failure(uid, failureHead));
+    if (failure === undefined) return { rest, removed: 1 };
+    const part = shrinkLargeRun(applying, uid, failure.run);
+    if (part > 0) return { rest: row, removed: part };
+    state.delete(keys.failure(uid, failureHead));
+    const run = dropRun(applying, uid, failure.run);
+    return {
+      rest: failure.newer === null ? rest : { ...rest, failureHead: failure.newer },
+      removed: 1 + (run?.targets ?? 0),
+    };
+  }
   if (row.fireHead !== null) {
     const fire = state.get<FireRow>(keys.fire(uid, row.fireHead));
     state.delete(keys.fire(uid, row.fireHead));
@@ -157,6 +176,28 @@ function shrinkLargeRun(applying: ApplyContext, uid: string, key: string | undef
   return attempts - left + 1;
 }
 
+/** Leaves the removal of ended runs to later `purge` entries. `extend` returns the changes to the job's purge row. */
+export function deferToPurge(
+  { state, events }: ApplyContext,
+  uid: string,
+  extend: (row: PurgeRow) => Partial<PurgeRow>,
+): void {
+  const { finishedFirst, failedFirst } = statusRow(state, uid);
+  const known = state.get<PurgeRow>(keys.purge(uid));
+  const left = known ?? {
+    type: 'purge',
+    openHead: null,
+    finishedFirst,
+    finishedNext: finishedFirst,
+    failedFirst,
+    failedNext: failedFirst,
+    fireHead: null,
+    generation: 0,
+  };
+  state.put(keys.purge(uid), { ...left, ...extend(left) });
+  if (known === undefined) events.push({ type: 'purge-left', uid });
+}
+
 /** Removes an ended run and its executions, given its key in the finished or failed list. */
 export function dropListedRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
   const { state } = applying;
@@ -166,7 +207,7 @@ export function dropListedRun(applying: ApplyContext, uid: string, key: string):
   return dropRun(applying, uid, listed.run);
 }
 
-function dropRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
+export function dropRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
   const { state } = applying;
   const run = state.get<RunRow>(keys.run(uid, key));
   if (run === undefined) return undefined;

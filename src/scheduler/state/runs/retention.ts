@@ -1,88 +1,228 @@
 /**
- * Run retention. A job keeps its newest `keep_runs` runs plus as many older failures, so a burst of successes cannot
- * push out a failure. No run is kept longer than `keep_runs_for`.
+ * Run retention. A job's history has its newest `keep_runs` runs plus as many older failures, so a burst of successes
+ * cannot push out a failure. Submitted runs stay in it for `keep_results_for`, and kept failures outlive it.
  *
- *   failed/<uid>/<n>  first ─── next ◄── failures move over        finished/<uid>/<n>  first ──────── next ◄── runs end
+ *   runs end ──► finished/<uid>/<n> ──failures──► failed/<uid>/<n> ──kept failures──► only in failure/<uid>/<n>
+ *
+ * Each ended run removes a few old ones. One timer per job removes the rest, so expiry does not depend on further runs.
  */
-import type { RunState } from '../../../jobs/run.ts';
-import { type ApplyContext, statusRow } from '../core/apply-context.ts';
-import { ATTEMPTS_PER_ENTRY_MAX } from '../history/large-run.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { isProblem } from '../../../jobs/run.ts';
+import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
+import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import {
+  addFailure,
+  isSubmitted,
+  isWorthKeeping,
+  keptFailure,
+  patchFailure,
+  removeFailure,
+} from '../failures/kept-failures.ts';
+import { ATTEMPTS_PER_ENTRY_MAX, isLarge } from '../history/large-run.ts';
 import { keys } from '../model/row-keys.ts';
-import type { FinishedRow, JobRow, PurgeRow, RunRow } from '../model/rows.ts';
+import { type FinishedRow, type JobRow, NEVER_MS, type RunRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
-import { dropListedRun } from './purge.ts';
+import { deferToPurge, dropListedRun, dropRun } from './purge.ts';
+import { setRetentionTimer } from './retention-timer.ts';
 
 /** Maximum runs dropped from each list per ended run, to bound an entry's work. */
 const TRIMMED_PER_RUN = 3;
-const FAILURES: ReadonlySet<RunState | undefined> = new Set<RunState>(['failed', 'partially-failed', 'missed']);
+/** Approximate number of rows that one entry changes for retention. A run counts this much, plus its attempts. */
+const ROWS_PER_ENTRY = 1_200;
+const ROWS_PER_RUN = 5;
+/** A timer fires late by this, or by this share of the retention period if less, so that one entry drops many runs. */
+const SLACK_MS = 60_000;
+const SLACK_SHARE = 0.1;
 
-type Kept = Pick<StatusRow, 'finishedFirst' | 'finishedNext' | 'failedFirst' | 'failedNext' | 'failuresSinceMs'>;
-
-/** Drops excess and expired runs, oldest first. `status` already includes the run that just ended. */
-export function trimRuns(applying: ApplyContext, { uid, job }: JobRow, status: Kept): Kept {
-  const { state, loggedMs } = applying;
-  const { keepRuns, keepRunsForMs } = job;
-  const keepsFailures = isAtLevel(state, 7);
-  let { finishedFirst, failedFirst, failedNext, failuresSinceMs } = status;
-  const runAt = (key: string): RunRow | undefined => {
-    const run = state.get<FinishedRow>(key)?.run;
-    return run === undefined ? undefined : state.get<RunRow>(keys.run(uid, run));
-  };
-  const isOld = (run: RunRow | undefined): boolean =>
-    keepRunsForMs !== null && loggedMs - (run?.finishedMs ?? loggedMs) > keepRunsForMs;
-
-  const drop = (list: 'finished' | 'failed', number: number, run: RunRow | undefined): void => {
-    const { work } = applying;
-    if (run !== undefined) work.dropped += run.targets * run.attempts;
-    if (work.dropped > ATTEMPTS_PER_ENTRY_MAX && isAtLevel(state, 9)) deferToPurge(applying, uid, list, number);
-    else dropListedRun(applying, uid, keys[list](uid, number));
-  };
-
-  for (const end = finishedFirst + TRIMMED_PER_RUN; finishedFirst < end; finishedFirst += 1) {
-    const key = keys.finished(uid, finishedFirst);
-    const isExcess = status.finishedNext - finishedFirst > keepRuns;
-    if (!isExcess && keepRunsForMs === null) break;
-    const run = runAt(key);
-    if (!isExcess && !isOld(run)) break;
-    const isFailure = keepsFailures && run !== undefined && FAILURES.has(run.state);
-    // Runs dropped below feature level 7 may have been failures.
-    if (keepsFailures) failuresSinceMs ??= finishedFirst === 0 ? 0 : (run?.finishedMs ?? loggedMs);
-    if (isFailure && !isOld(run)) {
-      const row = state.get<FinishedRow>(key) as FinishedRow;
-      state.delete(key);
-      state.create(keys.failed(uid, failedNext), { ...row, number: finishedFirst });
-      failedNext += 1;
-      continue;
-    }
-    if (isFailure) failuresSinceMs = run.finishedMs;
-    drop('finished', finishedFirst, run);
-  }
-  for (const end = failedFirst + TRIMMED_PER_RUN; failedFirst < Math.min(end, failedNext); failedFirst += 1) {
-    const key = keys.failed(uid, failedFirst);
-    const run = runAt(key);
-    if (failedNext - failedFirst <= keepRuns && !isOld(run)) break;
-    // The loop above may have dropped a newer failure by age.
-    failuresSinceMs = Math.max(failuresSinceMs ?? 0, run?.finishedMs ?? 0);
-    drop('failed', failedFirst, run);
-  }
-  return { finishedFirst, finishedNext: status.finishedNext, failedFirst, failedNext, failuresSinceMs };
+/** Call once the run is the last in its job's list of finished runs. */
+export function retainRun(applying: ApplyContext, row: JobRow, run: RunRow): void {
+  const { state } = applying;
+  if (isWorthKeeping(run) && retentionPolicy(row.job).failuresForMs > 0)
+    addFailure(applying, run, statusRow(state, row.uid).finishedNext - 1);
+  trim(applying, row, TRIMMED_PER_RUN);
 }
 
-/** Defers the removal of a run to later `purge` entries. `number` is its position in the list. */
-function deferToPurge({ state, events }: ApplyContext, uid: string, list: 'finished' | 'failed', number: number): void {
-  const { finishedFirst, failedFirst } = statusRow(state, uid);
-  const known = state.get<PurgeRow>(keys.purge(uid));
-  const left = known ?? {
-    type: 'purge',
-    openHead: null,
-    finishedFirst,
-    finishedNext: finishedFirst,
-    failedFirst,
-    failedNext: failedFirst,
-    fireHead: null,
-    generation: 0,
-  };
-  state.put(keys.purge(uid), { ...left, [`${list}Next`]: number + 1 });
-  if (known === undefined) events.push({ type: 'purge-left', uid });
+/** Removes up to `max` runs from each list while the entry's budget lasts, and sets the timer for the rest. */
+function trim(applying: ApplyContext, row: JobRow, max: number): void {
+  let status = statusRow(applying.state, row.uid);
+  for (const trimOne of [trimFinished, trimOlderFailures, trimKeptFailures])
+    for (let count = 0; count < max && hasDropBudget(applying); count += 1) {
+      const trimmed = trimOne(applying, row, status);
+      if (trimmed === null) break;
+      status = trimmed;
+    }
+  scheduleRetention(applying, row, status);
+}
+
+/** Like the next two, removes the oldest run from its list and returns the new status row, or null if none is due. */
+function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: StatusRow): StatusRow | null {
+  const { state, loggedMs } = applying;
+  const { finishedFirst: number, finishedNext, failedNext } = status;
+  const count = finishedNext - number;
+  // The newest run stays, however old it is.
+  if (count <= (job.keepRunsForMs === null ? job.keepRuns : 1)) return null;
+  const key = keys.finished(uid, number);
+  const run = listedRun(state, uid, key);
+  const isOld = isOlderThan(job.keepRunsForMs, run, loggedMs);
+  const isResult = resultUntilMs(job, run) > loggedMs;
+  if ((count <= job.keepRuns && !isOld) || (isResult && count <= job.keepResults)) return null;
+  const hasFailed = run !== undefined && isProblem(run.state);
+  // Runs dropped below feature level 7 may have been failures.
+  const sinceMs = status.failuresSinceMs ?? (number === 0 ? 0 : (run?.finishedMs ?? loggedMs));
+  // An old kept failure moves too, so that kept failures leave the history in order.
+  if (hasFailed && (!isOld || keptFailure(state, uid, status, number) !== undefined)) {
+    state.create(keys.failed(uid, failedNext), { type: 'finished', run: partsOfRun(run.id)[1], number });
+    state.delete(key);
+    spend(applying, undefined);
+    return patchStatus(state, uid, { finishedFirst: number + 1, failedNext: failedNext + 1, failuresSinceMs: sinceMs });
+  }
+  dropListed(applying, uid, { list: 'finished', position: number }, run);
+  return patchStatus(state, uid, {
+    finishedFirst: number + 1,
+    droppedResults: status.droppedResults + (isResult ? 1 : 0),
+    failuresSinceMs: Math.max(sinceMs, hasFailed ? (run.finishedMs ?? 0) : 0),
+  });
+}
+
+function trimOlderFailures(applying: ApplyContext, { uid, job }: JobRow, status: StatusRow): StatusRow | null {
+  const { state, loggedMs } = applying;
+  const { failedFirst: position, failedNext } = status;
+  const count = failedNext - position;
+  if (count <= (job.keepRunsForMs === null ? job.keepRuns : 0)) return null;
+  const key = keys.failed(uid, position);
+  const run = listedRun(state, uid, key);
+  const isOld = isOlderThan(job.keepRunsForMs, run, loggedMs);
+  if (count <= job.keepRuns && !isOld) return null;
+  const number = keptFailure(state, uid, status, run?.failure) === undefined ? undefined : run?.failure;
+  if (number !== undefined && retentionPolicy(job).outlivesHistory) {
+    state.delete(key);
+    patchFailure(state, uid, number, { isUnlisted: true });
+    spend(applying, undefined);
+    return patchStatus(state, uid, { failedFirst: position + 1 });
+  }
+  if (number !== undefined) dropFailure(applying, uid, number, isOld ? 'age' : 'count');
+  dropListed(applying, uid, { list: 'failed', position }, run);
+  return patchStatus(state, uid, { failedFirst: position + 1, ...withoutRun(status, run) });
+}
+
+function trimKeptFailures(applying: ApplyContext, { uid, job }: JobRow, status: StatusRow): StatusRow | null {
+  const { state, loggedMs } = applying;
+  const { oldestFailure, failedRuns } = status;
+  const oldest = keptFailure(state, uid, status, oldestFailure);
+  if (oldest === undefined || oldestFailure === null) return null;
+  const isOld = oldest.atMs + retentionPolicy(job).failuresForMs <= loggedMs;
+  if (!isOld && failedRuns <= job.keepFailures) return null;
+  return dropFailure(applying, uid, oldestFailure, isOld ? 'age' : 'count');
+}
+
+function dropFailure(applying: ApplyContext, uid: string, number: number, limit: 'age' | 'count'): StatusRow {
+  const { state } = applying;
+  const atMs = releaseFailure(applying, uid, number);
+  const { expiredFailures, droppedFailures, droppedUntilMs } = statusRow(state, uid);
+  if (limit === 'age') return patchStatus(state, uid, { expiredFailures: expiredFailures + 1 });
+  return patchStatus(state, uid, {
+    droppedFailures: droppedFailures + 1,
+    droppedUntilMs: Math.max(droppedUntilMs ?? 0, atMs),
+  });
+}
+
+/** Removes a kept failure, and its run if that has left the history. Returns the time of the failure. */
+export function releaseFailure(applying: ApplyContext, uid: string, number: number): number {
+  const { state } = applying;
+  const failure = removeFailure(state, uid, number);
+  const run = failure.isUnlisted === true ? state.get<RunRow>(keys.run(uid, failure.run)) : undefined;
+  spend(applying, run);
+  if (run === undefined) return failure.atMs;
+  patchStatus(state, uid, withoutRun(statusRow(state, uid), run));
+  if (isLarge(run)) {
+    deferToPurge(applying, uid, ({ failureHead = null }) => {
+      state.create(keys.failure(uid, number), { ...failure, isPurged: true, older: null, newer: failureHead });
+      return { failureHead: number };
+    });
+  } else dropRun(applying, uid, failure.run);
+  return failure.atMs;
+}
+
+export function hasDropBudget({ work }: ApplyContext): boolean {
+  return (work.retentionRows ?? 0) < ROWS_PER_ENTRY;
+}
+
+/** `dropped` is undefined if only lists change. */
+function spend({ work }: ApplyContext, dropped: RunRow | undefined): void {
+  const attempts = dropped === undefined ? 0 : Math.min(dropped.targets * dropped.attempts, ATTEMPTS_PER_ENTRY_MAX);
+  work.retentionRows = (work.retentionRows ?? 0) + ROWS_PER_RUN + attempts;
+}
+
+function dropListed(
+  applying: ApplyContext,
+  uid: string,
+  { list, position }: { readonly list: 'finished' | 'failed'; readonly position: number },
+  run: RunRow | undefined,
+): void {
+  spend(applying, run);
+  if (run !== undefined) applying.work.dropped += run.targets * run.attempts;
+  if (applying.work.dropped <= ATTEMPTS_PER_ENTRY_MAX) dropListedRun(applying, uid, keys[list](uid, position));
+  else deferToPurge(applying, uid, () => ({ [`${list}Next`]: position + 1 }));
+}
+
+/** Records that the job's failed runs are complete only after this one. */
+function withoutRun({ failuresSinceMs }: StatusRow, run: RunRow | undefined): Pick<StatusRow, 'failuresSinceMs'> {
+  return { failuresSinceMs: Math.max(failuresSinceMs ?? 0, run?.finishedMs ?? 0) };
+}
+
+function listedRun(state: State, uid: string, key: string): RunRow | undefined {
+  const run = state.get<FinishedRow>(key)?.run;
+  return run === undefined ? undefined : state.get<RunRow>(keys.run(uid, run));
+}
+
+function isOlderThan(ageMs: number | null, run: RunRow | undefined, nowMs: number): boolean {
+  return ageMs !== null && nowMs - (run?.finishedMs ?? nowMs) > ageMs;
+}
+
+/** Until when the run stays in the history beyond `keep_runs`, along with the runs that ended after it. */
+function resultUntilMs(job: Job, run: RunRow | undefined): number {
+  return run !== undefined && isSubmitted(run) ? (run.finishedMs ?? 0) + retentionPolicy(job).resultsForMs : 0;
+}
+
+/** Sets the job's timer, unless it fires early enough already. Call after a change to the job or to what it retains. */
+export function scheduleRetention(
+  applying: ApplyContext,
+  row: JobRow,
+  status = statusRow(applying.state, row.uid),
+): void {
+  const { state, loggedMs } = applying;
+  const { retentionMs } = status;
+  const dueMs = nextExpiryMs(state, row, status);
+  if (dueMs === null ? retentionMs !== null : retentionMs === null || Math.max(dueMs, loggedMs) < retentionMs)
+    setRetentionTimer(applying, row.uid, dueMs === null ? null : Math.max(dueMs, loggedMs));
+}
+
+function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): number | null {
+  const { finishedFirst, finishedNext, failedFirst, failedNext, oldestFailure, failedRuns } = status;
+  const finished = finishedNext - finishedFirst;
+  const isExcess = finished > Math.max(job.keepRuns, job.keepResults) || failedNext - failedFirst > job.keepRuns;
+  if (isExcess || failedRuns > job.keepFailures) return 0;
+  if (finished <= job.keepRuns && oldestFailure === null) return null;
+  const { failuresForMs, resultsForMs } = retentionPolicy(job);
+  const slackMs = (forMs: number): number => Math.min(SLACK_MS, Math.floor(SLACK_SHARE * forMs));
+  const failure = keptFailure(state, uid, status, oldestFailure);
+  const result = () => listedRun(state, uid, keys.finished(uid, finishedFirst));
+  return Math.min(
+    failure === undefined ? NEVER_MS : failure.atMs + failuresForMs + slackMs(failuresForMs),
+    finished <= job.keepRuns ? NEVER_MS : resultUntilMs(job, result()) + slackMs(resultsForMs),
+    NEVER_MS,
+  );
+}
+
+/** Drops what has expired. If the entry's budget runs out first, the timer fires again at once. */
+export function onRetentionTimer(applying: ApplyContext, id: string): void {
+  const { state, loggedMs, events } = applying;
+  const [uid] = partsOfRun(id);
+  const row = jobRow(state, uid);
+  const atMs = row === undefined ? null : statusRow(state, uid).retentionMs;
+  if (row === undefined || atMs === null || atMs > loggedMs) return void events.push({ type: 'later', id, atMs });
+  setRetentionTimer(applying, uid, null);
+  trim(applying, row, Number.POSITIVE_INFINITY);
 }

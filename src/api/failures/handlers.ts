@@ -1,0 +1,208 @@
+/** Handlers that list, retry and discard a job's kept failures. */
+import { CodedError } from '../../base/errors.ts';
+import { isProblem } from '../../jobs/run.ts';
+import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
+import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
+import type { Settled } from '../../scheduler/state/model/intent.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import type { JsonOut } from '../json.ts';
+import { unknownJob } from '../problem.ts';
+import { invalidField, readFields } from '../query.ts';
+import { ALL_FAILURES, type FailureRange, type FoundFailure, type KeptFailureFilter } from '../reads/kept-failures.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
+import { unknownRun } from '../runs/unknown-run.ts';
+import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
+import { missingParentsError, rejectUnknownFilters, replayRuns } from './replay-runs.ts';
+import { settleSome } from './settle.ts';
+
+export const FAILURE_HANDLERS = {
+  'queue-failures': listFailures,
+  'queue-retry': retryFailures,
+  'queue-discard': discardFailures,
+  'run-again': replayRuns,
+};
+
+const LISTED_DEFAULT = 100;
+const TIMEOUT_DEFAULT_MS = 3_600_000;
+/** Failures selected per read. Each read waits for the state to be flushed. */
+const SELECTED_MAX = 5_000;
+
+async function listFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name, query } = request;
+  const { limit = LISTED_DEFAULT, cursor: range = ALL_FAILURES } = readFields(
+    FAILURE_OPERATIONS['queue-failures'].query,
+    query,
+  );
+  const view = await jobOf(context, name);
+  const filter = readFilter(context, request, view);
+  const page = await context.backend.keptFailures(name, { filter, range, limit, purpose: 'list' });
+  if (page === undefined) throw unknownJob(name);
+  const { groups, items, next, status } = page;
+  const { failuresForMs } = retentionPolicy(view.job);
+  const body = {
+    job: name,
+    count: groups.reduce((sum, { count }) => sum + count, 0),
+    groups: groups.toSorted((left, right) => right.count - left.count).map(writeGroup),
+    items: items.map((item) => writeFailure(item, failuresForMs)),
+    next: next && writeFailureCursor(next),
+    dropped: status.droppedFailures,
+    expired: status.expiredFailures,
+    dropped_results: status.droppedResults,
+  };
+  return { status: 200, headers: indexHeader(page.index), body };
+}
+
+function writeGroup({ id, error, count, firstMs, lastMs }: ErrorGroup): JsonOut {
+  return { id, error, count, first_at: writeInstant(firstMs), last_at: writeInstant(lastMs) };
+}
+
+function writeFailure({ run, group, error = '', atMs, key, concurrencyKey }: FoundFailure, forMs: number): JsonOut {
+  return {
+    ...{ run, group, error, failed_at: writeInstant(atMs), expires_at: writeInstant(atMs + forMs) },
+    key: key && unescapeKey(key),
+    concurrency_key: concurrencyKey,
+  };
+}
+
+async function retryFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const selection = await readSelection(context, request, 'queue-retry');
+  const { run, ...others } = selection.filter;
+  const isSingle = run !== undefined && Object.values(others).every((value) => value === undefined);
+  const tally = await (isSingle
+    ? retryOne(context, request, selection.view, run)
+    : settleAll(context, request, selection));
+  const { done: retried, skipped, skippedBecause, lastRun } = tally;
+  const own = { retried, skipped, skipped_because: skippedBecause, run: run && lastRun };
+  return { status: 200, headers: {}, body: { job: request.name, ...own, ...writeProgress(tally) } };
+}
+
+async function discardFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const tally = await settleAll(context, request, await readSelection(context, request, 'queue-discard'));
+  return { status: 200, headers: {}, body: { job: request.name, discarded: tally.done, ...writeProgress(tally) } };
+}
+
+function writeProgress({ error, remaining, next }: Tally): Readonly<Record<string, JsonOut | undefined>> {
+  return {
+    problem: error && { code: error.code, detail: error.message },
+    remaining,
+    next: next && writeFailureCursor(next),
+  };
+}
+
+interface Selection {
+  readonly view: JobView;
+  readonly action: 'retry' | 'discard';
+  readonly filter: KeptFailureFilter;
+  readonly cursor: FailureRange | undefined;
+  readonly timeoutMs: number;
+}
+
+async function readSelection(
+  context: ApiContext,
+  request: ApiRequest,
+  operation: 'queue-retry' | 'queue-discard',
+): Promise<Selection> {
+  const { query: params } = FAILURE_OPERATIONS[operation];
+  rejectUnknownFilters({ ...request, name: '' }, params, request.name);
+  // An empty value, as from an unset shell variable, would otherwise select more than intended.
+  const empty = Object.keys(FAILURE_FILTERS).find((field) => request.query[field] === '');
+  if (empty !== undefined) throw invalidField(empty, '', 'a value, or omit the field', 'is empty');
+  const { all, cursor, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields(params, request.query);
+  await context.backend.catchUp();
+  const view = await jobOf(context, request.name);
+  const filter = readFilter(context, request, view);
+  if (all !== 'true' && Object.values(filter).every((value) => value === undefined))
+    throw new CodedError('invalid', 'select failures with group, since, until, key or run, or set all to true');
+  return { view, action: operation === 'queue-retry' ? 'retry' : 'discard', filter, cursor, timeoutMs };
+}
+
+function readFilter(context: ApiContext, { query }: ApiRequest, { zone }: JobView): KeptFailureFilter {
+  const { group, since, until, key, run } = readFields(FAILURE_FILTERS, query);
+  const clock = wallClockIn(context, zone);
+  const [sinceMs, untilMs] = [since?.(clock), until?.(clock)];
+  if (sinceMs !== undefined && untilMs !== undefined && sinceMs > untilMs)
+    throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
+  return { group, sinceMs, untilMs, key, run };
+}
+
+async function jobOf({ backend }: ApiContext, name: string): Promise<JobView> {
+  const found = await backend.job(name);
+  if (found === undefined) throw unknownJob(name);
+  return found.job;
+}
+
+interface Tally {
+  done: number;
+  skipped: number;
+  skippedBecause?: string;
+  lastRun?: string;
+  remaining: number;
+  next: FailureRange | null;
+  /** What stopped the request after it had changed something. */
+  error?: CodedError;
+}
+
+function count(tally: Tally, { outcomes, failedRuns }: Settled): Tally {
+  tally.remaining = failedRuns;
+  for (const outcome of outcomes) {
+    if (outcome.type === 'retried') tally.lastRun = outcome.run;
+    if (outcome.type === 'discarded' || (outcome.type === 'retried' && outcome.isRepeated !== true)) tally.done += 1;
+    if (outcome.type !== 'refused') continue;
+    tally.skipped += 1;
+    tally.skippedBecause ??= outcome.message;
+  }
+  return tally;
+}
+
+async function settleAll(context: ApiContext, request: ApiRequest, selection: Selection): Promise<Tally> {
+  const { backend, clock } = context;
+  const { name } = request;
+  const { action, filter, cursor, timeoutMs } = selection;
+  const untilMs = clock.monotonic() + timeoutMs;
+  // An empty first entry fixes the end of the range, also for a repeated request. Retries that fail again lie beyond it.
+  const first = await settleSome(context, request, { name, action, runs: [] });
+  const next = cursor ?? { from: 0, to: first.finishedNext };
+  const tally: Tally = { done: 0, skipped: 0, remaining: first.failedRuns, next };
+  try {
+    while (tally.next !== null) {
+      const range = tally.next;
+      const page = await backend.keptFailures(name, { filter, range, limit: SELECTED_MAX, purpose: 'settle' });
+      if (page === undefined) throw unknownJob(name);
+      tally.remaining = page.status.failedRuns;
+      let { items } = page;
+      do {
+        if (items.length > 0) {
+          const settled = await settleSome(context, request, { name, action, runs: items.map(({ run }) => run) });
+          count(tally, settled);
+          items = items.slice(settled.outcomes.length);
+        }
+        tally.next = items[0] === undefined ? page.next : { ...range, from: items[0].number };
+        if (clock.monotonic() >= untilMs) return tally;
+      } while (items.length > 0);
+    }
+  } catch (error) {
+    if (!(error instanceof CodedError) || tally.done === 0) throw error;
+    tally.error = error;
+  }
+  return tally;
+}
+
+/** Also retries a failed run that is not a kept failure, such as a scheduled run. */
+async function retryOne(context: ApiContext, request: ApiRequest, view: JobView, id: string): Promise<Tally> {
+  const { name } = request;
+  const { run } = (await context.backend.run(id)) ?? {};
+  if (run?.job === name && !isProblem(run.state))
+    throw new CodedError('conflict', `run ${id} has not failed: its state is ${run.state}`);
+  const missing = run && missingParentsError(run, view);
+  if (missing !== undefined) throw missing;
+  // Submit even if the run is unknown: its retry may have removed it, and a repeated request gets the stored response.
+  const settled = await settleSome(context, request, {
+    name,
+    action: run === undefined ? 'retry' : 'replay',
+    runs: [id],
+  });
+  if (settled.outcomes[0]?.type === 'gone') throw await unknownRun(context, id, name);
+  return count({ done: 0, skipped: 0, remaining: 0, next: null }, settled);
+}

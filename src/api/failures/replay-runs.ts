@@ -1,0 +1,143 @@
+/** `run again`: retries a page of finished runs, of any jobs. */
+import { CodedError } from '../../base/errors.ts';
+import { withNearestName } from '../../base/text/nearest-name.ts';
+import { isFinished } from '../../jobs/run.ts';
+import { repeatKey } from '../../jobs/runs/repeat-key.ts';
+import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
+import { missingParents } from '../../jobs/triggers.ts';
+import { isJsonMap } from '../../jobs/values/field-types.ts';
+import type { SettleOutcome } from '../../scheduler/state/model/intent.ts';
+import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
+import { type JsonOut, parseJson, shorten } from '../json.ts';
+import type { Params } from '../operation-definition.ts';
+import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
+import { unknownJob } from '../problem.ts';
+import type { RunFilter } from '../reads/list-runs.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock } from '../request.ts';
+import { addToParts, type Part, refusal, writeOutcome } from '../runs/bulk-handlers.ts';
+import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
+import { expectResult, submit } from '../submit.ts';
+import { writeInstantOrNull } from '../view-json.ts';
+import { settleSome } from './settle.ts';
+
+const FAILED = 'failed,partially-failed,missed';
+
+export async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { backend } = context;
+  rejectUnknownFilters(request, OPERATIONS['run-again'].query);
+  await backend.catchUp();
+  const filter = readRunsQuery({ state: FAILED, ...request.query }, await jobWallClock(context, request.query['job']));
+  if (filter.states?.some((state) => !isFinished(state)) !== false)
+    throw new CodedError('invalid', 'only finished runs can be replayed, but state includes an unfinished state');
+  const page = await backend.allRuns(filter);
+  if (page === undefined) throw unknownJob(filter.job ?? '');
+  const listed = page.items.map(({ run }) => run).filter(({ isDiscarded }) => isDiscarded !== true);
+  const replay = (await backend.servers()).level.featureLevel >= 10 ? replayOfJob : replayBelowLevel10;
+  // The runs themselves record their retries, so the request needs no id to be idempotent.
+  const { requestId: _requestId, ...own } = request;
+  const outcomes = new Map<string, object>();
+  const dropped: JsonOut[] = [];
+  for (const name of new Set(filter.job === null ? listed.map(({ job }) => job) : [filter.job])) {
+    // Oldest first, to preserve the order of runs with the same concurrency key.
+    const runs = listed.filter(({ job }) => job === name).toReversed();
+    const view = (await backend.job(name))?.job;
+    if (view !== undefined) dropped.push(...droppedFailures(view, filter, context.clock.now()));
+    for (const run of runs) {
+      const missing = view && missingParentsError(run, view);
+      if (missing !== undefined) outcomes.set(run.id, refusal(missing));
+    }
+    const left = () => runs.filter(({ id }) => !outcomes.has(id));
+    await replay(context, own, { name, runs: left() }, outcomes).catch((error: unknown) => {
+      // A disabled, deleted or full job must not block the other jobs.
+      if (!(error instanceof CodedError) || !['not-found', 'conflict', 'overloaded'].includes(error.code)) throw error;
+      for (const { id } of left()) outcomes.set(id, refusal(error));
+    });
+  }
+  const items = listed.map(({ id, job }) => ({ of: id, job, ...outcomes.get(id) }));
+  const next = page.next === null ? null : writeRunCursor(page.next);
+  return { status: 202, headers: {}, body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) } };
+}
+
+/** Rejects a filter that would be ignored, which would select more runs than intended. `job` is part of the route. */
+export function rejectUnknownFilters({ query, body, name, id }: ApiRequest, params: Params, job?: string): void {
+  const known = Object.keys({ ...params, ...COMMON_QUERY });
+  const given = [...Object.keys(query), ...(name === '' ? [] : ['name']), ...(id === '' ? [] : ['id'])];
+  const unknown = given.find((field) => !known.includes(field.replace(/\[.*$/s, '')));
+  if (unknown !== undefined)
+    throw new CodedError('invalid', `unknown field: ${withNearestName(shorten(unknown, 60), known)}`);
+  // Over NATS, the body holds the job's name and the query fields.
+  const sent = body.byteLength === 0 ? {} : parseJson(body);
+  const isIgnored = ([field, value]: [string, unknown]): boolean =>
+    value !== '' && !Object.hasOwn(query, field) && !(field === 'name' && value === job);
+  if (!isJsonMap(sent) || Object.entries(sent).some(isIgnored))
+    throw new CodedError('invalid', 'the request has a body: filters belong in the query string, such as ?since=1h');
+}
+
+/** Reports failures that a count limit has dropped in the requested period, or else in the job's retention period. */
+function droppedFailures({ job, dropped }: JobView, { sinceMs }: RunFilter, nowMs: number): readonly JsonOut[] {
+  if (dropped === undefined || dropped.untilMs < (sinceMs ?? nowMs - retentionPolicy(job).failuresForMs)) return [];
+  return [{ job: job.name, count: dropped.count, until: writeInstantOrNull(dropped.untilMs) }];
+}
+
+/** A replay is a manual run, which waits for no parents, so it would bypass `after`. */
+export function missingParentsError({ needsSinceMs }: RunView, { job, arrived = [] }: JobView): CodedError | undefined {
+  const missing = needsSinceMs === undefined ? [] : missingParents(job, arrived, needsSinceMs);
+  if (missing.length === 0) return undefined;
+  const reason = `the run waited for ${missing.join(' and ')}, which ${missing.length === 1 ? 'has' : 'have'} not ended as the job needs (after)`;
+  return new CodedError('conflict', `${reason}; to run the job anyway: carillon job run ${job.name}`);
+}
+
+interface RunsOfJob {
+  readonly name: string;
+  readonly runs: readonly RunView[];
+}
+
+/** Adds each run's outcome to `outcomes`, under the ID of the original run. */
+async function replayOfJob(
+  context: ApiContext,
+  request: ApiRequest,
+  { name, runs }: RunsOfJob,
+  outcomes: Map<string, object>,
+): Promise<void> {
+  for (let ids = runs.map(({ id }) => id); ids.length > 0; ) {
+    const settled = await settleSome(context, request, { name, action: 'replay', runs: ids });
+    for (const [index, outcome] of settled.outcomes.entries()) outcomes.set(ids[index] ?? '', writeReplay(outcome));
+    ids = ids.slice(settled.outcomes.length);
+  }
+}
+
+function writeReplay(outcome: SettleOutcome): object {
+  if (outcome.type === 'refused') return writeOutcome(outcome);
+  if (outcome.type !== 'retried') return refusal(new CodedError('not-found', 'the run is no longer retained'));
+  return { id: outcome.run, state: outcome.state, repeated: outcome.isRepeated };
+}
+
+/** Below feature level 10, a failed run is replayed at most once in this period. */
+const REPLAY_KEY_MS = 7 * 86_400_000;
+
+/** A generated deduplication key takes the place of the run's own, and makes the replay idempotent. */
+async function replayBelowLevel10(
+  context: ApiContext,
+  request: ApiRequest,
+  { name, runs }: RunsOfJob,
+  outcomes: Map<string, object>,
+): Promise<void> {
+  const parts: Part[] = [];
+  for (const [index, { id, change, concurrencyKey, priority, scheduledAtMs }] of runs.entries()) {
+    addToParts(parts, index, {
+      ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
+      ...(change === undefined ? {} : { change }),
+      terms: {
+        ...{ delayMs: 0, key: repeatKey(id), keyForMs: REPLAY_KEY_MS },
+        ...(concurrencyKey === undefined ? {} : { concurrencyKey }),
+        ...(priority === undefined ? {} : { priority }),
+      },
+    });
+  }
+  for (const part of parts) {
+    const intent = { type: 'run-jobs', name, runs: part.runs, isLast: true } as const;
+    const result = expectResult(await submit(context, request, intent), 'runs');
+    for (const [order, outcome] of result.runs.entries())
+      outcomes.set(runs[part.places[order] as number]?.id ?? '', writeOutcome(outcome));
+  }
+}

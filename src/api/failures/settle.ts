@@ -1,0 +1,23 @@
+/** Submits retries and discards to the log, an entry at a time, so that other work can interleave. */
+import { sha256Hex } from '../../base/hash.ts';
+import type { FailureAction, Settled } from '../../scheduler/state/model/intent.ts';
+import { runsPerEntry } from '../../scheduler/state/runs/settle-failures.ts';
+import type { ApiContext, ApiRequest } from '../request.ts';
+import { expectResult, requestIdOf, submit } from '../submit.ts';
+
+/** Settles the first of `runs`, as many as fit into one entry. The outcomes are in the order of `runs`. */
+export async function settleSome(
+  context: ApiContext,
+  request: ApiRequest,
+  {
+    name,
+    action,
+    runs: all,
+  }: { readonly name: string; readonly action: FailureAction; readonly runs: readonly string[] },
+): Promise<Settled> {
+  const runs = all.slice(0, runsPerEntry(action));
+  // A repeated request finds other failures than the first one, so each part's id depends on its runs.
+  const requestId = sha256Hex(JSON.stringify([requestIdOf(context, request), action === 'discard', runs]));
+  const submitted = submit(context, { ...request, requestId }, { type: 'settle-failures', name, action, runs });
+  return expectResult(await (context.unlessRevoked?.(submitted) ?? submitted), 'settled');
+}

@@ -1,0 +1,125 @@
+/** `carillon queue failures`, `retry` and `discard`, which share their filters. */
+import type { Command } from 'commander';
+import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../../../api/failures/schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { type ClientCall, parseReply } from '../../../client/client.ts';
+import { settleFailures } from '../../../client/failures.ts';
+import { retrying } from '../../../client/retry.ts';
+import { pastTime, relativeTime, table } from '../common/output.ts';
+import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
+
+interface FailureFlags extends ClientFlags {
+  readonly group?: string;
+  readonly since?: string;
+  readonly until?: string;
+  readonly key?: string;
+  readonly run?: string;
+  readonly all?: boolean;
+  readonly limit?: string;
+}
+
+const LISTED = '10';
+
+export function addQueueFailures(queue: Command): void {
+  const failures = withFilters(queue, 'failures', 'list the failed runs that a job keeps, grouped by error')
+    .option('--limit <n>', `number of runs to list, newest first (default: ${LISTED})`)
+    .addHelpText('after', '\nExample:\n  carillon queue failures mail --since 1h');
+  sessionAction<FailureFlags>(failures, async (session, flags, name = '') => {
+    const query = { ...filterQuery(flags), limit: flags.limit ?? LISTED };
+    const reply = await session.ask({ operation: 'queue-failures', name, query });
+    const found = parseReply(reply) as unknown as KeptFailures;
+    session.print(session.isJson ? `${reply.text}\n` : failuresText(found));
+    if (!session.isJson) for (const note of dropNotes(found)) session.note(note);
+    return 0;
+  });
+
+  const retry = withFilters(queue, 'retry', 'retry failed runs with their payloads and keys, oldest first')
+    .option('--all', 'all failed runs that the job keeps')
+    .addHelpText('after', `\nExits with status 1 if a matching run was not retried.${example('retry')}`);
+  sessionAction<FailureFlags>(retry, async (session, flags, name = '') => {
+    const describe = ({ retried }: RetriedFailures): string => `retried ${pluralize(retried, 'failed run')}`;
+    const total = await settle(session, selection('queue-retry', name, flags), describe);
+    const { run, retried, skipped, skipped_because: why } = total;
+    if (run !== undefined && !session.isJson) session.print(`${retried === 0 ? 'already ' : ''}retried as ${run}\n`);
+    if (skipped > 0) session.warn(`skipped ${pluralize(skipped, 'failed run')}; for example, ${why}`);
+    return skipped > 0 || total.next !== null ? 1 : 0;
+  });
+
+  const discard = withFilters(queue, 'discard', 'discard failed runs, so that they are not retried')
+    .option('--all', 'all failed runs that the job keeps')
+    .addHelpText('after', example('discard'));
+  sessionAction<FailureFlags>(discard, async (session, flags, name = '') => {
+    const describe = ({ discarded }: DiscardedFailures): string => `discarded ${pluralize(discarded, 'failed run')}`;
+    const { next } = await settle(session, selection('queue-discard', name, flags), describe);
+    return next === null ? 0 : 1;
+  });
+}
+
+function withFilters(queue: Command, name: string, description: string): Command {
+  return queue
+    .command(name)
+    .description(description)
+    .argument('<name>', 'job name')
+    .option('--group <id>', 'only this error group, as shown by carillon queue failures')
+    .option('--since <time>', 'only runs that failed after this time: 1h, 18:00 (time zone of the job) or RFC 3339')
+    .option('--until <time>', 'only runs that failed by this time')
+    .option('--key <key>', 'only runs with this deduplication key or concurrency key')
+    .option('--run <id>', 'only this run');
+}
+
+function example(command: string): string {
+  return `\nExamples:\n  carillon queue ${command} mail --since 1h\n  carillon queue ${command} mail --all`;
+}
+
+function filterQuery({ group, since, until, key, run }: FailureFlags): Readonly<Record<string, string>> {
+  const times = { since: since && pastTime('--since', since), until: until && pastTime('--until', until) };
+  const query = definedFields({ group, ...times, key, run });
+  const [empty] = Object.entries(query).find(([, value]) => value === '') ?? [];
+  if (empty !== undefined) throw new CodedError('invalid', `--${empty} is empty`);
+  return query;
+}
+
+function selection(operation: 'queue-retry' | 'queue-discard', name: string, flags: FailureFlags): ClientCall {
+  const query = { ...filterQuery(flags), ...(flags.all === true ? { all: 'true' } : {}) };
+  if (Object.keys(query).length > 0) return { operation, name, query };
+  throw new CodedError('invalid', 'select failed runs with --group, --since, --until, --key or --run, or pass --all');
+}
+
+async function settle<Answer extends RetriedFailures | DiscardedFailures>(
+  session: Session,
+  call: ClientCall,
+  describe: (total: Answer) => string,
+): Promise<Answer> {
+  const ask = retrying(session.ask, session.retryPolicy);
+  const total = await settleFailures<Answer>(ask, call, (part) => session.note(`${describe(part)} so far`));
+  const text = `${describe(total)}; job ${total.job} keeps ${pluralize(total.remaining, 'failed run')}`;
+  session.print(`${session.isJson ? JSON.stringify(total) : text}\n`);
+  if (total.problem !== undefined)
+    session.warn(`stopped early: ${total.problem.detail}. Repeat the command to continue`);
+  return total;
+}
+
+function failuresText({ job, count, groups, items }: KeptFailures): string {
+  const nowMs = Date.now();
+  const byError = table(
+    ['GROUP', 'RUNS', 'LAST', 'ERROR'],
+    groups.map((group) => [group.id, String(group.count), relativeTime(group.last_at, nowMs), group.error]),
+    `job ${job} keeps no matching failed runs`,
+  );
+  if (items.length === 0) return byError;
+  const rows = items.map(({ run, group, failed_at: at, key, concurrency_key: concurrencyKey, error }) => {
+    return [run, group, relativeTime(at, nowMs), cellText(key ?? concurrencyKey), error];
+  });
+  const newest = table(['RUN', 'GROUP', 'FAILED', 'KEY', 'ERROR'], rows, '');
+  return `${byError}\n${newest}${count > items.length ? `and ${count - items.length} more\n` : ''}`;
+}
+
+function dropNotes({ dropped, expired, dropped_results: results }: KeptFailures): readonly string[] {
+  const counts = [
+    [dropped, 'failed run', 'dropped by keep_failures or keep_runs'],
+    [expired, 'failed run', 'dropped by age (keep_failures_for)'],
+    [results, 'result', 'dropped early by keep_results'],
+  ] as const;
+  return counts.filter(([count]) => count > 0).map(([count, noun, why]) => `${why} so far: ${pluralize(count, noun)}`);
+}

@@ -1,0 +1,42 @@
+/** Retries or discards any number of failures, in requests that are short enough for proxies and NATS. */
+import type { DiscardedFailures, RetriedFailures } from '../api/failures/schemas.ts';
+import { CodedError } from '../base/errors.ts';
+import { type ClientCall, parseReply, type SendRequest } from './client.ts';
+import type { CallOf } from './typed-call.ts';
+
+export type FailureFilter = Omit<NonNullable<CallOf<'queue-retry'>['query']>, 'cursor' | 'timeout'>;
+
+const STEP = '3s';
+
+/**
+ * Follows `next` to the end, and adds up the counts. If a request fails after earlier ones have succeeded, its error
+ * becomes the result's `problem`, so that their counts are not lost.
+ */
+export async function settleFailures<Answer extends RetriedFailures | DiscardedFailures>(
+  ask: SendRequest,
+  call: ClientCall,
+  onProgress: (total: Answer) => void = () => {},
+): Promise<Answer> {
+  const step = async (cursor: string | null): Promise<Answer> => {
+    const query = { ...call.query, timeout: STEP, ...(cursor === null ? {} : { cursor }) };
+    return parseReply(await ask({ ...call, query })) as unknown as Answer;
+  };
+  let total = await step(null);
+  while (total.next !== null && total.problem === undefined) {
+    onProgress(total);
+    try {
+      total = added(total, await step(total.next));
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      return { ...total, problem: { code: error.code, detail: error.message } };
+    }
+  }
+  return total;
+}
+
+function added<Answer extends RetriedFailures | DiscardedFailures>(earlier: Answer, later: Answer): Answer {
+  const sums = (['retried', 'skipped', 'discarded'] as const).flatMap((field) =>
+    field in later ? [[field, Number(Reflect.get(earlier, field)) + Number(Reflect.get(later, field))]] : [],
+  );
+  return { ...earlier, ...later, ...Object.fromEntries(sums) };
+}

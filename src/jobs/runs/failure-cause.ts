@@ -1,0 +1,73 @@
+/**
+ * Describes why a run failed, and reduces the description to a pattern that failures with the same cause share.
+ * Patterns are stored in the replicated state, so any change here needs a new feature level.
+ */
+import { describeEnding } from './describe-outcome.ts';
+
+export interface FailedAttempt {
+  readonly state: string;
+  readonly reason: string;
+  readonly exitCode: number | null;
+  readonly signal: string | null;
+  readonly outputTail: string;
+}
+
+export interface FailureCause {
+  /** How the run ended, such as `exit code 1`, or the error that its handler threw. */
+  readonly ending: string;
+  /** The ending, followed by a line of output if the ending is only an exit status. */
+  readonly error: string;
+}
+
+const LENGTH_MAX = 200;
+/** Lines at the end of the output that are searched for an error message, which a stack trace may follow. */
+const LINES_MAX = 30;
+const ERROR_WORDS = /error|exception|fatal|fail|panic|denied|refused|cannot|timed? ?out/i;
+const STACK_FRAME = /^(?:at |File "|from )/;
+// biome-ignore lint/suspicious/noControlCharactersInRegex: removes terminal colours
+const COLOURS = /\x1b\[[0-9;]*m/g;
+
+/** `attempt` is the attempt that decided the run; a missed run may have none. */
+export function failureCause(
+  run: { readonly state: string; readonly reason: string },
+  attempt: FailedAttempt | undefined,
+): FailureCause {
+  if (run.state === 'missed' || attempt === undefined) {
+    const ending = run.reason === '' ? run.state : `${run.state}: ${run.reason}`;
+    return { ending, error: ending };
+  }
+  const { state: outcome, reason, exitCode, signal, outputTail } = attempt;
+  const [first = ''] = describeEnding({ outcome, reason, exit_code: exitCode, signal }).trim().split('\n');
+  const ending = first.slice(0, LENGTH_MAX);
+  const line = ending === `exit code ${exitCode}` || ending === outcome ? errorLine(outputTail) : '';
+  return { ending, error: line === '' ? ending : `${ending}: ${line}`.slice(0, LENGTH_MAX) };
+}
+
+function errorLine(output: string): string {
+  const lines = output
+    .split(/[\r\n]+/)
+    .slice(-LINES_MAX)
+    .map((line) => line.replace(COLOURS, '').trim())
+    .filter((line) => line !== '' && !STACK_FRAME.test(line));
+  return lines.findLast((line) => ERROR_WORDS.test(line)) ?? lines.at(-1) ?? '';
+}
+
+/** Applied in order. */
+const PLACEHOLDERS: readonly (readonly [variable: RegExp, placeholder: string])[] = [
+  [/\b(https?:\/\/)(?:[^\s/@]*@)?([^\s/?"']+)[^\s"']*/g, '$1$2'],
+  [/[\w.+-]+@[\w-]+(?:\.[\w-]+)+/g, '<email>'],
+  [/\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?(?:Z|[+-]\d\d:?\d\d)?/g, '<time>'],
+  [/\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/gi, '<id>'],
+  [/\{.*\}/g, '<json>'],
+  [/"[^"]*"|(?<!\w)'[^']*'(?!\w)/g, '<text>'],
+  // A long word with a digit, such as a hash or `cus_9s6XKzkNRiz8i3`, but not a quantity such as `30000ms`.
+  [/\b(?!\d+[a-z]{0,2}\b)(?:(?=\w*\d)\w{7,}|[0-9a-f]{12,})\b/gi, '<id>'],
+  // Exit codes and HTTP statuses tell causes apart, so they stay.
+  [/(?<![\d.]|\b(?:exit code|status|status code|HTTP|HTTP error):? )\d+(?:\.\d+)*/gi, '<n>'],
+  [/\s+/g, ' '],
+];
+
+/** Replaces the parts of an error that differ between runs, such as IDs and numbers, with placeholders. */
+export function errorPattern(error: string): string {
+  return PLACEHOLDERS.reduce((text, [variable, placeholder]) => text.replace(variable, placeholder), error);
+}

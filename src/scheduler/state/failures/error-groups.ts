@@ -1,0 +1,56 @@
+/** Counts a job's kept failures by error, so that listing the groups reads one row however many failures there are. */
+import { hashKey } from '../../../jobs/ids.ts';
+import { errorPattern, type FailureCause, failureCause } from '../../../jobs/runs/failure-cause.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { lastExecutions } from '../history/large-run.ts';
+import type { ErrorGroup, ErrorsRow } from '../model/failure-rows.ts';
+import type { RowSource } from '../model/reader.ts';
+import { keys } from '../model/row-keys.ts';
+import type { RunRow } from '../model/rows.ts';
+
+/** With this many groups, a new error is grouped without its line of output, which may differ for every run. */
+const DETAILED_GROUPS_MAX = 80;
+/** With this many groups, new errors share one more. */
+export const GROUPS_MAX = 100;
+const OTHER_ERRORS = 'other errors';
+const ID_LENGTH = 8;
+
+export function causeOfFailure(source: Pick<RowSource, 'get'>, run: RunRow): FailureCause {
+  return failureCause(run, lastExecutions(source, run, 1)[0]);
+}
+
+/** Counts a failed run in its group, and returns the group's id. */
+export function joinGroup({ state, loggedMs }: ApplyContext, uid: string, run: RunRow): string {
+  const groups = groupsOf(state, uid);
+  const cause = causeOfFailure(state, run);
+  const ifAllowed = (pattern: string, max: number): string | undefined =>
+    groups.length < max || groups.some(({ error }) => error === pattern) ? pattern : undefined;
+  const error =
+    ifAllowed(errorPattern(cause.error), DETAILED_GROUPS_MAX) ??
+    ifAllowed(errorPattern(cause.ending), GROUPS_MAX) ??
+    OTHER_ERRORS;
+  const known = groups.find((group) => group.error === error);
+  const { id = hashKey(error).slice(0, ID_LENGTH), count = 0, firstMs = loggedMs } = known ?? {};
+  const others = groups.filter((group) => group !== known);
+  storeGroups(state, uid, [...others, { id, error, count: count + 1, firstMs, lastMs: loggedMs }]);
+  return id;
+}
+
+export function leaveGroup(state: State, uid: string, id: string): void {
+  const groups = groupsOf(state, uid).map((group) => (group.id === id ? { ...group, count: group.count - 1 } : group));
+  storeGroups(
+    state,
+    uid,
+    groups.filter(({ count }) => count > 0),
+  );
+}
+
+export function groupsOf(source: Pick<RowSource, 'get'>, uid: string): readonly ErrorGroup[] {
+  return source.get<ErrorsRow>(keys.errors(uid))?.groups ?? [];
+}
+
+function storeGroups(state: State, uid: string, groups: readonly ErrorGroup[]): void {
+  if (groups.length === 0) state.delete(keys.errors(uid));
+  else state.put(keys.errors(uid), { type: 'errors', groups });
+}

@@ -1,0 +1,101 @@
+/**
+ * A job's kept failures: its failed runs that carry a payload or key, until they are retried, discarded or dropped by
+ * retention. They are linked, so that any of them can leave, and counted in the job's status row.
+ *
+ *   failure/<uid>/<n>   oldestFailure ◄──► … ◄──► newestFailure ◄── a run fails
+ */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { isProblem, isRequestedCause } from '../../../jobs/run.ts';
+import { isRepeatKey } from '../../../jobs/runs/repeat-key.ts';
+import { type ApplyContext, patchRun, patchStatus, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { isOwnWork } from '../history/job-status.ts';
+import type { FailureRow } from '../model/failure-rows.ts';
+import { keys } from '../model/row-keys.ts';
+import type { PurgeRow, RunRow } from '../model/rows.ts';
+import type { StatusRow } from '../model/status-row.ts';
+import { joinGroup, leaveGroup } from './error-groups.ts';
+
+/** Whether a caller or an event submitted the run as work for the job. A run with another command is only a trial. */
+export function isSubmitted({ cause, change }: RunRow): boolean {
+  return isRequestedCause(cause) && isOwnWork(change);
+}
+
+/** Whether the run has failed, and holds something that running the job again would not bring back. */
+export function isWorthKeeping(run: RunRow): boolean {
+  if (!isProblem(run.state) || run.isStopped === true || !isSubmitted(run)) return false;
+  const hasInput = Object.keys(run.change?.executorConfig ?? {}).length > 0;
+  return hasInput || Object.keys(keysOfRun(run)).length > 0 || (run.batch !== undefined && run.scheduledAtMs === null);
+}
+
+/** The keys that the run was enqueued with, without those that Carillon sets itself. */
+export function keysOfRun({ key = '', line = '' }: RunRow): Pick<FailureRow, 'key' | 'concurrencyKey'> {
+  return { ...(key === '' || isRepeatKey(key) ? {} : { key }), ...(line === '' ? {} : { concurrencyKey: line }) };
+}
+
+/** `number` is the run's position in the job's list of finished runs. */
+export function addFailure(applying: ApplyContext, run: RunRow, number: number): void {
+  const { state, loggedMs } = applying;
+  const [uid, key] = partsOfRun(run.id);
+  const { failedRuns, oldestFailure, newestFailure: older } = statusRow(state, uid);
+  const group = joinGroup(applying, uid, run);
+  const row = { type: 'failure', run: key, atMs: loggedMs, group, ...keysOfRun(run), older, newer: null } as const;
+  state.create(keys.failure(uid, number), row);
+  if (older !== null) patchFailure(state, uid, older, { newer: number });
+  patchRun(state, uid, key, { failure: number });
+  patchStatus(state, uid, {
+    failedRuns: failedRuns + 1,
+    oldestFailure: oldestFailure ?? number,
+    newestFailure: number,
+  });
+}
+
+/** Undefined if the finished run with this number is not, or no longer, a kept failure. */
+export function keptFailure(
+  state: State,
+  uid: string,
+  { oldestFailure }: StatusRow,
+  number: number | null | undefined,
+): FailureRow | undefined {
+  // Rows before the oldest failure are waiting to be purged.
+  if (number === null || number === undefined || oldestFailure === null || number < oldestFailure) return undefined;
+  const row = state.get<FailureRow>(keys.failure(uid, number));
+  return row?.isPurged === true ? undefined : row;
+}
+
+/** Removes a kept failure, but not its run. */
+export function removeFailure(state: State, uid: string, number: number): FailureRow {
+  const row = state.get<FailureRow>(keys.failure(uid, number)) as FailureRow;
+  const { older, newer } = row;
+  const { failedRuns, oldestFailure, newestFailure } = statusRow(state, uid);
+  state.delete(keys.failure(uid, number));
+  if (older !== null) patchFailure(state, uid, older, { newer });
+  if (newer !== null) patchFailure(state, uid, newer, { older });
+  leaveGroup(state, uid, row.group);
+  patchStatus(state, uid, {
+    failedRuns: failedRuns - 1,
+    oldestFailure: older === null ? newer : oldestFailure,
+    newestFailure: newer === null ? older : newestFailure,
+  });
+  return row;
+}
+
+/** Removes all of a job's failures in constant time. The caller must store the result in the job's `PurgeRow`. */
+export function detachFailures(state: State, uid: string): Pick<PurgeRow, 'failureHead'> {
+  const { oldestFailure, newestFailure } = statusRow(state, uid);
+  const { failureHead } = state.get<PurgeRow>(keys.purge(uid)) ?? {};
+  if (oldestFailure === null || newestFailure === null) return failureHead === undefined ? {} : { failureHead };
+  // Continue with the rows of a purge that is still in progress. A broken list must not prevent a job's deletion.
+  if (failureHead !== undefined && state.has(keys.failure(uid, newestFailure)))
+    patchFailure(state, uid, newestFailure, { newer: failureHead });
+  state.delete(keys.errors(uid));
+  patchStatus(state, uid, { failedRuns: 0, oldestFailure: null, newestFailure: null });
+  return { failureHead: oldestFailure };
+}
+
+export function patchFailure(state: State, uid: string, number: number, change: Partial<FailureRow>): void {
+  const key = keys.failure(uid, number);
+  const row = state.get<FailureRow>(key);
+  if (row === undefined) throw new Error(`${key} is missing`);
+  state.put(key, { ...row, ...change });
+}

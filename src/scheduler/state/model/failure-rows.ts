@@ -1,0 +1,35 @@
+/** Row types for kept failures (`failures/kept-failures.ts`). Since feature level 10. */
+
+/** `failure/<uid>/<n>`: a failed run that waits to be retried or discarded. `n` is its number in `finished/…`. */
+export interface FailureRow {
+  readonly type: 'failure';
+  /** As `<cause><key>`. */
+  readonly run: string;
+  readonly atMs: number;
+  /** The id of its `ErrorGroup`. */
+  readonly group: string;
+  /** Copies from the run, so that a filter need not read payloads. */
+  readonly key?: string;
+  readonly concurrencyKey?: string;
+  /** The run has left the job's history, so it is deleted with this row. */
+  readonly isUnlisted?: true;
+  /** No longer kept: the row is in the list of its job's `PurgeRow`. */
+  readonly isPurged?: true;
+  /** The numbers of its neighbours. */
+  readonly older: number | null;
+  readonly newer: number | null;
+}
+
+/** `errors/<uid>`: the job's kept failures, counted by error. Absent if there are none. */
+export interface ErrorsRow {
+  readonly type: 'errors';
+  readonly groups: readonly ErrorGroup[];
+}
+
+export interface ErrorGroup {
+  readonly id: string;
+  readonly error: string;
+  readonly count: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}

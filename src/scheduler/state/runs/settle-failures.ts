@@ -1,0 +1,113 @@
+/** Retries or discards finished runs. Both are recorded in the run, so repeating a request changes nothing. */
+import { noSuch } from '../../../base/errors.ts';
+import { hashKey, parseRunId, partsOfRun } from '../../../jobs/ids.ts';
+import { isFinished } from '../../../jobs/run.ts';
+import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
+import { repeatKey, unescapeKey } from '../../../jobs/runs/repeat-key.ts';
+import { type Applied, type ApplyContext, jobNamed, patchRun, refused, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { keptFailure, keysOfRun } from '../failures/kept-failures.ts';
+import { COMMAND_ITEMS_MAX } from '../model/command.ts';
+import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
+import type { RunKeyRow } from '../model/queue-rows.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+import { runWithKey } from '../queue/run-keys.ts';
+import { jobToRun, submitRun } from './apply-enqueue.ts';
+import { hasDropBudget, releaseFailure, scheduleRetention } from './retention.ts';
+
+/** An entry stops after runs with this much payload, since it rewrites or copies each of them. */
+const PAYLOAD_BYTES_MAX = 500_000;
+const RETRIES_MAX = 75;
+
+/** A retry touches about three times as many rows as a discard. */
+export function runsPerEntry(action: FailureAction): number {
+  return action === 'discard' ? COMMAND_ITEMS_MAX : RETRIES_MAX;
+}
+
+/** Handles at least the first run. The outcomes end where the entry's budget or the job's backlog is full. */
+export function settleFailures(applying: ApplyContext, { name, action, runs }: SettleFailures): Applied {
+  const { state } = applying;
+  const row = jobNamed(state, name);
+  if (row === undefined) return refused('not-found', noSuch('job', name));
+  const runnable = action === 'discard' ? row : jobToRun(applying, { name, uid: row.uid });
+  if ('result' in runnable) return runnable;
+  const outcomes: SettleOutcome[] = [];
+  let payloadBytes = 0;
+  for (const id of runs.slice(0, runsPerEntry(action))) {
+    if (payloadBytes > PAYLOAD_BYTES_MAX || !hasDropBudget(applying)) break;
+    const run = parseRunId(id)?.uid === row.uid ? state.get<RunRow>(keys.run(...partsOfRun(id))) : undefined;
+    payloadBytes += JSON.stringify(run?.change ?? '').length;
+    const outcome = run === undefined ? GONE : settle(applying, row, run, action);
+    if (outcome.type === 'refused' && outcome.code === 'overloaded') {
+      // Refuse the whole request if possible: unlike a response, a refusal is not replayed when the client tries again.
+      if (outcomes.length === 0) return { result: outcome, answer: outcome };
+      break;
+    }
+    outcomes.push(outcome);
+  }
+  scheduleRetention(applying, row);
+  const { failedRuns, finishedNext } = statusRow(state, row.uid);
+  const result = { type: 'settled', outcomes, failedRuns, finishedNext } as const;
+  return { result, answer: result };
+}
+
+const GONE: SettleOutcome = { type: 'gone' };
+
+function settle(applying: ApplyContext, row: JobRow, run: RunRow, action: FailureAction): SettleOutcome {
+  const { state } = applying;
+  const number =
+    keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) === undefined ? undefined : run.failure;
+  if (action === 'replay' ? !isFinished(run.state) : number === undefined) return GONE;
+  const outcome: SettleOutcome = action === 'discard' ? { type: 'discarded' } : retry(applying, row, run);
+  if (outcome.type === 'refused') return outcome;
+  patchRun(
+    state,
+    ...partsOfRun(run.id),
+    outcome.type === 'retried' ? { retriedAs: outcome.run } : { isDiscarded: true },
+  );
+  if (number !== undefined) releaseFailure(applying, row.uid, number);
+  return outcome;
+}
+
+function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome {
+  const { state } = applying;
+  // Below feature level 10, a generated key was the only record of a retry.
+  const earlier = run.retriedAs ?? runWithKey(applying, row.uid, repeatKey(run.id))?.id;
+  if (earlier !== undefined) {
+    const known = state.get<RunRow>(keys.run(...partsOfRun(earlier)));
+    return { type: 'retried', run: earlier, ...(known === undefined ? {} : { state: known.state }), isRepeated: true };
+  }
+  const { change, scheduledAtMs } = run;
+  // The job's current default key does not apply: a retry has the keys of the original run.
+  const outcome = submitRun(
+    applying,
+    { ...row, job: { ...row.job, key: '' } },
+    {
+      requestId: repeatKey(run.id),
+      targets: [],
+      terms: retryOptions(state, applying.loggedMs, run),
+      ...(change === undefined ? {} : { change }),
+      ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
+    },
+  );
+  if (outcome.type === 'refused') return outcome;
+  if (outcome.isRepeated !== true) return { type: 'retried', run: outcome.run.id, state: outcome.run.state };
+  // The other run may have another payload, so the failure stays.
+  const { id, key = '' } = outcome.run;
+  return { type: 'refused', code: 'conflict', message: `run ${id} holds the key '${unescapeKey(key)}'` };
+}
+
+function retryOptions(state: State, nowMs: number, run: RunRow): EnqueueOptions {
+  const own = keysOfRun(run);
+  const [uid, runKey] = partsOfRun(run.id);
+  const holder = own.key === undefined ? undefined : state.get<RunKeyRow>(keys.key(uid, hashKey(own.key)));
+  // A reservation by the failed run itself (`key_for`) passes to its retry.
+  const keyForMs = holder?.run === runKey ? (holder.untilMs ?? 0) - nowMs : 0;
+  return {
+    delayMs: 0,
+    ...own,
+    ...(keyForMs > 0 ? { keyForMs, onSameKey: 'replace' } : {}),
+    ...(run.priority === undefined ? {} : { priority: run.priority }),
+  };
+}
