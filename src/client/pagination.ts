@@ -140,6 +140,11 @@ export async function fetchPages(
   return { items, next, text: `{"items":[${texts.join()}],"next":${JSON.stringify(next)}}` };
 }
 
+/** For `fetchPages` on the run list: stops at a job's backlog, which may have millions of runs. */
+export function isNoBacklog(cursor: string): boolean {
+  return !cursor.startsWith('backlog.');
+}
+
 export async function* everyItem({ ask }: Pick<Requester, 'ask'>, call: ClientCall): AsyncGenerator<Document> {
   const pages = new Pages(ask);
   for (let cursor: string | null = call.query?.['cursor'] ?? ''; cursor !== null; ) {

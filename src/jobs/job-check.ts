@@ -27,6 +27,8 @@ import { isManualOnly, parentField, triggersOf } from './triggers.ts';
 import { shortDuration } from './values/field-types.ts';
 import { formatSize } from './values/size.ts';
 
+export const NO_WORKER_WARNING = 'no program works for this job';
+
 export interface JobCheckContext extends TimingContext {
   readonly executors: readonly string[];
   /** Custom executors whose manifests are known. Default: none. */
@@ -186,7 +188,7 @@ function placementWarnings(
   const matching = nodes.filter((node) => matchesTags(node, conditions));
   if (!matching.some((node) => hasExecutor(node, job))) {
     const fate = describeWithoutNode(job, schedule);
-    if (job.executor === 'worker' && wanted.length === 0) return [`no program works for this job: ${fate}`];
+    if (job.executor === 'worker' && wanted.length === 0) return [`${NO_WORKER_WARNING}: ${fate}`];
     const tagged = wanted.length === 0 ? 'has slots' : `matches the tags ${shown(wanted)}`;
     const able = `${wanted.length === 0 ? '' : `${tagged} and `}has the executor ${job.executor}`;
     const requirement = matching.length === 0 ? tagged : `${able}${describeRequirements(job.executor)}`;

@@ -24,9 +24,10 @@ async function world(level = KNOWN_LEVEL) {
 test('a new queue is an ordinary job with at-least-once delivery, backoff, strict priority and a holding pause', async () => {
   const { put, job } = await world();
 
-  const { json } = await put();
+  const { json, headers } = await put();
 
   assert.deepEqual(json, { name: 'mail', outcome: 'created', changed: [] });
+  assert.equal(headers['carillon-warning'], undefined);
   const stored = await job();
   const expected = {
     ...{ schedule: '@manually', executor: 'worker', targets: 1, retries: 10, on_lost: 'retry', lease: '30s' },

@@ -78,3 +78,16 @@ test('of all jobs with a label, those with the label are paused', async () => {
   const [intent] = backend.submissions.map((submission) => submission.intent);
   assert.deepEqual(intent?.type === 'set-pause' && intent.of, { type: 'label', label: ['team', 'db'] });
 });
+
+test('a pause does not count through a backlog, and says that there are more runs', async () => {
+  const { cli, backend } = await serve();
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const run = (id: string) => ({ nodes: [], startedMs: null, tookMs: null, run: runView(id, { state: 'pending' }) });
+  const next = { list: 'backlog', at: '0'.repeat(15), run: '0-2a-h1' } as const;
+  backend.listed = { items: [run('0-2a-h2'), run('0-2a-h1')], next };
+  backend.answer = { type: 'pauses', pauses: [{ sinceMs: NOW_MS, untilMs: null, reason: '', label: null }] };
+
+  const { out, error } = await cli(['job', 'pause', '--all']);
+
+  assert.match(out, /^at least 2 runs that wait are held until then$/m, error);
+});

@@ -5,6 +5,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
+import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { insufficientRole } from '../access/authorize.ts';
@@ -91,7 +92,9 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   // Repeating this operation is harmless. Under the caller's request ID, a second try would get the first one's refusal.
   const own = { ...request, requestId: undefined };
   const { job } = await putSingle(context, own, { ...prepared, expectedIndex: stored?.modifiedIndex ?? null }, body);
-  return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warningsOf(prepared, job));
+  // Workers connect only after this request.
+  const warnings = warningsOf(prepared, job).filter((warning) => !warning.startsWith(NO_WORKER_WARNING));
+  return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warnings);
 }
 
 /** Merges maps such as `retry` and `tags` entry by entry. Null resets a field or removes an entry. */

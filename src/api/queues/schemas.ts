@@ -55,7 +55,7 @@ const QUEUE_SAMPLE = object(
     ...COUNTS,
     in_per_minute: decimal('new runs per minute since the previous sample'),
     out_per_minute: decimal('finished runs per minute, likewise'),
-    failed_per_minute: decimal('those of them that failed'),
+    failed_per_minute: decimal('failed attempts per minute, including those that are retried'),
   },
   'QueueSample',
 );

@@ -12,6 +12,7 @@ export interface QueueFigures extends RunCounts {
   /** Totals since the job was created. */
   readonly enqueued: number;
   readonly finished: number;
+  /** Failed attempts, not runs. */
   readonly errors: number;
 }
 

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import { fetchList, fetchPages, isNoBacklog } from '../../../client/pagination.ts';
 import { describeTriggers } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, relativeTime, table } from '../common/output.ts';
@@ -85,8 +85,7 @@ const RUNNING_MAX = 10_000;
 async function activeRuns(ask: Session['ask'], nowMs: number): Promise<ReadonlyMap<unknown, string>> {
   const call = { operation: 'run-list', query: { state: 'running' } } as const;
   // Do not search backlogs for retries: the list starts with a sample of them.
-  const isWanted = (cursor: string): boolean => !cursor.startsWith('backlog.');
-  const { items } = await fetchPages({ ask }, call, RUNNING_MAX, isWanted).catch(() => ({ items: [] }));
+  const { items } = await fetchPages({ ask }, call, RUNNING_MAX, isNoBacklog).catch(() => ({ items: [] }));
   const texts = items.map((run) => [run['job'], nextTryText(run, nowMs) ?? 'running'] as const);
   // Sort `running` last, so that it wins in the map.
   return new Map(texts.sort(([, left], [, right]) => Number(left === 'running') - Number(right === 'running')));

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import { fetchList, fetchPages, isNoBacklog } from '../../../client/pagination.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { isPaused, pausedSuffix, pauseText } from '../common/pause-text.ts';
 import {
@@ -86,7 +86,8 @@ async function unmatchedLabelText(ask: Session['ask'], label: string | undefined
 }
 
 /** Describes the pause that applies to a job: its own, or a shared one (of all jobs or of those with a label). */
-function jobText(name: string, { paused, zone }: Document): string {
+function jobText(name: string, { paused, zone, on_pause: onPause }: Document): string {
+  if (onPause === 'hold' && !isPaused(paused, Date.now())) return `job ${name} is resumed`;
   const { label } = (paused ?? {}) as Document;
   return `job ${name}${label === undefined ? '' : ':'} ${pauseText(paused, zone)}`;
 }
@@ -120,7 +121,7 @@ async function activeRunsText(session: Session, name: string | undefined, label:
     ...metadataQuery(label),
     ...definedFields({ job: name }),
   };
-  const found = await fetchPages(session, { operation: 'run-list', query }, RUNS_MAX).catch((error: unknown) => {
+  const found = await fetchPages(session, { operation: 'run-list', query }, RUNS_MAX, isNoBacklog).catch((error: unknown) => {
     if (!(error instanceof CodedError)) throw error;
     // Only print a note: the pause itself has succeeded.
     session.note(`the active runs could not be counted: ${error.message}`);
@@ -130,10 +131,11 @@ async function activeRunsText(session: Session, name: string | undefined, label:
     ({ state, next_try_at: next }) => state === 'pending' || typeof next === 'string',
   ).length;
   const runningCount = items.length - waitingCount;
+  const atLeast = found?.next ? 'at least ' : '';
   const parts = [
     ...(waitingCount === 0
       ? []
-      : [`${waitingCount} ${waitingCount === 1 ? 'run that waits is' : 'runs that wait are'} held until then`]),
+      : [`${atLeast}${waitingCount} ${waitingCount === 1 ? 'run that waits is' : 'runs that wait are'} held until then`]),
     ...(runningCount === 0
       ? []
       : [`${runningCount} ${runningCount === 1 ? 'run goes' : 'runs go'} on (carillon run list --state running)`]),
