@@ -2,6 +2,7 @@
 
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import type { RunView } from '../../scheduler/state/model/views.ts';
 import { writePause } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
@@ -61,11 +62,15 @@ async function writeQueue(
     drain_ms: waiting === 0 ? 0 : (flow?.drainMs ?? null),
     workers: workers.length,
     slots: workers.reduce((sum, { slots }) => sum + slots, 0),
-    // A retry that is due waits like a pending run, although its state is `running`.
-    ...(oldest === null ? {} : await explainer.fields({ run: { ...oldest, state: 'pending' } })),
+    ...(oldest === null ? {} : await explainer.fields({ run: asWaiting(oldest) })),
     paused: paused && !hasPauseEnded(paused, nowMs) ? writePause(paused) : null,
     disabled: job.disabled,
   };
+}
+
+/** A retry that is due waits like a pending run, although its state is `running`. */
+function asWaiting(run: RunView): RunView {
+  return run.state === 'running' ? { ...run, state: 'pending' } : run;
 }
 
 function writePoint({ atMs, figures, rates }: HistoryPoint): QueueSample {

@@ -37,6 +37,8 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
 
 interface QueueEntry {
   readonly unfinished: number;
+  /** Some runs wait for their concurrency key, or for the job's other runs. */
+  readonly hasRunsOutsideLanes: boolean;
   readonly delayed: number;
   /** False for a scheduled job that is listed only because it has a backlog or failures at the moment. */
   readonly isLasting: boolean;
@@ -120,10 +122,11 @@ export function isQueue({ executor, onPause }: Job): boolean {
 function queueOf(job: Job, status: StatusRow): Pick<JobEntry, 'queue'> {
   const { openRuns, delayedRuns, failedRuns } = status;
   const unfinished = openRuns + delayedRuns;
-  if (!isQueue(job) && failedRuns === 0 && unfinished === runCounts(status).running) return {};
-  return {
-    queue: { unfinished, delayed: runCounts(status).delayed, isLasting: isQueue(job) || job.schedule === '@manually' },
-  };
+  const { delayed, running } = runCounts(status);
+  if (!isQueue(job) && failedRuns === 0 && unfinished === running) return {};
+  const hasRunsOutsideLanes = status.behindRuns > 0 || status.queued !== null;
+  const isLasting = isQueue(job) || job.schedule === '@manually';
+  return { queue: { unfinished, hasRunsOutsideLanes, delayed, isLasting } };
 }
 
 function newestOf({ firstMs, lastMs, outcome, generation }: FireRow, row: JobRow): NewestFire {

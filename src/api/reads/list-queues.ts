@@ -46,6 +46,7 @@ export interface WholeQueueView extends QueueView {
 }
 
 const ALL = { metadata: {}, text: '', start: 0 };
+const LOOKED_UP_MAX = 1_000;
 const QUEUES_PER_TURN = 50;
 /** Looking for new queues refreshes the job index, which is costly with many busy jobs, so it happens once a minute. */
 const SAMPLES_PER_SEARCH = 12;
@@ -125,20 +126,30 @@ export class QueueReader {
 
   async #select(jobs: Iterable<JobEntry>, filter: QueueFilter): Promise<Page<JobEntry>> {
     const { metadata, text, fits, sort, start, end, isLasting = false } = filter;
-    const since = sort === 'oldest' ? await oldestWaits(this.#reader, this.#clock.now()) : undefined;
+    const isWanted = (job: JobEntry): boolean =>
+      job.queue !== undefined &&
+      (job.queue.isLasting || !isLasting) &&
+      hasText(job, text) &&
+      hasMetadata(job, metadata) &&
+      fits?.(job) !== false;
+    const all = sort === 'oldest' ? [...jobs].filter(isWanted) : jobs;
+    const since = sort === 'oldest' ? await this.#waitingSince(all) : undefined;
     const rankOf = ({ uid, queue }: JobEntry): number =>
       sort === 'backlog' ? -(queue?.unfinished ?? 0) : (since?.get(uid) ?? Number.MAX_SAFE_INTEGER);
-    return selectPage(jobs, {
-      fits: (job) =>
-        job.queue !== undefined &&
-        (job.queue.isLasting || !isLasting) &&
-        hasText(job, text) &&
-        hasMetadata(job, metadata) &&
-        fits?.(job) !== false,
-      compare: (left, right) => rankOf(left) - rankOf(right) || (left.name < right.name ? -1 : 1),
-      start,
-      end,
-    });
+    const compare = (left: JobEntry, right: JobEntry): number =>
+      rankOf(left) - rankOf(right) || (left.name < right.name ? -1 : 1);
+    return selectPage(all, { fits: isWanted, compare, start, end });
+  }
+
+  /** One scan of all lanes serves most jobs. Those with runs in no lane are looked up singly, up to a bound. */
+  async #waitingSince(jobs: Iterable<JobEntry>): Promise<ReadonlyMap<string, number>> {
+    const since = new Map(await oldestWaits(this.#reader, this.#clock.now()));
+    const others = [...jobs].filter(({ queue }) => queue?.hasRunsOutsideLanes === true).slice(0, LOOKED_UP_MAX);
+    for (const { uid } of others) {
+      const sinceMs = (await oldestWaitingRun(this.#reader, uid))?.waitingSinceMs;
+      if (sinceMs) since.set(uid, sinceMs);
+    }
+    return since;
   }
 
   /** Undefined if the job has been deleted meanwhile. */

@@ -7,6 +7,7 @@ import type { LaneRow } from '../../scheduler/state/model/queue-rows.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import { hasOldWaits } from '../../scheduler/state/queue/job-queue.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
@@ -63,10 +64,17 @@ export class WaitingRuns {
   }
 }
 
-/** The job's run that has waited longest. It may not be found until the waits from before feature level 10 are indexed. */
+/** The job's run that has waited longest, for anything but its start time or backoff. Needs feature level 10. */
 export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise<RunView | null> {
+  const { waitingRuns = 0, behindRuns = 0, queued = null } = reader.get<StatusRow>(keys.status(uid)) ?? {};
   const heads: Head[] = [];
-  await eachLane(reader, uid, (lane, key) => heads.push(headOf(lane, key)));
+  if (waitingRuns > 0) await eachLane(reader, uid, (lane, key) => heads.push(headOf(lane, key)));
+  // Runs that wait for their concurrency key, or for the job's other runs, are in no lane. Run IDs sort by age.
+  const behind = behindRuns === 0 ? [] : await reader.page(keys.behind(`${uid}-`), keys.behind(`${uid}.`), 1);
+  for (const key of [...behind.map((row) => partsOfRun(row.key)[1]), ...(queued === null ? [] : [queued])]) {
+    const run = reader.get<RunRow>(keys.run(uid, key));
+    if (run !== undefined) heads.push({ run: run.id, fromMs: run.linedUpMs ?? run.createdMs });
+  }
   const [head] = heads.sort((left, right) => left.fromMs - right.fromMs);
   const run = head && reader.get<RunRow>(keys.run(...partsOfRun(head.run)));
   return head === undefined || run === undefined ? null : { ...runView(run), waitingSinceMs: head.fromMs || null };

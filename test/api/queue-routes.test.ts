@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Queues, WholeQueue } from '../../src/api/queues/schemas.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { at } from './http-transport.ts';
+import { VirtualCluster } from './virtual-cluster.ts';
+
+async function world() {
+  const cluster = new VirtualCluster(1, KNOWN_LEVEL);
+  await cluster.start();
+  const call = async (method: string, url: string, body?: unknown) => {
+    const [reply] = await cluster.send([{ method, url, body }]);
+    assert.ok(reply !== undefined && reply.status < 300, reply?.text);
+    return reply.json;
+  };
+  await call('PUT', '/v1/queues/mail');
+  let place: unknown = null;
+  return {
+    cluster,
+    call,
+    enqueue: (name: string, runs: readonly object[]) => call('POST', `/v1/jobs/${name}/runs`, { runs }),
+    show: async () => (await call('GET', '/v1/queues/mail')) as WholeQueue,
+    /** Polls as a worker with one slot, and returns the attempt that it gets. */
+    async poll(runs: readonly object[] = [], wait = '2s') {
+      const body = { worker: 'f'.repeat(32), jobs: ['mail'], slots: 1, wait, place, runs };
+      const answer = await call('POST', '/v1/work', body);
+      place = at(answer, 'place');
+      return at(answer, 'start.0.execution');
+    },
+  };
+}
+
+test('a queue whose runs wait for their concurrency key says so, and since when', async () => {
+  const { cluster, call, enqueue, show, poll } = await world();
+  await enqueue('mail', [{ concurrency_key: 'ann' }, { concurrency_key: 'ann' }, { concurrency_key: 'ann' }]);
+  assert.ok((await poll()) ?? (await poll()));
+  await cluster.runFor(2_000);
+  await call('PUT', '/v1/queues/later');
+  await enqueue('later', [{}]);
+
+  const queue = await show();
+  const { items } = (await call('GET', '/v1/queues?_sort=oldest')) as Queues;
+
+  assert.deepEqual([queue.waiting, queue.delayed, queue.running, queue.blocked_by], [2, 0, 1, 'concurrency_key']);
+  assert.match(queue.why ?? '', /waits for its turn/);
+  assert.deepEqual(
+    queue.worker_list.map(({ slots, running }) => [slots, running]),
+    [[1, 1]],
+  );
+  assert.deepEqual(
+    items.map(({ name, waiting_since: since }) => [name, since !== null]),
+    [
+      ['mail', true],
+      ['later', true],
+    ],
+  );
+});
+
+test('a failed attempt counts as retrying during its backoff, and as waiting once that is over', async () => {
+  const { cluster, call, enqueue, show, poll } = await world();
+  await enqueue('mail', [{ payload: 1 }]);
+  const execution = (await poll()) ?? (await poll());
+  await poll([{ execution, ended: true, error: 'no route' }], '200ms');
+  await call('POST', '/v1/jobs/mail/pause');
+
+  const during = await show();
+  await cluster.runFor(6_000);
+  const after = await show();
+
+  assert.deepEqual([during.retrying, during.waiting, during.waiting_since], [1, 0, null]);
+  assert.deepEqual([after.retrying, after.waiting, after.blocked_by], [0, 1, 'paused']);
+  assert.match(after.why ?? '', /until the pause/);
+});
+
+test('a run shows the payload that it was enqueued with, whatever the executor', async () => {
+  const { call, enqueue } = await world();
+  await call('PUT', '/v1/queues/shell', { command: 'cat' });
+  const payloads = [{ to: 'ann' }, 'plain text', undefined];
+
+  for (const name of ['mail', 'shell']) {
+    const batch = await enqueue(
+      name,
+      payloads.map((payload) => ({ payload, delay: '1h' })),
+    );
+    const runs = [];
+    for (const index of payloads.keys()) runs.push(await call('GET', `/v1/runs/${at(batch, `runs.${index}.id`)}`));
+
+    assert.deepEqual(
+      runs.map((run) => at(run, 'payload')),
+      payloads,
+    );
+  }
+});
