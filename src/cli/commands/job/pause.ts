@@ -121,11 +121,13 @@ async function activeRunsText(session: Session, name: string | undefined, label:
     ...metadataQuery(label),
     ...definedFields({ job: name }),
   };
-  const found = await fetchPages(session, { operation: 'run-list', query }, RUNS_MAX, isNoBacklog).catch((error: unknown) => {
-    if (!(error instanceof CodedError)) throw error;
-    // Only print a note: the pause itself has succeeded.
-    session.note(`the active runs could not be counted: ${error.message}`);
-  });
+  const found = await fetchPages(session, { operation: 'run-list', query }, RUNS_MAX, isNoBacklog).catch(
+    (error: unknown) => {
+      if (!(error instanceof CodedError)) throw error;
+      // Only print a note: the pause itself has succeeded.
+      session.note(`the active runs could not be counted: ${error.message}`);
+    },
+  );
   const items = found?.items ?? [];
   const waitingCount = items.filter(
     ({ state, next_try_at: next }) => state === 'pending' || typeof next === 'string',
@@ -135,7 +137,9 @@ async function activeRunsText(session: Session, name: string | undefined, label:
   const parts = [
     ...(waitingCount === 0
       ? []
-      : [`${atLeast}${waitingCount} ${waitingCount === 1 ? 'run that waits is' : 'runs that wait are'} held until then`]),
+      : [
+          `${atLeast}${waitingCount} ${waitingCount === 1 ? 'run that waits is' : 'runs that wait are'} held until then`,
+        ]),
     ...(runningCount === 0
       ? []
       : [`${runningCount} ${runningCount === 1 ? 'run goes' : 'runs go'} on (carillon run list --state running)`]),
