@@ -2,7 +2,7 @@
 import type { ParentRun } from '../executors/executor.ts';
 import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
-import { type Finish, RETURN_WAIT_MS } from '../jobs/execution.ts';
+import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, parseRunId, partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
@@ -262,6 +262,13 @@ export class Orders {
     this.#orders.clear();
   }
 }
+
+/**
+ * How long to wait before declaring an execution lost if it would not be retried. A partitioned or restarted node is
+ * usually back by then, with its attempts still running. Giving up sooner would discard their results and, with
+ * `concurrency: forbid`, let the next run overlap them.
+ */
+const RETURN_WAIT_MS = 60_000;
 
 /**
  * Returns the finish to record for an active execution whose session was closed, or null while the node may still

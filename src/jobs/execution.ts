@@ -21,12 +21,6 @@ export const SNOOZED = 'snoozed';
 
 /** How long a worker may be silent before its attempts are lost: the default and the minimum of a job's `lease`. */
 export const WORKER_TIMEOUT_MS = 15_000;
-/**
- * How long to wait before declaring an execution lost if it would not be retried. A partitioned or restarted node is
- * usually back by then, with its attempts still running. Giving up sooner would discard their results and, with
- * `concurrency: forbid`, let the next run overlap them.
- */
-export const RETURN_WAIT_MS = 60_000;
 
 /** Limit for a failure reason supplied by user code. */
 export const REASON_CHARACTERS_MAX = 200;

@@ -334,7 +334,7 @@ export class HostedWorker {
     if (this.#runs.keptUntilMs <= clock.monotonic()) this.#lastSeenMs = clock.monotonic();
     this.#updatePresence();
     if (this.#silentMs <= WORKER_TIMEOUT_MS) return;
-    const hasLost = this.#runs.loseExpired(this.#silentMs, this.#hasDisconnected);
+    const hasLost = this.#runs.loseExpired(this.#silentMs);
     if (!hasLost && this.#runs.size > 0) return;
     if (!this.#isLeaving) log.warn('worker timed out', { worker: call.name, jobs: this.#jobs.join() });
     this.#hasExpired = true;

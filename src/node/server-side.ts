@@ -132,7 +132,6 @@ export class ServerSide {
           ...{ execution: id, run: run.id, job: run.job, graceMs, startedAtMs: row.assignedMs },
           ...(isLate ? { isLate } : {}),
           ...(isSuspect(run) ? { isSuspect: true as const } : {}),
-          ...(row.isTriedAgain === true ? { isTriedAgain: true as const } : {}),
           ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
           outputBytesMax: OUTPUT_BYTES_MAX,
           timeoutMs: timeoutOf(executorConfig ?? {}),

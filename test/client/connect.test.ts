@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -50,6 +50,27 @@ async function open(url: string): Promise<Connection> {
   after(() => carillon.close());
   return carillon;
 }
+
+test("a worker's poll is abandoned when its connection closes", async () => {
+  const registry = new EventEmitter();
+  const workers: ApiContext['workers'] = {
+    call: ({ id }) => new Promise(() => registry.emit('call', id)),
+    abandon: ({ id }) => void registry.emit('abandon', id),
+  };
+  const { backend, url } = await serveHttp({ workers });
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const view = jobView('a');
+  backend.stored.set('a', { ...view, job: { ...view.job, executor: 'worker' } });
+  const connection = new AbortController();
+  const body = JSON.stringify({ worker: '0'.repeat(32), jobs: ['a'] });
+  const headers = { authorization: `Bearer ${API_TOKEN}` };
+  fetch(`${url}/v1/work`, { method: 'POST', headers, body, signal: connection.signal }).catch(() => {});
+  const called = await once(registry, 'call');
+
+  connection.abort();
+
+  assert.deepEqual(await once(registry, 'abandon'), called);
+});
 
 for (const [wire, serve] of [
   ['HTTP', serveHttp],

@@ -381,6 +381,16 @@ test('a function can fail for a reason of its own, and say whether and when anot
   assert.deepEqual(await end({ retry: 'soon' }), ['failed', 'error', undefined, wrong]);
 });
 
+test('a function can snooze', async () => {
+  writeFileSync(join(directory, 'snooze.mjs'), 'export default (delay, { snooze }) => snooze(delay);');
+
+  const snoozed = await run(written, taskOf({ module: 'snooze.mjs', input: '5m' }));
+  const wrong = await run(written, taskOf({ module: 'snooze.mjs', input: 'soon' }));
+
+  assert.deepEqual([snoozed.excuse, snoozed.retryInMs, wrong.excuse], ['snooze', 300_000, undefined]);
+  assert.match(textOf(wrong), /the delay must be a duration such as 5m/);
+});
+
 test('whoever asks learns how far a function says that it is', async () => {
   writeFileSync(
     join(directory, 'progress.mjs'),

@@ -110,8 +110,9 @@ test('a lease lets all attempts outlast a blocked event loop, though another wor
   assert.deepEqual(runs, times(8, 'succeeded', 'succeeded'));
 });
 
-test('at-most-once attempts outlast a blocked event loop', async () => {
-  assert.deepEqual(await blockEventLoop({}, true), times(8, 'succeeded', 'succeeded'));
+test('at-most-once attempts outlast a blocked event loop only with a lease', async () => {
+  assert.deepEqual(await blockEventLoop({ lease: '30s' }, true), times(8, 'succeeded', 'succeeded'));
+  assert.deepEqual(await blockEventLoop({}, true), times(8, 'failed', 'lost'));
 });
 
 test('late results count if no other attempt has begun', async () => {

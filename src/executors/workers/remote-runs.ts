@@ -9,7 +9,7 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 import { Mask } from '../../base/text/mask.ts';
-import { REASON_CHARACTERS_MAX, RETURN_WAIT_MS, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
+import { REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { readWorkerOptions } from '../../jobs/options/function-options.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
@@ -37,7 +37,7 @@ interface RemoteRun {
 }
 
 export interface Resuming
-  extends Pick<Task, 'execution' | 'graceMs' | 'outputBytesMax' | 'masked' | 'isTriedAgain' | 'leaseMs' | 'isSuspect'> {
+  extends Pick<Task, 'execution' | 'graceMs' | 'outputBytesMax' | 'masked' | 'leaseMs' | 'isSuspect'> {
   readonly startedAtMs: number;
   /** Null for no timeout. */
   readonly timeoutMs: number | null;
@@ -187,16 +187,12 @@ export class RemoteRuns implements Executor {
     }
   }
 
-  /**
-   * Ends the attempts whose leases have expired as lost, and returns true if there were any. Without a `lease`, an
-   * attempt that nothing would replace waits longer for its result, unless the worker has closed its connection.
-   */
-  loseExpired(silentMs: number, hasDisconnected: boolean): boolean {
+  /** Ends the attempts whose leases have expired as lost, and returns true if there were any. */
+  loseExpired(silentMs: number): boolean {
     const delivered = [...this.#runs].filter(([, run]) => isDelivered(run));
     for (const [execution, run] of delivered) {
-      const { leaseMs, isTriedAgain = false } = run.terms;
       run.hadNeighbours ||= delivered.length > 1;
-      if (silentMs <= (leaseMs ?? (isTriedAgain || hasDisconnected ? WORKER_TIMEOUT_MS : RETURN_WAIT_MS))) continue;
+      if (silentMs <= (run.terms.leaseMs ?? WORKER_TIMEOUT_MS)) continue;
       this.#end(execution, run.hadNeighbours ? { ...GONE, excuse: 'shared-loss' } : GONE);
     }
     return delivered.some(([execution]) => !this.#runs.has(execution));

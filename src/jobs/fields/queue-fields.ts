@@ -61,7 +61,7 @@ export const QUEUE_FIELDS = {
     json: 'lease',
     kind: LEASE,
     standard: null,
-    standardText: '15s; 1m for an attempt that would not be retried, unless its worker has disconnected',
+    standardText: '15s',
     meaning:
       'for the `worker` executor: how long a worker may be silent, as when its event loop is blocked, before its attempts are lost; `15s` to `1h`',
     level: 10,
