@@ -66,7 +66,7 @@ test('servers are upgraded one by one, and keep token, jobs, clients and waiting
   };
 
   for (const name of [...SERVERS, 'a1']) {
-    await Promise.all([upgrade(name), queued.enqueueRound()]);
+    await Promise.all([upgrade(name), name === 'a1' || queued.enqueueRound()]);
     // Without a node that takes work a run by hand is refused.
     await until('the agent takes work', async () => {
       const { items } = await cluster.call('GET', '/v1/members');
@@ -83,14 +83,14 @@ test('servers are upgraded one by one, and keep token, jobs, clients and waiting
     assert.equal((await server.call('GET', '/v1/jobs')).status, 401);
   }
   const { fires } = await endFires(cluster, 'tick');
+  await queued.enqueueRound();
+  const newWorkers = await connect(cluster.nats.url, { cluster: cluster.name });
+  await queued.finish(newWorkers);
   assert.ok(fires.length > 0);
   assert.deepEqual(
     fires.filter(({ outcome }) => outcome !== 'ran'),
     [],
   );
-  await queued.enqueueRound();
-  const newWorkers = await connect(cluster.nats.url, { cluster: cluster.name });
-  await queued.finish(newWorkers);
 });
 
 /** Gives the executable of a commit, built in a folder of its own. A path to a built checkout is used as it is. */

@@ -18,6 +18,7 @@ const NONE: Counts = { succeeded: 0, failed: 0 };
 
 export class CounterChecks {
   readonly #counts = new Map<string, Counts>();
+  readonly #lost = new Set<string>();
 
   /** `isNew`: the command does something, since it repeats no other. */
   applied(state: State, command: Command, events: readonly StateEvent[], isNew: boolean): void {
@@ -25,6 +26,7 @@ export class CounterChecks {
     const taken = new Set<string>();
     for (const event of events) {
       if (event.type === 'finished') this.#finished(state, event, taken);
+      if (event.type === 'late-finish') this.#finishedLate(state, event.execution, taken);
       if (event.type === 'job-deleted') this.#counts.delete(event.uid);
     }
     if (!isNew) return;
@@ -55,12 +57,21 @@ export class CounterChecks {
     for (const uid of uids) this.#take(state, uid);
   }
 
+  /** A lost attempt's late success counts as well if it is accepted, which the event does not say. */
+  #finishedLate(state: State, execution: string, taken: Set<string>): void {
+    if (!this.#lost.has(execution)) return;
+    const [uid] = partsOfRun(parseExecutionId(execution)?.run ?? '');
+    taken.add(uid);
+    this.#take(state, uid);
+  }
+
   #finished(
     state: State,
     { execution, outcome }: Extract<StateEvent, { readonly type: 'finished' }>,
     taken: Set<string>,
   ): void {
     const [uid] = partsOfRun(parseExecutionId(execution)?.run ?? '');
+    if (outcome === 'lost') this.#lost.add(execution);
     if (!mayHaveStarted(outcome) || taken.has(uid)) return;
     // One that was told to end counts as a failure if it had begun of itself, which the event does not say.
     if (outcome === 'cancelled') {

@@ -1,5 +1,6 @@
 /** Mistakes that only the draws of `job-field-draws.ts` and the events of `event-senders.ts` reveal. */
 import type { Mistake } from './mistakes.ts';
+import { QUEUE_MISTAKES } from './queue-mistakes.ts';
 
 const WITHOUT_FLAG: readonly Mistake[] = [
   {
@@ -46,4 +47,7 @@ const WITHOUT_FLAG: readonly Mistake[] = [
   },
 ];
 
-export const FIELD_MISTAKES: readonly Mistake[] = WITHOUT_FLAG.map((mistake) => ({ ...mistake, hasAllFields: true }));
+export const FIELD_MISTAKES: readonly Mistake[] = [...WITHOUT_FLAG, ...QUEUE_MISTAKES].map((mistake) => ({
+  ...mistake,
+  hasAllFields: true,
+}));

@@ -44,12 +44,12 @@ export class OrderChecks {
     const { loggedMs } = state.meta;
     const [uid] = partsOfRun(wait.run);
     const row = state.get<JobRow>(keys.job(uid));
-    if (row === undefined || isHeld(row) || isChanged(state, wait.run)) return;
+    if (row === undefined || isHeld(row) || isChanged(state, row, wait.run)) return;
     for (const other of this.#waits.values()) {
       const isRival = partsOfRun(other.run)[0] === uid && priorityOf(other.run) === priorityOf(wait.run);
       const isKnown = Math.max(other.cameMs, other.fromMs) <= loggedMs - KNOWN_MS;
       const hasPriority = wait.priority !== undefined || other.priority !== undefined;
-      if (!isRival || !isKnown || !hasPriority || isChanged(state, other.run)) continue;
+      if (!isRival || !isKnown || !hasPriority || isChanged(state, row, other.run)) continue;
       check(
         rankOf(row, wait) <= rankOf(row, other),
         () => `${wait.run} begins before ${other.run}, whose priority is higher`,
@@ -59,9 +59,10 @@ export class OrderChecks {
 }
 
 /** A run may want another node than its job does, and find none. */
-function isChanged(state: State, id: string): boolean {
+function isChanged(state: State, row: JobRow, id: string): boolean {
   const run = state.get<RunRow>(keys.run(...partsOfRun(id)));
-  return run?.change !== undefined || run?.leftOut !== undefined;
+  const { node, tags, targets, executor = row.job.executor } = run?.change ?? {};
+  return executor !== row.job.executor || (node ?? tags ?? targets ?? run?.leftOut) !== undefined;
 }
 
 function priorityOf(run: string): number {

@@ -16,7 +16,7 @@ type Requested = ManyRuns['runs'][number];
 interface TrackedRun {
   payload: string;
   isReceived: boolean;
-  /** An attempt was lost, so that nobody knows whether it started. */
+  /** An attempt was lost or timed out, which it can do on a node or worker that died before starting it. */
   hasLostAttempt: boolean;
   hasEnded: boolean;
 }
@@ -63,7 +63,7 @@ export class PayloadChecks {
   }
 
   record(event: StateEvent): void {
-    if (event.type === 'finished' && event.outcome === 'lost') {
+    if (event.type === 'finished' && (event.outcome === 'lost' || event.outcome === 'timed-out')) {
       const tracked = this.#runs.get(parseExecutionId(event.execution)?.run ?? '');
       if (tracked !== undefined) tracked.hasLostAttempt = true;
     }

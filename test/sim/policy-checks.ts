@@ -21,6 +21,8 @@ const KNOWN_MS = 10_000;
 export class PolicyChecks {
   /** Of runs that go on: what their jobs said when they began. */
   readonly #held = new Map<string, Units>();
+  /** Runs that have released their units, and must acquire them again for their next attempt. */
+  readonly #released = new Set<string>();
   /** Attempts that have not ended, by run: those of a deleted job go on, and hold their units. */
   readonly #attempts = new Map<string, Set<string>>();
 
@@ -40,7 +42,7 @@ export class PolicyChecks {
     if (event.type === 'fired' && event.outcome === 'open') this.#checkPause(state, event.uid, event.firstMs);
     if (event.type === 'run-ended') this.#held.delete(event.run);
     if (event.type === 'job-deleted') this.#forget(state, event.uid);
-    if (event.type === 'finished' || event.type === 'late-finish') this.#ended(state, event.execution);
+    if (event.type === 'finished' || event.type === 'late-finish') this.#ended(state, event);
     if (event.type !== 'assigned') return;
     const parts = parseExecutionId(event.execution);
     if (parts === undefined) return;
@@ -55,7 +57,7 @@ export class PolicyChecks {
     this.#checkHold(state, row, run, event.execution);
     this.#checkBlackout(state, row, event.execution);
     if (parts.attempt > 1 || parts.ordinal === 0) this.#checkRates(state, row);
-    if (parts.attempt > 1) return;
+    if (parts.attempt > 1) return this.#released.delete(run.id) ? this.#checkLimits(state, row, run) : undefined;
     if (run.leftOut === undefined) this.#checkOverlap(state, row, run);
     else this.#checkNode(state, run, event.node);
     this.#checkLimits(state, row, run);
@@ -162,14 +164,19 @@ export class PolicyChecks {
     }
   }
 
-  #ended(state: State, execution: string): void {
+  #ended(state: State, event: Extract<StateEvent, { readonly type: 'finished' | 'late-finish' }>): void {
+    const { execution } = event;
     const run = parseExecutionId(execution)?.run ?? '';
     const attempts = this.#attempts.get(run);
     attempts?.delete(execution);
     if (attempts?.size !== 0) return;
     this.#attempts.delete(run);
-    // Until its next attempt a run of a job that is there keeps its units.
-    if (state.get(keys.job(partsOfRun(run)[0])) === undefined) this.#held.delete(run);
+    const job = state.get<JobRow>(keys.job(partsOfRun(run)[0]))?.job;
+    const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
+    // Until its next attempt a run keeps its units, unless its job releases them or the run is queued again.
+    const releases = (job?.releaseLimits === 'after-attempt' && row?.targets === 1) || row?.state === 'pending';
+    if (releases) this.#released.add(run);
+    if (releases || job === undefined) this.#held.delete(run);
   }
 }
 

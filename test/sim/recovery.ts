@@ -18,9 +18,10 @@ import type { Operator } from './operator.ts';
 import { outliveNodes } from './outliving.ts';
 import { letAllRun, pause } from './pause.ts';
 import { SLOWEST_MESSAGE_MS, SLOWEST_WRITE_MS } from './plan.ts';
+import { tryQueues } from './queue-trial.ts';
 import type { Reads } from './reads.ts';
 import { rollOneServerBack } from './rolled-back.ts';
-import { checkAllRows } from './row-checks.ts';
+import { checkAllRows, checkQueueRows } from './row-checks.ts';
 import { fireOnTime, writeOn } from './service.ts';
 import type { SimNode } from './sim-node.ts';
 import { hasSession, isLed, stateOf } from './standing.ts';
@@ -75,6 +76,7 @@ export async function recover({ world, workload, operator, membership, reads, se
     EQUAL_MS,
     () => 'whole logs',
   );
+  if (world.plan.hasAllFields) await checkQueueRows(world);
   await hangOneDisk(world, workload);
   await replaceOneServer(world, membership);
   await rollOneServerBack(world, workload);
@@ -98,6 +100,7 @@ export async function recover({ world, workload, operator, membership, reads, se
   await handOver(world, workload, operator);
   await upgrade(world, workload);
   if (world.plan.isOutlived) await outliveNodes(world);
+  if (world.plan.hasQueueTrial) await tryQueues(world);
 }
 
 /**

@@ -1,12 +1,27 @@
 /** Every row of a state is where its lists and counts say, and no other is left: the law of `test/scheduler`, for a whole cluster. */
 import { State } from '../../src/scheduler/state/core/state.ts';
+import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from '../scheduler/invariants.ts';
 import { Machine } from '../scheduler/machine.ts';
+import { checkQueues } from '../scheduler/queue-invariants.ts';
 import { checkNoneLate } from './delay-checks.ts';
 import { rowsOnDisk } from './disk-rows.ts';
 import { stateOf } from './standing.ts';
 import { Violation } from './violation.ts';
 import type { World } from './world.ts';
+
+const QUEUE_TABLES: ReadonlySet<string> = new Set([keys.meta, 'status', 'run', 'wait', 'lane', 'deadline']);
+
+/** Only lanes, deadlines and counters: cheap enough to check while the backlog from the faults is still there. */
+export async function checkQueueRows(world: World): Promise<void> {
+  const stored = await rowsOnDisk(world);
+  const own = stored.filter(({ key }) => QUEUE_TABLES.has(key.split('/', 1)[0] ?? ''));
+  const rows = new Map(own.map(({ key, value }) => [key, decodeRow<StateRow>(value)]));
+  const meta = rows.get(keys.meta);
+  if (meta?.type === 'meta') asViolation(() => checkQueues(meta, rows));
+}
 
 export async function checkAllRows(world: World): Promise<void> {
   const rows = await rowsOnDisk(world);
@@ -21,8 +36,12 @@ export async function checkAllRows(world: World): Promise<void> {
     machine.state,
     rows.map(({ key }) => key),
   );
+  asViolation(() => checkState(machine));
+}
+
+function asViolation(assertRows: () => void): void {
   try {
-    checkState(machine);
+    assertRows();
   } catch (error) {
     throw new Violation(`rows of the state: ${error instanceof Error ? error.message : String(error)}`);
   }

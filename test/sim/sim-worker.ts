@@ -33,6 +33,7 @@ interface Connection {
 const FORGOTTEN_MS = 90_000;
 /** Of responses, in seeds that lose frames. */
 const LOST_SHARE = 0.05;
+const SNOOZED_SHARE = 0.1;
 
 export class SimWorker {
   readonly options: SimWorkerOptions;
@@ -111,8 +112,9 @@ export class SimWorker {
 
   leave(): void {
     this.isLeaving = true;
+    const options = chance(this.#random, 0.5) ? { timeout: '500ms' } : {};
     this.#world.trace.add(this.options.name, 'leaves');
-    this.#clock.after(0, () => void this.#client.close().catch(() => {}));
+    this.#clock.after(0, () => void this.#client.close(options).catch(() => {}));
   }
 
   /** As if a handler blocked the event loop. */
@@ -169,7 +171,7 @@ export class SimWorker {
     });
   }
 
-  #work(input: unknown, context: WorkContext): Promise<void> {
+  async #work(input: unknown, context: WorkContext): Promise<void> {
     const { clock, invariants, plan, trace } = this.#world;
     const { execution, run, signal } = context;
     trace.add(this.options.name, `starts ${execution}`);
@@ -179,10 +181,12 @@ export class SimWorker {
     });
     const isFailing = chance(this.#random, plan.failedShare);
     const runMs = between(this.#random, 0, randomInteger(this.#random, 1, Math.ceil(plan.runMsMax) + 1));
-    return new Promise((resolve, reject) => {
+    const isSnoozing = chance(this.#random, SNOOZED_SHARE);
+    await new Promise<void>((resolve, reject) => {
       // Not an `Error`, whose stack would put the paths of this checkout into the trace's sizes.
       signal.addEventListener('abort', () => reject('aborted'));
       this.#clock.after(runMs, () => (isFailing ? reject('failed') : resolve()));
     });
+    if (isSnoozing) context.snooze('2s');
   }
 }

@@ -54,6 +54,8 @@ export interface SimulationReport {
 }
 
 export const EVENTS_DEFAULT = 20_000;
+/** The queue trial replaces this share of a seed's events, which take about as long. */
+const QUEUE_TRIAL_SHARE = 0.25;
 /** Of each way. They take long, and differ less from seed to seed than what comes before. */
 const LOST_SHARE = 0.07;
 
@@ -83,7 +85,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     for (const node of world.nodes) node.start();
     if (plan.isSettled) await settle(world);
     for (const player of players) player.start();
-    await (virtualMs === undefined ? world.run(() => world.events >= events) : world.runFor(virtualMs));
+    const faultEvents = plan.hasQueueTrial ? events * (1 - QUEUE_TRIAL_SHARE) : events;
+    await (virtualMs === undefined ? world.run(() => world.events >= faultEvents) : world.runFor(virtualMs));
     for (const player of players) player.isStopped = true;
     fleet.end();
     world.calm();

@@ -1,0 +1,54 @@
+/** Mistakes that the payloads and the queue trial reveal. They run with all fields, as part of `field-mistakes.ts`. */
+import type { Mistake } from './mistakes.ts';
+
+const SEEDS_MAX = 60;
+
+const WITHOUT_BUDGET: readonly Omit<Mistake, 'seedsMax'>[] = [
+  {
+    name: 'an update of a waiting run keeps its old payload',
+    file: 'jobs/runs/merge-overrides.js',
+    find: 'const base = hasPayload || waiting.executorConfig === undefined ? update : waiting;',
+    replace: 'const base = waiting;',
+  },
+  {
+    name: 'a task that was in no response counts as delivered',
+    file: 'executors/workers/remote-runs.js',
+    find: "return deliveries === 'received' || deliveries.size > 0;",
+    replace: 'return true;',
+  },
+  {
+    name: 'a closing worker reports a task that it did not start as successful',
+    file: 'client/worker.js',
+    find: "this.#add(task).end = handBack('unstarted');",
+    replace: 'this.#add(task).end = {};',
+  },
+  {
+    name: 'runs with different tags share a lane',
+    file: 'scheduler/state/queue/lanes.js',
+    find: 'node, tags, targets, latestPauseMs',
+    replace: 'node, targets, latestPauseMs',
+  },
+  {
+    name: 'blocked_by confuses a pause with a disabled job',
+    file: 'scheduler/state/queue/blocker.js',
+    find: "? 'disabled' : 'paused'",
+    replace: "? 'paused' : 'disabled'",
+  },
+  {
+    name: 'a run in backoff counts as running',
+    file: 'scheduler/state/model/run-counts.js',
+    find: 'openRuns - waiting - backoffRuns',
+    replace: 'openRuns - waiting',
+  },
+  {
+    name: "one job's backlog counts against another's cap",
+    file: 'scheduler/state/limits/backlog-caps.js',
+    find: 'status.waitingRuns + status.backoffRuns',
+    replace: 'state.meta.waits',
+  },
+];
+
+export const QUEUE_MISTAKES: readonly Mistake[] = WITHOUT_BUDGET.map((mistake) => ({
+  ...mistake,
+  seedsMax: SEEDS_MAX,
+}));

@@ -1,0 +1,263 @@
+/**
+ * Queues in a small cluster of their own, whose network is reliable, so that liveness can be judged. In each round
+ * producers enqueue, workers come and go, and operators hold work up; then all clocks may leap past ten minutes, which
+ * costs no events. Some trials start at feature level 9, and upgrade their servers while runs wait.
+ */
+import { RunExplainer } from '../../src/api/runs/run-explainer.ts';
+import { type Random, randomInteger } from '../../src/base/random.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import { jobNamed } from '../../src/scheduler/state/core/apply-context.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
+import { checkBacklogCap } from './backlog-checks.ts';
+import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
+import { bringUp } from './outage.ts';
+import { QUIET } from './plan.ts';
+import { disturb } from './programs.ts';
+import { CALENDAR, drawEnqueue, drawLimit, drawQueue, FAR, LONG_MS, QUEUES, withQueueFields } from './queue-draws.ts';
+import { checkAllRows } from './row-checks.ts';
+import type { SimNode } from './sim-node.ts';
+import { SimWorker } from './sim-worker.ts';
+import { hasSession, isLed, readableState, stateOf } from './standing.ts';
+import { START_MS_MAX, StartChecks } from './start-checks.ts';
+import { check } from './violation.ts';
+import { Workload } from './workload.ts';
+import { World } from './world.ts';
+
+const ROUNDS = 3;
+const STEPS = 12;
+const STEP_MS_MAX = 600;
+const CALM_MS = START_MS_MAX + 3_000;
+const CLAIMS_PER_ROUND = 6;
+const WRITE_MS = 5_000;
+const BACK_MS = 30_000;
+/** Each is followed by a leap. A concurrency key's runs may each wait for two long backoffs in turn. */
+const DRAIN_ROUNDS_MAX = 100;
+const DRAIN_ROUND_MS = 6_000;
+
+export async function tryQueues({ seed, plan, trace }: World): Promise<void> {
+  const random = sourceFor(seed, SOURCES.queues);
+  const small = { voters: pick(random, [1, 1, 3]), agents: 0, isThreaded: plan.isThreaded };
+  const firstLevel = chance(random, 0.4) ? 9 : KNOWN_LEVEL;
+  const work = { runMsMax: pick(random, [200, 3_000]), failedShare: pick(random, [0, 0.3]) };
+  trace.add('world', 'has a trial of queues');
+  const world = new World({
+    seed,
+    plan: { ...QUIET, ...small, ...work, firstLevel, delayMsMax: between(random, 1, 20) },
+    sink: (line) => trace.append(line),
+  });
+  await new QueueTrial(world, random).play();
+}
+
+class QueueTrial {
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #workload: Workload;
+  readonly #starts: StartChecks;
+  /** Attempts that were assigned to a worker since a server last went down. */
+  readonly #undisturbed = new Set<string>();
+
+  constructor(world: World, random: Random) {
+    this.#world = world;
+    this.#random = random;
+    this.#workload = new Workload(world);
+    this.#starts = new StartChecks(world);
+    world.onCommitted = (state, command, events) => {
+      if (command?.type === 'run-job' || command?.type === 'run-jobs')
+        checkBacklogCap(state, command.uid, outcomesIn(events));
+      for (const event of events) this.#record(state, event);
+      this.#starts.judge(state);
+    };
+  }
+
+  async play(): Promise<void> {
+    const [world, random] = [this.#world, this.#random];
+    bringUp(world.nodes);
+    await this.#untilAllWork();
+    await world.levels.rise();
+    await this.#setBlackout(0);
+    await this.#submit(drawLimit(random));
+    if (chance(random, 0.4)) await this.#submit({ type: 'set-settings', settings: { pendingRunsMax: 20 } });
+    for (const name of QUEUES) await this.#put(drawQueue(random, name, world.plan.firstLevel));
+    this.#judgeEverySecond();
+    for (let round = 1; round <= ROUNDS; round += 1) {
+      for (let step = 0; step < STEPS; step += 1) await this.#step();
+      if (round === 1 && world.plan.firstLevel < KNOWN_LEVEL) await this.#upgrade();
+      else if (chance(random, 0.3)) await this.#crash(world.steadyLeader);
+      if (chance(random, 0.5)) world.leap(between(random, LONG_MS, 3 * LONG_MS));
+      await world.runFor(CALM_MS);
+      for (let left = CLAIMS_PER_ROUND; left > 0; left -= 1) await this.#readClaim();
+      await checkAllRows(world);
+    }
+    await this.#drain();
+    world.invariants.payloads.judge(new Set());
+    await checkAllRows(world);
+  }
+
+  #record(state: State, event: StateEvent): void {
+    this.#starts.record(state, event);
+    if (event.type === 'assigned') this.#undisturbed.add(event.execution);
+    // After a server is lost, nobody can know what its responses carried.
+    if (event.type !== 'finished' || event.outcome !== 'lost' || !this.#undisturbed.has(event.execution)) return;
+    const isCarried = this.#starts.workers.some(({ carried }) => carried.has(event.execution));
+    check(isCarried || state.meta.featureLevel < 10, () => `${event.execution} is lost, and was in no response`);
+  }
+
+  #judgeEverySecond(): void {
+    const world = this.#world;
+    world.clock.after(1_000, () => {
+      const state = world.leader === undefined ? null : readableState(world.leader);
+      if (state?.meta.appliedIndex === world.invariants.lastIndex) world.guard(() => this.#starts.judge(state));
+      this.#judgeEverySecond();
+    });
+  }
+
+  async #step(): Promise<void> {
+    const [world, random] = [this.#world, this.#random];
+    const name = pick(random, QUEUES);
+    const living = this.#starts.workers.filter(({ isOver, isLeaving }) => !isOver && !isLeaving);
+    const draw = random();
+    if (draw < 0.25) this.#startWorker(name, randomInteger(random, 1, 3), chance(random, 0.3) ? FAR : {});
+    else if (draw < 0.4 && living.length > 0) disturb(pick(random, living), random);
+    else if (draw < 0.6) await this.#operate(name);
+    const submission = this.#workload.makeWithPayloads(drawEnqueue(random), stateOf(world.steadyLeader));
+    this.#workload.submit(pick(random, world.servers), submission);
+    await world.runFor(between(random, 0, STEP_MS_MAX));
+  }
+
+  /** Holds work up, lets it go, or cancels a run. */
+  async #operate(name: string): Promise<void> {
+    const random = this.#random;
+    const untilMs = chance(random, 0.5) ? null : this.#world.clock.now() + pick(random, [5_000, LONG_MS]);
+    const how = pick(random, ['pause', 'resume', 'toggle', 'blackout', 'limit', 'cancel'] as const);
+    const { waitingRuns } = this.#starts;
+    if (how === 'pause' || how === 'resume') await this.#pause(name, how === 'pause' ? { untilMs, reason: '' } : null);
+    else if (how === 'toggle') await this.#submit({ type: 'toggle-job', name, disabled: chance(random, 0.5) });
+    else if (how === 'blackout') await this.#setBlackout(pick(random, [0, LONG_MS]));
+    else if (how === 'limit') await this.#submit(drawLimit(random));
+    else if (waitingRuns.length > 0) await this.#submit({ type: 'stop-run', run: pick(random, waitingRuns) });
+  }
+
+  #startWorker(job: string, slots: number, tags: Readonly<Record<string, string>>): void {
+    const { workers } = this.#starts;
+    workers.push(new SimWorker(this.#world, this.#random, { name: `worker-${workers.length + 1}`, job, slots, tags }));
+  }
+
+  /** Closes the calendar from midnight until about `forMs` from now. Calendars have whole minutes. */
+  async #setBlackout(forMs: number): Promise<void> {
+    const untilMs = Math.floor((this.#world.clock.now() + forMs) / 60_000) * 60_000;
+    const until = new Date(untilMs).toISOString();
+    const value = { closed: [`${until.slice(0, 10)} 00:00-${until.slice(11, 16)} Z`] };
+    await this.#submit({ type: 'set-record', kind: 'calendar', name: CALENDAR, value });
+    this.#starts.blackoutUntilMs = untilMs;
+  }
+
+  #pause(name: string, pause: Extract<Intent, { readonly type: 'set-pause' }>['pause']): Promise<void> {
+    return this.#submit({ type: 'set-pause', of: { type: 'job', name }, pause });
+  }
+
+  #put(job: Job): Promise<void> {
+    return this.#submit({ type: 'put-job', job, runOnCreate: false });
+  }
+
+  async #submit(intent: Intent): Promise<void> {
+    let isDone = false;
+    this.#workload.submit(this.#world.steadyLeader, this.#workload.make(intent), (answer) => {
+      const isRefused = answer?.type !== 'done' || answer.result.type === 'refused';
+      // A run may have ended since it was picked.
+      isDone = !isRefused || intent.type === 'stop-run';
+    });
+    await this.#world.runUntil(
+      () => isDone,
+      WRITE_MS,
+      () => `an accepted ${intent.type}`,
+    );
+  }
+
+  /** The servers come back with the next build. Then the jobs get the fields of the new level. */
+  async #upgrade(): Promise<void> {
+    const world = this.#world;
+    world.plan = { ...world.plan, newerShare: 1 };
+    for (const server of world.servers) await this.#crash(server);
+    await world.levels.rise();
+    for (const name of QUEUES) {
+      const row = jobNamed(stateOf(world.steadyLeader), name);
+      if (row !== undefined && chance(this.#random, 0.5)) await this.#put(withQueueFields(this.#random, row.job));
+    }
+  }
+
+  async #crash(server: SimNode): Promise<void> {
+    const world = this.#world;
+    world.trace.add(server.name, 'crashes');
+    server.crash(this.#random, 'any-subset');
+    for (const worker of this.#starts.workers) worker.reconnect(server);
+    await world.runFor(between(this.#random, 0, 2_000));
+    server.start();
+    await this.#untilAllWork();
+    for (const worker of this.#starts.workers) worker.doubtConnection();
+    this.#undisturbed.clear();
+  }
+
+  async #readClaim(): Promise<void> {
+    const world = this.#world;
+    const { waitingRuns } = this.#starts;
+    const backend = pick(this.#random, world.servers).running?.backend;
+    if (waitingRuns.length === 0 || backend == null) return;
+    const run = pick(this.#random, waitingRuns);
+    let isRead = false;
+    const read = async (): Promise<void> => {
+      const found = await backend.run(run);
+      // In production a timer of the command line does this.
+      await backend.refreshFacts();
+      const fields =
+        found &&
+        (await new RunExplainer({ backend, clock: world.clock }).fields({ run: found.run, telling: undefined }));
+      if (fields !== undefined) world.guard(() => this.#starts.checkClaim(run, fields.blocked_by));
+      isRead = true;
+    };
+    read().catch((error: unknown) => world.guard(() => check(false, () => `reading ${run} throws ${String(error)}`)));
+    const isOver = (): boolean => {
+      world.oweMicrotasks();
+      return isRead;
+    };
+    await world.runUntil(isOver, WRITE_MS, () => `a read of ${run}`);
+  }
+
+  /** Ends all holds. Every run must then end. */
+  async #drain(): Promise<void> {
+    const world = this.#world;
+    world.plan = { ...world.plan, runMsMax: 200, failedShare: 0 };
+    await this.#setBlackout(0);
+    for (const name of QUEUES) {
+      await this.#pause(name, null);
+      await this.#submit({ type: 'toggle-job', name, disabled: false });
+      this.#startWorker(name, 8, FAR);
+    }
+    for (let round = 1; this.#starts.activeRuns > 0; round += 1) {
+      check(round <= DRAIN_ROUNDS_MAX, () => `${this.#starts.activeRuns} runs do not end: ${this.#starts.waitingRuns}`);
+      world.leap(LONG_MS);
+      const untilMs = world.clock.monotonic() + DRAIN_ROUND_MS;
+      await world.run(() => this.#starts.activeRuns === 0 || world.clock.monotonic() > untilMs);
+    }
+  }
+
+  #untilAllWork(): Promise<void> {
+    const world = this.#world;
+    return world.runUntil(
+      () => world.servers.every((server) => isLed(world, server) && hasSession(world, server)),
+      BACK_MS,
+      () => 'a leader, and a session of every server',
+    );
+  }
+}
+
+function outcomesIn(events: readonly StateEvent[]): readonly RunOutcome[] {
+  return events.flatMap((event): readonly RunOutcome[] => {
+    if (event.type !== 'answered' || event.isStale) return [];
+    const { result } = event;
+    if (result.type === 'runs') return result.runs;
+    return result.type === 'run' || result.type === 'refused' ? [result] : [];
+  });
+}
