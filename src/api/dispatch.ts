@@ -37,6 +37,7 @@ import { invalid, problem, problemOf } from './problem.ts';
 import { isConsistent } from './query.ts';
 import { instant } from './query-parsers.ts';
 import { QUEUE_HANDLERS } from './queues/handlers.ts';
+import { PURGE_HANDLERS } from './queues/purge-handlers.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -99,6 +100,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...SECRET_HANDLERS,
   ...CALENDAR_HANDLERS,
   ...QUEUE_HANDLERS,
+  ...PURGE_HANDLERS,
   logs: getLogs,
   events: getEvents,
   put: putJob,

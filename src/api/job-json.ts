@@ -52,6 +52,7 @@ export const READ_ONLY_FIELDS: readonly string[] = [
   'quarantine',
   'waiting_since',
   'webhook',
+  'cancelled_runs',
 ];
 
 const FIELDS = Object.entries(JOB_FIELDS) as [keyof typeof JOB_FIELDS, Field<unknown>][];
@@ -69,7 +70,17 @@ const isAlwaysShown = ({ level = 1 }: Field<unknown>): boolean => level <= ALWAY
  */
 const SHOWN = FIELDS.flatMap(([, field]) => (isAlwaysShown(field) ? [field.json] : []));
 const NAMES = new Set(['id', ...SHOWN, ...READ_ONLY_FIELDS]);
-for (const name of ['run', 'warnings', 'taken', 'quarantine', 'by', 'waiting_since', 'arrived', 'webhook'])
+for (const name of [
+  'run',
+  'warnings',
+  'taken',
+  'quarantine',
+  'by',
+  'waiting_since',
+  'arrived',
+  'webhook',
+  'cancelled_runs',
+])
   NAMES.delete(name);
 const BLANK = JSON.parse(`{${[...NAMES].map((name) => `"${name}":null`).join()}}`) as JobJson;
 

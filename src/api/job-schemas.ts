@@ -62,6 +62,12 @@ const OWN_FIELDS = {
   taken: optional(as(TAKEN, 'who has acknowledged the failure and is working on it, if anyone')),
   quarantine: optional(as(QUARANTINE, 'present while the job is quarantined after an internal error')),
   webhook: optional(text('the path of its webhook on any server')),
+  cancelled_runs: optional(
+    as(
+      object({ waiting: integer(), delayed: integer(), retrying: integer() }),
+      'only in the response to a deletion: the runs that were cancelled with the job, if any',
+    ),
+  ),
   waiting_since: optional(
     orNull(time('when its oldest active run started waiting for a slot; absent in responses to writes')),
   ),

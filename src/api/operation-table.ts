@@ -15,6 +15,7 @@ import { MESSAGE_OPERATIONS } from './notifications/definitions.ts';
 import { type OperationDefinition, param } from './operation-definition.ts';
 import { yesOrNo } from './query-parsers.ts';
 import { QUEUE_OPERATIONS } from './queues/definitions.ts';
+import { PURGE_OPERATIONS } from './queues/purge-definitions.ts';
 import { RUN_OPERATIONS } from './runs/definitions.ts';
 import { SECRET_OPERATIONS } from './secrets/definitions.ts';
 import { WORKER_OPERATIONS } from './workers/definitions.ts';
@@ -33,6 +34,7 @@ export const OPERATIONS = {
   ...WORKER_OPERATIONS,
   ...FAILURE_OPERATIONS,
   ...QUEUE_OPERATIONS,
+  ...PURGE_OPERATIONS,
 };
 
 export type OperationName = keyof typeof OPERATIONS;

@@ -122,6 +122,11 @@ export class RequestDraws {
       ],
       [3, () => post(scope().replace('%', 'resume'))],
       [1, () => post(`${this.#job()}/unquarantine`)],
+      [
+        2,
+        () =>
+          post(`/v1/queues/${this.#name()}/purge${this.#one('', '?only=waiting', '?only=delayed', '?only=retrying')}`),
+      ],
       [3, () => ({ method: 'PUT', url: `/v1/queues/${this.#name()}`, body: this.#some(this.#jobFields) })],
       [1, () => post(`${this.#job()}/take?release=${this.#one(true, false)}`)],
       [1, () => post(`${this.#job()}/versions/${this.#index(-20)}/restore`)],

@@ -100,6 +100,15 @@ export const LARGEST: Entries = {
     });
     return completed(machine, { type: 'settle-failures', name: 'job', action: 'retry', runs });
   },
+  'purge-queue': (machine) => {
+    keyedBacklog(machine);
+    return completed(machine, { type: 'purge-queue', name: 'job', only: null });
+  },
+  'continue-purge': (machine) => {
+    const uid = keyedBacklog(machine);
+    machine.submit({ type: 'purge-queue', name: 'job', only: null });
+    return { type: 'continue-purge', nowMs: machine.nowMs, uid };
+  },
   restore: (machine) => {
     const notes = many(60, () => ({ operation: 'put', about: 'job' }));
     // A backup goes into a cluster that never had jobs, and so few notes.
@@ -285,4 +294,14 @@ function endedRuns(machine: Machine, job: Partial<Job>): readonly Finish[] {
   }
   for (const { node } of targets.slice(1)) machine.roster.setLive(node, false);
   return many(FINISHES_MAX, () => makeFinish(`${runOf(machine, name)}-0-1`, 'failed'));
+}
+
+/** Returns the uid of a job whose waiting runs each have a key, a concurrency key and a batch to update. */
+function keyedBacklog(machine: Machine): string {
+  const uid = machine.put({ name: 'job' });
+  const runs = many(2 * COMMAND_ITEMS_MAX, (place) => ({
+    terms: { key: String(place), keyForMs: MINUTE_MS, concurrencyKey: String(place) },
+  }));
+  machine.submit({ type: 'run-jobs', name: 'job', runs, isLast: true });
+  return uid;
 }

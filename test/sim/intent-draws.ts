@@ -6,6 +6,7 @@ import { sha256Hex } from '../../src/base/hash.ts';
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../src/jobs/runs/enqueue-options.ts';
+import { PURGED_KINDS } from '../../src/jobs/runs/queue-purge.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { FailureRow } from '../../src/scheduler/state/model/failure-rows.ts';
 import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
@@ -172,6 +173,15 @@ const INTENTS: IntentDraws = {
     weight: 1,
     level: 10,
     draw: ({ random }) => ({ type: 'unquarantine-job', name: drawName(random) }),
+  },
+  'purge-queue': {
+    weight: 1,
+    level: 10,
+    draw: ({ random }) => ({
+      type: 'purge-queue',
+      name: drawName(random),
+      only: pick(random, [null, ...PURGED_KINDS]),
+    }),
   },
   /** Runs go on while their limit is gone, and count when it is back. */
   'set-limit': {

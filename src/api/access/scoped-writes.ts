@@ -80,6 +80,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'take-job':
     case 'unquarantine-job':
     case 'forget-runs':
+    case 'purge-queue':
       await ownJob(check, intent.name);
       return intent;
     case 'note-results':

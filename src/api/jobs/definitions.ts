@@ -99,7 +99,7 @@ export const JOB_OPERATIONS = {
   },
   get: { does: 'shows a job', role: 'viewer', http: ['GET /v1/jobs/:job'], nats: 'job.get', answer: JOB, isRead: true },
   delete: {
-    does: 'deletes a job that has no dependent jobs; its running attempts continue',
+    does: 'deletes a job that has no dependent jobs, and cancels its waiting and delayed runs; its running attempts continue',
     role: 'operator',
     http: ['DELETE /v1/jobs/:job'],
     nats: 'job.delete',

@@ -2,6 +2,7 @@
 
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { hasPauseEnded, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
+import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
@@ -45,7 +46,10 @@ function deleteJob(context: ApiContext, request: ApiRequest): Promise<ApiRespons
     const expected = await readExpected(context, request, name);
     const intent = { type: 'delete-job', name, ...expected } as const;
     const { job } = expectResult(await submit(context, request, intent, { body: bodyOf(expected) }), 'job');
-    return { status: 200, headers: {}, body: writeJob(job, context.clock.now()), isPlain: isPlainJob(job) };
+    const { cancelledRuns: runs } = job;
+    const body = { ...writeJob(job, context.clock.now()), ...(runs === undefined ? {} : { cancelled_runs: runs }) };
+    const warnings = runs === undefined ? [] : [`deleting job ${name} has cancelled ${describeBacklog(runs)}`];
+    return withWarnings({ status: 200, headers: {}, body, isPlain: isPlainJob(job) }, warnings);
   });
 }
 

@@ -160,7 +160,8 @@ export const DKRON_FIELDS = {
     json: 'ephemeral',
     kind: flag,
     standard: false,
-    meaning: 'delete the job after its first successful run',
+    meaning:
+      'delete the job after its first successful run, once the manual and enqueued runs that it has accepted have ended',
   }),
   startsAtMs: field({
     json: 'starts_at',

@@ -3,7 +3,7 @@ import type { NodeShortage } from '../run.ts';
 
 export const BLOCKERS = [
   ...(['time', 'concurrency_key', 'backoff', 'quarantined', 'blackout', 'paused', 'disabled', 'parents'] as const),
-  ...(['overlap', 'limit', 'rate', 'node', 'executor', 'slot'] as const),
+  ...(['overlap', 'limit', 'rate', 'node', 'executor', 'slot', 'purged'] as const),
 ] as const;
 export type Blocker = (typeof BLOCKERS)[number];
 

@@ -98,6 +98,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'note-results':
     case 'forget-runs':
     case 'settle-failures':
+    case 'purge-queue':
     case 'restore':
       return command({ ...intent, nowMs, request });
     case 'set-settings':

@@ -16,6 +16,7 @@ import {
   withRunStarted,
   withUnitsAcquired,
 } from '../../jobs/placement/concurrency-limit.ts';
+import { hasExecutor } from '../../jobs/placement/node-executors.ts';
 import { isCandidate, runsOnAllNodes } from '../../jobs/placement/placement.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
 import type { Blocker } from '../../jobs/runs/blockers.ts';
@@ -23,6 +24,7 @@ import { jobOfRun, jobRow, runRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type Target } from '../state/model/command.ts';
+import { isAtLevel } from '../state/model/feature-level.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { JobRow, WaitRow } from '../state/model/rows.ts';
 import { blockerOf, needsUnits } from '../state/queue/blocker.ts';
@@ -76,7 +78,7 @@ interface Placement extends AssignItem {
 const SLEEPS: Readonly<Record<Blocker, boolean>> = {
   ...{ time: true, concurrency_key: true, backoff: false, quarantined: true, blackout: true, paused: true },
   ...{ disabled: true, parents: false, overlap: false, limit: false, rate: false, node: true, executor: true },
-  slot: false,
+  ...{ slot: false, purged: true },
 };
 
 /** Lanes examined per pass. */
@@ -265,9 +267,10 @@ export class Placing {
     if (node === null || row === undefined) return null;
     const takesWork = roster.takesWork(node);
     const mayTakeSoon = row.isOpen && row.isDrained !== true && nowMs - fromMs < SILENT_MS;
-    if (tries > 0 && (takesWork || mayTakeSoon)) return node;
     const job = jobOfRun(state, run);
-    if (job === undefined) return null;
+    // The job's executor may have changed since the last attempt.
+    if (job === undefined || (isAtLevel(state, 10) && !hasExecutor(row, job))) return null;
+    if (tries > 0 && (takesWork || mayTakeSoon)) return node;
     if (tries === 0) return takesWork && isCandidate(row, job) ? node : null;
     const mayReturn = row.isOpen || nowMs - (row.closedMs ?? 0) < RESTART_MS;
     return mayReturn && runsOnAllNodes(job, state.meta.settings.defaultTargets) ? node : null;

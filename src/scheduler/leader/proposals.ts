@@ -22,6 +22,7 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'note-executors',
   'forget-nodes',
   'purge',
+  'continue-purge',
   'renew-zones',
   'note-wishes',
   'settle-messages',

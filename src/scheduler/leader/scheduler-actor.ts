@@ -16,6 +16,7 @@ import type { NotifierRef } from '../../messages/notifier-actor.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
 import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';
+import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import { pendingTriggers } from '../state/dependencies/children.ts';
 import type { Command } from '../state/model/command.ts';
@@ -240,7 +241,9 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#poll();
   }
 
+  /** Each entry's event prompts the next. The reservation keeps the sweep from starting a second such chain. */
   #purge(uid: string): void {
+    this.cache.reservations.hold(keys.purge(uid), [], this.#context.clock.monotonic());
     this.propose({ type: 'purge', nowMs: this.nowMs, uid });
   }
 
@@ -264,6 +267,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#proposeGenesis();
     if (isRestoring(this.#options.state)) return;
     this.#startChildren();
+    this.#continuePurge();
     const { nowMs } = this;
     this.#timers.poll(nowMs);
     // Expire first, so that an overdue wait cannot block its job's next fire.
@@ -280,6 +284,18 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     reservations.hold('start-children', [], this.#context.clock.monotonic());
     this.#proposals.proposeOr({ type: 'start-children', nowMs: this.nowMs }, () =>
       reservations.release('start-children'),
+    );
+  }
+
+  /** Cancels more runs of a purged backlog, also one entry at a time. */
+  #continuePurge(): void {
+    const { state } = this.#options;
+    const { reservations } = this.cache;
+    const uid = state.meta.purging?.find((one) => quarantineOf(state, one) === null);
+    if (uid === undefined || reservations.has('continue-purge')) return;
+    reservations.hold('continue-purge', [], this.#context.clock.monotonic());
+    this.#proposals.proposeOr({ type: 'continue-purge', nowMs: this.nowMs, uid }, () =>
+      reservations.release('continue-purge'),
     );
   }
 
@@ -359,7 +375,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     if (isRestoring(this.#options.state)) return this.#restoring.poll();
     this.cache.take(found);
     this.cache.reservations.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
-    for (const uid of found.purges) this.#purge(uid);
+    for (const uid of found.purges) if (!this.cache.reservations.has(keys.purge(uid))) this.#purge(uid);
     this.#dispatcher.review(isFirst);
     this.#replanner.poll();
     this.#notifications.poll();

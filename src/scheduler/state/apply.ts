@@ -27,13 +27,14 @@ import type { Result } from './model/intent.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { applyChecks } from './notifications/sla-deadlines.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
-import { endBackoff, indexOldWait } from './queue/job-queue.ts';
+import { indexOldWait } from './queue/job-queue.ts';
 import { setPause } from './queue/pauses.ts';
 import { startDeferredChildren, stopRun } from './runs/apply-ends.ts';
 import { runJob, runJobs } from './runs/apply-enqueue.ts';
 import { expireWait } from './runs/apply-expiries.ts';
 import { finishExecution } from './runs/apply-finishes.ts';
 import { applyFireItem } from './runs/apply-fires.ts';
+import { continuePurge, endBackoffUnlessPurged, purgeQueue } from './runs/apply-queue-purge.ts';
 import { assignWaiting, recordNodeShortage } from './runs/apply-runs.ts';
 import { endDelays } from './runs/apply-timers.ts';
 import { purge } from './runs/purge.ts';
@@ -98,6 +99,7 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
     case 'take-job':
     case 'unquarantine-job':
     case 'settle-failures':
+    case 'purge-queue':
     case 'forget-runs':
       return jobNamed(state, command.name)?.uid;
     default:
@@ -167,6 +169,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return forgetRuns(applying, command.name);
     case 'settle-failures':
       return settleFailures(applying, command);
+    case 'purge-queue':
+      return purgeQueue(applying, command);
     case 'restore':
       return restore(applying, command);
     case 'refuse':
@@ -205,7 +209,7 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
     case 'end-delays':
       return endDelays(applying, command.ids);
     case 'end-backoffs':
-      for (const wait of command.waits) applyToWait(applying, wait, () => endBackoff(applying, wait));
+      for (const wait of command.waits) applyToWait(applying, wait, () => endBackoffUnlessPurged(applying, wait));
       return;
     case 'index-waits':
       for (const wait of command.waits) applyToWait(applying, wait, () => indexOldWait(applying, wait));
@@ -263,6 +267,8 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       return applyChecks(applying, command);
     case 'renew-zones':
       return replanJobs(applying, command);
+    case 'continue-purge':
+      return continuePurge(applying, command.uid);
     case 'purge':
       purge(applying, command.uid);
       return;

@@ -1,11 +1,12 @@
 /** `carillon plan` and `carillon apply`: manage jobs declaratively from a directory of files. */
 import { writeFileSync } from 'node:fs';
-import { createInterface } from 'node:readline/promises';
 import { Command } from 'commander';
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { parseJsonText } from '../../../base/text/decode.ts';
+import { describeBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { isJsonMap, type Json } from '../../../jobs/values/field-types.ts';
 import { CLIENT_FAILED, exitOnUsageError, PLAN_HAS_CHANGES } from '../../exit-codes.ts';
+import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
 import { type ClientFlags, collect, readText, type Session, sessionAction } from '../common/session.ts';
 import { applyPlan, summaryText } from './apply-plan.ts';
 import { type LoadedJobs, loadJobs } from './job-directory.ts';
@@ -63,7 +64,7 @@ export function applyCommand(): Command {
       if (isJson) print(planJson(jobPlan));
       return 0;
     }
-    if (jobPlan.removals.length > 0 && flags.yes !== true) await confirmRemoval(jobPlan.removals.length);
+    if (jobPlan.removals.length > 0 && flags.yes !== true) await confirmRemoval(session, jobPlan);
     const applied = await applyPlan(session, jobPlan);
     if (isJson) print(planJson(jobPlan));
     else print(`${summaryText(applied)}\n`);
@@ -168,14 +169,16 @@ function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan,
     );
 }
 
-async function confirmRemoval(count: number): Promise<void> {
-  const jobs = count === 1 ? '1 job' : `${count} jobs`;
-  if (!process.stdin.isTTY || !process.stderr.isTTY)
+async function confirmRemoval(session: Session, { removals }: JobPlan): Promise<void> {
+  const jobs = removals.length === 1 ? '1 job' : `${removals.length} jobs`;
+  if (!isInteractive())
     throw new CodedError('invalid', `nothing was stored: ${jobs} would be removed with their history, so add --yes`);
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await terminal.question(`Remove ${jobs} with their history? [y/N] `);
-  terminal.close();
-  if (!/^\s*y(?:es)?\s*$/i.test(answer)) throw new CodedError('invalid', 'nothing was stored');
+  for (const { name } of removals) {
+    const backlog = await readBacklog(session, String(name));
+    const runs = backlog === undefined ? '' : describeBacklog(backlog);
+    if (runs !== '') session.warn(`removing job ${name} cancels ${runs}`);
+  }
+  await confirm(`Remove ${jobs} with their history?`, 'nothing was stored');
 }
 
 const FORMAT = 1;

@@ -1,15 +1,21 @@
 import type { Command } from 'commander';
 import { parseItems } from '../../../client/client.ts';
-import { cellText, type Document, forEachItem, sessionAction } from '../common/session.ts';
+import { describeBacklog } from '../../../jobs/runs/queue-purge.ts';
+import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
+import { type ClientFlags, cellText, type Document, forEachItem, sessionAction } from '../common/session.ts';
 
 export function addDelete(job: Command): void {
   const remove = job
     .command('delete')
-    .description('delete jobs and their history; running attempts continue')
-    .argument('<name...>', 'job names');
-  sessionAction(remove, (session, _flags, ...names) =>
+    .description('delete jobs with their history and their waiting and delayed runs; running attempts continue')
+    .argument('<name...>', 'job names')
+    .option('--yes', 'do not ask for confirmation on a terminal if a job has waiting or delayed runs');
+  sessionAction<ClientFlags & { readonly yes?: boolean }>(remove, (session, { yes = false }, ...names) =>
     forEachItem(session, names, async (name) => {
       const { ask, isJson, print, warn } = session;
+      const backlog = yes || !isInteractive() ? undefined : await readBacklog(session, name);
+      const runs = backlog === undefined ? '' : describeBacklog(backlog);
+      if (runs !== '') await confirm(`Delete job ${name} and cancel ${runs}?`, `job ${name} was not deleted`);
       // Look up running executions first, because no list shows them afterwards. On failure, skip the warning.
       const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
       const nodes = busy === undefined ? [] : busyNodes(parseItems(busy), name);

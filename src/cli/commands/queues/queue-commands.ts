@@ -13,6 +13,7 @@ const LOADERS: CommandLoaders = {
   failures: async () => (await import('./failures.ts')).addQueueFailures,
   retry: async () => (await import('./failures.ts')).addQueueFailures,
   discard: async () => (await import('./failures.ts')).addQueueFailures,
+  purge: async () => (await import('./purge.ts')).addPurge,
 };
 
 const SUGGESTIONS: Readonly<Record<string, string>> = {

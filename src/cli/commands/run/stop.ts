@@ -4,6 +4,8 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
+import { readBacklog } from '../common/confirm.ts';
 import {
   type ClientFlags,
   cellText,
@@ -13,6 +15,7 @@ import {
   type Session,
   sessionAction,
 } from '../common/session.ts';
+import { awaitPurge, purgeText, startPurge } from '../queues/purge.ts';
 import { STOP_WAIT } from './wait.ts';
 
 const STOPS_MAX = 1_000;
@@ -68,11 +71,12 @@ export function addJobStop(job: Command): void {
   sessionAction<JobStopFlags>(stop, async (session, { delayed = false }, ...names) => {
     let exitCode = 0;
     const ofNames = await forEachItem(session, names, async (name) => {
+      const isPurged = !session.isJson && (await purgeLargeBacklog(session, name, delayed));
       const runs = parseItems(await fetchList(session, { operation: 'runs', name }, {}));
       const open = runs.filter(({ state }) => state === 'pending' || state === 'running');
       const later = await delayedRuns(session, name, delayed ? Number.POSITIVE_INFINITY : STOPS_MAX);
       const ids = [...open, ...(delayed ? later : [])].map(({ id }) => cellText(id));
-      if (ids.length === 0 && !session.isJson) session.print(`job ${name} has no run to stop\n`);
+      if (ids.length === 0 && !isPurged && !session.isJson) session.print(`job ${name} has no run to stop\n`);
       for (let from = 0; from < ids.length; from += STOPS_MAX)
         exitCode = Math.max(exitCode, await stopRuns(session, ids.slice(from, from + STOPS_MAX)));
       if (delayed || later.length === 0) return;
@@ -82,6 +86,25 @@ export function addJobStop(job: Command): void {
     });
     return Math.max(exitCode, ofNames);
   });
+}
+
+/**
+ * Backlogs above these sizes are purged, with one line of output instead of one per run. Without `--delayed` the size is
+ * higher, because a purge also cancels the runs that wait for their concurrency key.
+ */
+const PURGED_ABOVE = { all: 10_000, waiting: 100_000 };
+
+/** Returns false if the backlog is small, or if the caller may stop runs but not purge them. */
+async function purgeLargeBacklog(session: Session, name: string, withDelayed: boolean): Promise<boolean> {
+  const only = withDelayed ? null : 'waiting';
+  const backlog = await readBacklog(session, name);
+  if (backlog === undefined || sizeOfBacklog(backlog, only) <= PURGED_ABOVE[only ?? 'all']) return false;
+  const started = await startPurge(session, name, only).catch((error: unknown) => {
+    if (error instanceof CodedError && ['forbidden', 'conflict'].includes(error.code)) return undefined;
+    throw error;
+  });
+  if (started !== undefined) session.print(purgeText(await awaitPurge(session, started)));
+  return started !== undefined;
 }
 
 async function delayedRuns(session: Session, job: string, limit: number): Promise<readonly Document[]> {

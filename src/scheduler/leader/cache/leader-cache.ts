@@ -89,6 +89,8 @@ export class LeaderCache {
         return waiting.old.update(event.run, event.ordinal);
       case 'lane-closed':
         return waiting.close({ uid: event.uid, id: event.lane });
+      case 'purge-continued':
+        return reservations.release('continue-purge');
       case 'children-started':
         return reservations.release('start-children');
       case 'assigned':

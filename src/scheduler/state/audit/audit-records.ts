@@ -33,6 +33,14 @@ export function changesOf(
   command: ClientCommand,
   { before, result }: { readonly before: Before; readonly result: Result },
 ): readonly AuditRecord[] {
+  if (command.type === 'delete-job' && result.type === 'job' && result.job.cancelledRuns !== undefined) {
+    const cancelled = Object.entries(result.job.cancelledRuns).filter(([, runs]) => runs > 0);
+    return [{ operation: 'delete', about: command.name, before: Object.fromEntries(cancelled) }];
+  }
+  if (command.type === 'purge-queue' && result.type === 'job') {
+    const after = { only: command.only, runs: result.job.purge?.runs ?? 0 };
+    return [{ operation: operationOf(command), about: command.name, after }];
+  }
   if ('jobs' in before) return [...before.jobs].flatMap(([name, job]) => jobChange(name, job, jobNamed(state, name)));
   if (result.type === 'run') return [{ operation: operationOf(command), about: result.run.job, run: result.run.id }];
   if (command.type === 'run-jobs') {
@@ -194,6 +202,8 @@ function operationOf(command: ClientCommand): string {
       return 'delete-executions';
     case 'settle-failures':
       return command.action === 'discard' ? 'queue-discard' : 'queue-retry';
+    case 'purge-queue':
+      return 'queue-purge';
     case 'set-settings':
       return 'settings-set';
     case 'note-results':

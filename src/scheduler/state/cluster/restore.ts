@@ -97,6 +97,7 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   later: 'backup',
   zoneVersion: 'backup',
   quarantined: 'backup',
+  purging: 'backup',
   applyFailedMs: 'own',
   shortage: 'own',
   pauses: 'backup',

@@ -226,6 +226,7 @@ export function decideTrigger({ state, loggedMs }: ApplyContext, { uid, job }: J
     if (loggedMs < (job.startsAtMs ?? 0)) return { outcome: 'skipped', reason: 'not-yet' };
     if (loggedMs > (job.expiresAtMs ?? loggedMs)) return { outcome: 'skipped', reason: 'expired' };
   }
+  if (statusRow(state, uid).isSpent) return { outcome: 'skipped', reason: 'expired' };
   const pauses = pausesOf(job, statusRow(state, uid).paused, state.pauses);
   if (pausedThroughMs(pauses) >= loggedMs) return { outcome: 'skipped', reason: 'paused' };
   if (statusRow(state, uid).quarantine !== null) return { outcome: 'missed', reason: 'quarantined' };

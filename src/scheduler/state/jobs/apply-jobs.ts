@@ -8,6 +8,7 @@ import { isSameJson } from '../../../base/json/same-json.ts';
 import { uidOf } from '../../../jobs/ids.ts';
 import { fullJob, type Job, jobOfAllLevels, shortJob } from '../../../jobs/job.ts';
 import { unknownLimit } from '../../../jobs/placement/concurrency-limit.ts';
+import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { keepDeleted, keepVersion } from '../audit/audit.ts';
@@ -40,6 +41,7 @@ import type { JobResult, Refusal } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { FireRow, JobRow, NameRow } from '../model/rows.ts';
+import { runCounts } from '../model/run-counts.ts';
 import { NEW_STATUS } from '../model/status-row.ts';
 import type { JobView } from '../model/views.ts';
 import { applyKeyLimits } from '../queue/key-turns.ts';
@@ -145,6 +147,7 @@ function putOne(
   const uid = known?.uid ?? uidOf(position, index);
   if (known === undefined) openJob(applying, uid, job, opening);
   else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, levelFlags(state, job));
+  if (!isNoOp && statusRow(state, uid).isSpent) patchStatus(state, uid, { isSpent: false });
   const row = jobRow(state, uid) as JobRow;
   if (firstRun !== null) runOnCreate(applying, row, { requestId: scope, targets: firstRun });
   const change = known === undefined ? 'created' : isNoOp ? 'unchanged' : 'changed';
@@ -205,7 +208,9 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
       `job '${command.name}' is the parent of '${child?.job.name}': delete its children first`,
     );
   }
-  const view = deletedView(jobView(state, row));
+  const { running: _running, ...cancelledRuns } = runCounts(statusRow(state, name.uid));
+  const hasBacklog = isAtLevel(state, 10) && sizeOfBacklog(cancelledRuns) > 0;
+  const view = { ...deletedView(jobView(state, row)), ...(hasBacklog ? { cancelledRuns } : {}) };
   keepDeleted(applying, row);
   removeJob(applying, row);
   return {
@@ -220,6 +225,7 @@ function deletedView({
   anchorMs: _anchor,
   paused: _paused,
   quarantine: _quarantine,
+  purge: _purge,
   exceptions: _exceptions,
   ...view
 }: JobView): JobView {

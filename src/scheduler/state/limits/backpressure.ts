@@ -64,6 +64,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'note':
     case 'note-results':
     case 'forget-runs':
+    case 'purge-queue':
     case 'set-settings':
       return false;
     default:

@@ -221,6 +221,8 @@ type InternalChange =
     }
   /** Starts more of the children that earlier entries deferred. Since feature level 9. */
   | { readonly type: 'start-children' }
+  /** Cancels more runs of a purged backlog, or deletes a spent ephemeral job. Since feature level 10. */
+  | { readonly type: 'continue-purge'; readonly uid: string }
   /** Removes more rows of a deleted job. */
   | { readonly type: 'purge'; readonly uid: string };
 

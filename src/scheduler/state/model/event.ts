@@ -73,6 +73,7 @@ export type StateEvent =
   | { readonly type: 'purge-left'; readonly uid: string }
   /** A `start-children` was applied; more may be left (`children.ts`). */
   | { readonly type: 'children-started' }
+  | { readonly type: 'purge-continued' }
   | { readonly type: 'level-raised' }
   /** A new notification is due. Retries have no event; the leader's periodic scan finds them. */
   | { readonly type: 'message-due'; readonly key: string }

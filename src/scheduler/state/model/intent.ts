@@ -10,6 +10,7 @@ import type { Label, Pause, SharedPause } from '../../../jobs/pause.ts';
 import type { LimitChange, SharedLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import type { RunOverrides, RunState } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
+import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { AuditNote } from './audit-rows.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { RecordChange } from './record-rows.ts';
@@ -71,6 +72,8 @@ export type DirectIntent =
   | { readonly type: 'note-results'; readonly results: readonly ImportedResults[] }
   /** Deletes a job's ended runs and resets its counters. Since feature level 8. */
   | { readonly type: 'forget-runs'; readonly name: string }
+  /** Cancels a job's backlog, or its runs of one kind. Since feature level 10. */
+  | { readonly type: 'purge-queue'; readonly name: string; readonly only: PurgedKind | null }
   /** Since feature level 8. */
   | ({ readonly type: 'restore' } & RestoreStep)
   | { readonly type: 'set-settings'; readonly settings: Partial<ClusterSettings> };

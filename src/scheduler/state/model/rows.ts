@@ -74,6 +74,8 @@ export interface MetaRow extends ClusterLevel {
   readonly calendarJobs?: Readonly<Record<string, number>>;
   /** Number of `later/…` rows; absent until first used. Since feature level 9. */
   readonly later?: number;
+  /** Uids of the jobs for which the leader proposes `continue-purge`; absent if none. Since feature level 10. */
+  readonly purging?: readonly string[];
   /** The number of quarantined jobs; absent if there are none. */
   readonly quarantined?: number;
   /** Cluster time of the last rolled-back `apply` failure that concerned no job. */
@@ -197,6 +199,8 @@ export interface RunRow extends Attributed {
   readonly key?: string;
   /** Priority among the job's waiting runs. Since feature level 9. */
   readonly priority?: number;
+  /** The `index` of the last purge that began before the run changed its kind. Since feature level 10. */
+  readonly sparedBy?: number;
   /** Batch id. Since feature level 9. */
   readonly batch?: string;
   /** The id of its newest `member/` row, if other batches count it too. Since feature level 10. */

@@ -3,6 +3,7 @@ import type { Attributed } from '../../../jobs/caller.ts';
 import type { JobStatus } from '../../../jobs/job.ts';
 import type { Pause } from '../../../jobs/pause.ts';
 import type { RunState } from '../../../jobs/run.ts';
+import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { NotificationState } from './notification-rows.ts';
 
 /** `status/<uid>`: changes with every fire and every ended run. */
@@ -81,6 +82,24 @@ export interface StatusRow {
   readonly startedRuns: number;
   /** Set when `apply` has failed for this job (`quarantine.ts`). */
   readonly quarantine: Quarantine | null;
+  /** The latest purge of the job's backlog. Since feature level 10. */
+  readonly purge: QueuePurge | null;
+  /** An ephemeral job has succeeded, and waits for its accepted runs (`ephemeral-jobs.ts`). Since feature level 10. */
+  readonly isSpent: boolean;
+}
+
+/** See `apply-queue-purge.ts`. */
+export interface QueuePurge extends Attributed {
+  /** Identifies the purge. */
+  readonly index: number;
+  readonly sinceMs: number;
+  readonly only: PurgedKind | null;
+  /** The `group` of the job's newest run when the purge began. */
+  readonly lastGroup: string;
+  readonly runs: number;
+  readonly cancelled: number;
+  /** The next run to examine; null when the purge is done. */
+  readonly cursor: { readonly list: 'delayed' | 'active'; readonly next: string | null } | null;
 }
 
 export interface Quarantine {
@@ -132,6 +151,8 @@ export const NEW_STATUS: StatusRow = {
   delayedRuns: 0,
   delayedHead: null,
   quarantine: null,
+  purge: null,
+  isSpent: false,
   waitingRuns: 0,
   backoffRuns: 0,
   pendingRuns: 0,

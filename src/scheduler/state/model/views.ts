@@ -7,8 +7,9 @@ import type { Job, JobStatus } from '../../../jobs/job.ts';
 import type { Label, Pause } from '../../../jobs/pause.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
-import type { Acknowledgement, ParentRunEnd, Quarantine } from './status-row.ts';
+import type { Acknowledgement, ParentRunEnd, Quarantine, QueuePurge } from './status-row.ts';
 
 /** `by`: who changed the job last. */
 export interface JobView extends Attributed {
@@ -43,6 +44,9 @@ export interface JobView extends Attributed {
   readonly quarantine?: Quarantine;
   /** Kept failures that a count limit has dropped, and when the newest of them failed. */
   readonly dropped?: { readonly count: number; readonly untilMs: number };
+  readonly purge?: QueuePurge;
+  /** For a deleted job: the backlog that was cancelled with it, if any. Since feature level 10. */
+  readonly cancelledRuns?: Backlog;
   /** For a child: the outcome of its latest triggers, if any are recorded. */
   readonly triggered?: TriggerView;
   /** When its oldest active run started waiting for a slot, or null. Absent in the response to a change. */

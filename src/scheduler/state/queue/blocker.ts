@@ -15,6 +15,7 @@ import type { StatusRow } from '../model/status-row.ts';
 import { isHeldByKeyRate } from './key-limits.ts';
 import { isAnyRunning, mustStartAlone } from './long-waits.ts';
 import { activePauses, deferringPause } from './pauses.ts';
+import { isPurged } from './purged-runs.ts';
 import { isBehindKey } from './serial-queues.ts';
 
 /** What the rows do not say. A caller omits what it cannot know: `apply` evaluates no calendar and chooses no node. */
@@ -39,6 +40,7 @@ export function blockerOf(
   wait: WaitRow | undefined,
   circumstances: Circumstances,
 ): Blocker | null {
+  if (isPurged(source, run)) return 'purged';
   if (wait === undefined) return blockerOutsideQueue(source, run, circumstances.nowMs);
   const { nowMs, isBlackout = false, limits = source.meta.limits ?? [], attempts = 1, lack } = circumstances;
   const [uid] = partsOfRun(run.id);

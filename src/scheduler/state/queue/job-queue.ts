@@ -17,6 +17,7 @@ import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type WaitRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { joinLane, laneOf, leaveLane } from './lanes.ts';
+import { spareFromPurge } from './purged-runs.ts';
 
 export type WaitId = Pick<WaitRow, 'run' | 'ordinal'>;
 
@@ -24,6 +25,8 @@ export type WaitId = Pick<WaitRow, 'run' | 'ordinal'>;
 export function addWait(applying: ApplyContext, row: Omit<WaitRow, 'type'>, end: 'first' | 'last' = 'last'): void {
   const { state, events } = applying;
   const given: WaitRow = { type: 'wait', ...row };
+  // An attempt has just ended, so the run was running when any purge in progress began.
+  if (row.attempt > 1) spareFromPurge(state, row.run);
   const wait = isAtLevel(state, 10) ? index(applying, given, end) : given;
   state.create(keys.wait(row.run, row.ordinal), wait);
   state.meta = { ...state.meta, waits: state.meta.waits + 1 };

@@ -14,6 +14,7 @@ import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { RunRow, WaitRow } from '../model/rows.ts';
 import { activePauses } from './pauses.ts';
+import { purgeTrait } from './purged-runs.ts';
 
 /** The wait's run and job must exist. */
 export function laneOf(state: State, wait: WaitRow): string {
@@ -22,7 +23,7 @@ export function laneOf(state: State, wait: WaitRow): string {
   // A run with its own command keeps its executor when the job's changes.
   const hasCommand = executorConfig?.['command'] === undefined ? undefined : true;
   const own = wait.ordinal === null ? run.leftOut && 'free nodes' : retryTraits(state, run, wait);
-  const traits = [executor, hasCommand, node, tags, targets, latestPauseMs(state, run), own];
+  const traits = [executor, hasCommand, node, tags, targets, latestPauseMs(state, run), own, purgeTrait(state, run)];
   const hash = traits.every((trait) => trait === undefined) ? '' : `-${hashKey(JSON.stringify(traits))}`;
   return `${run.cause}${run.priority ?? 0}${hash}`;
 }

@@ -7,7 +7,6 @@ import { forbidsOverlap, queuesAllRuns } from '../../../jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../../jobs/placement/placement.ts';
 import { CAUSE, finalRunState, isFinished, type RunState } from '../../../jobs/run.ts';
 import { satisfiesOutcome } from '../../../jobs/triggers.ts';
-import { dropVersions } from '../audit/audit.ts';
 import { isRestoring } from '../cluster/restore.ts';
 import {
   type Applied,
@@ -43,9 +42,9 @@ import { hasBlockingRun, isEventWaiting } from '../queue/long-waits.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { hasDueRunQueued } from '../queue/serial-queues.ts';
 import { createRun, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
-import { removeJob } from './purge.ts';
 import { retainRun } from './retention.ts';
 import { trimRunsBelowLevel10 } from './retention-below-10.ts';
+import { scheduleRemoval, spendJob } from './ephemeral-jobs.ts';
 import { endDelay, markEnded, postponeRun } from './transitions.ts';
 
 /** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
@@ -78,7 +77,7 @@ export function settleTarget(
 }
 
 export function endRun(applying: ApplyContext, before: RunRow, end: RunState, reason: FireReason): void {
-  const { state, index, events, loggedMs } = applying;
+  const { state, events, loggedMs } = applying;
   const { id } = before;
   const [uid] = partsOfRun(id);
   const run = markEnded(applying, before, end, reason) as Ended;
@@ -101,16 +100,14 @@ export function endRun(applying: ApplyContext, before: RunRow, end: RunState, re
     isAtLevel(state, 9) && !job.job.ephemeral && (isLarge(run) || status.children.length > ATTEMPTS_PER_ENTRY_MAX);
   const finished = isKept ? null : finishedRun(state, uid, run);
   events.push({ type: 'run-ended', run: id, job: job.job.name, state: end, reason, finished });
+  scheduleRemoval(state, job);
   if (!satisfiesOutcome(isAtLevel(state, 9) ? 'ended' : 'succeeded', end)) return;
   // A trial run with an overridden command has not done the work that child jobs depend on.
   if (isAtLevel(state, 8) && !affectsStatus(state, run)) return;
   const ended = { job: job.job.name, run: id, state: end, atMs: loggedMs };
   const children = run.isStopped === true ? [] : startChildren(applying, ended, startedBy(state, uid));
   if (children.length > 0) deferChildren(applying, ended, children);
-  if (end !== 'succeeded' || !job.job.ephemeral) return;
-  // No audit row records this deletion, so audit retention would never drop the versions.
-  if (job.generation > 1) dropVersions(state, job.job.name, index);
-  removeJob(applying, job);
+  if (end === 'succeeded' && job.job.ephemeral) spendJob(applying, job);
 }
 
 /** Starts a serial queue's next run. One queued before a restore may have run already, so it counts as overdue. */

@@ -30,9 +30,11 @@ import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
 import { isKeyBusy } from '../queue/key-turns.ts';
 import { activePauses } from '../queue/pauses.ts';
+import { activePurge } from '../queue/purged-runs.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
 import { queueKeyOfJob } from '../queue/serial-queues.ts';
 import { cancelActiveRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
+import { settleWithPurge } from './apply-queue-purge.ts';
 import { createRun } from './apply-runs.ts';
 import { deduplicate } from './deduplicate.ts';
 
@@ -140,7 +142,7 @@ export function submitRun(applying: ApplyContext, row: JobRow, requested: RunReq
     return { type: 'refused', code: 'invalid', message };
   }
   const beginsMs = terms.atMs ?? loggedMs + (terms.delayMs ?? 0);
-  const known = terms.key === undefined ? undefined : runWithKey(applying, row.uid, terms.key);
+  const known = terms.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, terms.key);
   const shared = known && deduplicate(applying, row, known, { ...requested, onSameKey: terms.onSameKey, beginsMs });
   if (shared !== undefined && 'type' in shared) return shared;
   // An event that joins an existing run is not a duplicate.
@@ -161,6 +163,13 @@ export function submitRun(applying: ApplyContext, row: JobRow, requested: RunReq
   return { type: 'run', run: runView(createRequestedRun(applying, row, requested, { terms, beginsMs, isQueued })) };
 }
 
+/** A purged run must not absorb a new request, so it is cancelled now, which frees its key. */
+export function unpurgedRunWithKey(applying: ApplyContext, uid: string, key: string): ReturnType<typeof runWithKey> {
+  const known = runWithKey(applying, uid, key);
+  if (known === undefined || !('type' in known) || activePurge(applying.state, known.id) === undefined) return known;
+  return settleWithPurge(applying, known) ? undefined : runRow(applying.state, known.id);
+}
+
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
 export function runOnCreate(
   applying: ApplyContext,
@@ -168,7 +177,7 @@ export function runOnCreate(
   requested: Pick<RunRequest, 'requestId' | 'targets'>,
 ): void {
   const terms = optionsForJob(applying, row.job);
-  if (terms.key !== undefined && runWithKey(applying, row.uid, terms.key) !== undefined) return;
+  if (terms.key !== undefined && unpurgedRunWithKey(applying, row.uid, terms.key) !== undefined) return;
   createRequestedRun(applying, row, requested, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
 }
 

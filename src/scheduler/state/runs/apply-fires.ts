@@ -118,7 +118,7 @@ function whySkipped(
   isOverlap: boolean,
 ): FireReason {
   // A plan may contain more runs than `max_runs` still allows.
-  if (hasReachedMaxRuns(row.job, status)) return 'expired';
+  if (hasReachedMaxRuns(row.job, status) || status.isSpent) return 'expired';
   if (isPaused(state, row, status, item)) return 'paused';
   return isOverlap ? 'overlap' : '';
 }

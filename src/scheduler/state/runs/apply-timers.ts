@@ -12,6 +12,7 @@ import { isBatch, onBatchTimer } from '../queue/batches.ts';
 import { isTurnTimer, joinKey, onTurnTimer } from '../queue/key-turns.ts';
 import { isKey, onKeyTimer } from '../queue/run-keys.ts';
 import { endRun, isForbidden, prepareExclusiveRun, startNextInQueue } from './apply-ends.ts';
+import { settleWithPurge } from './apply-queue-purge.ts';
 import { startWaiting } from './apply-runs.ts';
 import { onRetentionTimer } from './retention.ts';
 import { isRetentionTimer } from './retention-timer.ts';
@@ -45,10 +46,12 @@ function releaseDelayed(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
   const [uid, key] = partsOfRun(id);
   const job = jobRow(state, uid);
-  const run = state.get<RunRow>(keys.run(uid, key));
-  const atMs = run?.state === 'delayed' && job !== undefined ? (run.beginsMs ?? null) : null;
-  if (job === undefined || run === undefined || atMs === null || atMs > loggedMs)
+  const found = state.get<RunRow>(keys.run(uid, key));
+  const atMs = found?.state === 'delayed' && job !== undefined ? (found.beginsMs ?? null) : null;
+  if (job === undefined || found === undefined || atMs === null || atMs > loggedMs)
     return void events.push({ type: 'later', id, atMs });
+  if (settleWithPurge(applying, found)) return;
+  const run = runRow(state, id);
   // The cluster that made the backup may have run it.
   if (atMs <= (state.meta.restored?.untilMs ?? 0)) return endRun(applying, endDelay(applying, run), 'missed', RESTORED);
   const recheckMs = loggedMs + Math.max(RECHECK_MS, Math.floor(RECHECK_SHARE * (loggedMs - run.createdMs)));

@@ -12,8 +12,8 @@ import type { FailureAction, SettleFailures, SettleOutcome } from '../model/inte
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
-import { runWithKey } from '../queue/run-keys.ts';
-import { jobToRun, submitRun } from './apply-enqueue.ts';
+import { jobToRun, submitRun, unpurgedRunWithKey } from './apply-enqueue.ts';
+import { scheduleRemoval } from './ephemeral-jobs.ts';
 import { hasDropBudget, releaseFailure, scheduleRetention } from './retention.ts';
 
 /** An entry stops after runs with this much payload, since it rewrites or copies each of them. */
@@ -47,6 +47,7 @@ export function settleFailures(applying: ApplyContext, { name, action, runs }: S
     outcomes.push(outcome);
   }
   scheduleRetention(applying, row);
+  scheduleRemoval(state, row);
   const { failedRuns, finishedNext } = statusRow(state, row.uid);
   const result = { type: 'settled', outcomes, failedRuns, finishedNext } as const;
   return { result, answer: result };
@@ -73,7 +74,7 @@ function settle(applying: ApplyContext, row: JobRow, run: RunRow, action: Failur
 function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome {
   const { state } = applying;
   // Below feature level 10, a generated key was the only record of a retry.
-  const earlier = run.retriedAs ?? runWithKey(applying, row.uid, repeatKey(run.id))?.id;
+  const earlier = run.retriedAs ?? unpurgedRunWithKey(applying, row.uid, repeatKey(run.id))?.id;
   if (earlier !== undefined) {
     const known = state.get<RunRow>(keys.run(...partsOfRun(earlier)));
     return { type: 'retried', run: earlier, ...(known === undefined ? {} : { state: known.state }), isRepeated: true };

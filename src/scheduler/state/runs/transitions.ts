@@ -181,7 +181,8 @@ function unlink(state: State, list: List, run: RunRow): void {
   const [newer, older] = [linkedRun(state, uid, run.newer), linkedRun(state, uid, run.older)];
   if (newer !== null) patchRun(state, uid, newer, { older });
   if (older !== null) patchRun(state, uid, older, { newer });
-  const head = statusRow(state, uid)[LISTS[list].head];
+  const { [LISTS[list].head]: head, purge } = statusRow(state, uid);
+  if (purge?.cursor?.next === key) patchStatus(state, uid, { purge: { ...purge, cursor: { list, next: older } } });
   count(state, list, run, head === key ? older : head, -1);
 }
 

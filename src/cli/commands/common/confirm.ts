@@ -1,0 +1,30 @@
+/** Confirmations before a command destroys work. */
+import { createInterface } from 'node:readline/promises';
+import { CodedError } from '../../../base/errors.ts';
+import { parseReply } from '../../../client/client.ts';
+import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
+import type { Session } from './session.ts';
+
+export function isInteractive(): boolean {
+  return process.stdin.isTTY === true && process.stderr.isTTY === true;
+}
+
+/** Asks on the terminal. Unless the answer is yes, throws an error with the message `undone`. */
+export async function confirm(question: string, undone: string): Promise<void> {
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  // Ctrl-D closes the interface without an answer.
+  const closed = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
+  const answer = await Promise.race([terminal.question(`${question} [y/N] `).catch(() => ''), closed]);
+  terminal.close();
+  if (!/^\s*y(?:es)?\s*$/i.test(answer)) throw new CodedError('invalid', undone);
+}
+
+/** Returns undefined if the job does not exist, or the server is too old to count its runs. */
+export async function readBacklog({ ask }: Pick<Session, 'ask'>, name: string): Promise<Backlog | undefined> {
+  try {
+    return parseReply(await ask({ operation: 'queue', name, query: { consistent: 'true' } })) as unknown as Backlog;
+  } catch (error) {
+    if (error instanceof CodedError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,70 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Command, Option } from 'commander';
+import type { Purge } from '../../../api/queues/purge-definitions.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { parseReply } from '../../../client/client.ts';
+import { retrying } from '../../../client/retry.ts';
+import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
+import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
+import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
+
+interface PurgeFlags extends ClientFlags {
+  readonly only?: PurgedKind;
+  readonly yes?: boolean;
+  readonly wait: boolean;
+}
+
+const POLL_MS = 500;
+
+export function addPurge(queue: Command): void {
+  const purge = queue
+    .command('purge')
+    .description("cancel all of a job's waiting, delayed and retrying runs; running attempts continue")
+    .argument('<name>', 'job name')
+    .addOption(new Option('--only <kind>', 'cancel only the runs of this kind').choices(PURGED_KINDS))
+    .option('--yes', 'do not ask for confirmation on a terminal')
+    .option('--no-wait', 'return once the purge is accepted; the cluster finishes it')
+    .addHelpText('after', '\nExamples:\n  carillon queue purge mail\n  carillon queue purge mail --only delayed --yes');
+  sessionAction<PurgeFlags>(purge, async (session, { only = null, yes = false, wait }, name) => {
+    if (!yes && isInteractive()) {
+      const backlog = await readBacklog(session, name);
+      const runs = backlog === undefined ? 'the backlog' : describeBacklog(backlog, only) || 'the backlog (now empty)';
+      await confirm(`Cancel ${runs} of job ${name}?`, 'nothing was cancelled');
+    }
+    const started = await startPurge(session, name, only);
+    const last = wait ? await awaitPurge(session, started) : started;
+    session.print(session.isJson ? `${JSON.stringify(last)}\n` : purgeText(last));
+    return 0;
+  });
+}
+
+export async function startPurge({ ask }: Session, name: string, only: PurgedKind | null): Promise<Purge> {
+  return parseReply(await ask({ operation: 'queue-purge', name, query: only === null ? {} : { only } })) as Purge;
+}
+
+/** Waits through failovers, and shows the progress on a terminal. */
+export async function awaitPurge(session: Session, started: Purge): Promise<Purge> {
+  const { name } = started;
+  const ask = retrying(session.ask, session.retryPolicy);
+  const showsProgress = !started.done && !session.isJson && process.stderr.isTTY === true;
+  let last = started;
+  try {
+    while (!last.done) {
+      if (showsProgress) process.stderr.write(`\r${last.runs - last.remaining} of ${last.runs} runs cancelled`);
+      await delay(POLL_MS);
+      last = parseReply(await ask({ operation: 'queue-purge-get', name, query: { consistent: 'true' } })) as Purge;
+    }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    // The job has been deleted, and its runs with it.
+    if (error.code !== 'not-found') throw new CodedError(error.code, `${error.message}\nthe purge continues`);
+  } finally {
+    if (showsProgress) process.stderr.write('\r\x1b[K');
+  }
+  return { ...started, remaining: 0, done: true };
+}
+
+export function purgeText({ name, runs, done }: Purge): string {
+  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}\n`;
+}
