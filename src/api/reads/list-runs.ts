@@ -173,8 +173,9 @@ async function* endedRunsOf(
   for await (const { number, run } of finishedRuns(reader, uid, status, before)) {
     const endedMs = run.finishedMs ?? 0;
     if (endedMs < (sinceMs ?? 0)) return;
-    if (untilMs !== null && endedMs > untilMs) continue;
-    yield { place: { list: 'ended', at: padded(number, 15), run: run.id }, state: run.state };
+    const place = { list: 'ended', at: padded(number, 15), run: run.id } as const;
+    // Yield newer runs too, so that they count towards the page's row limit.
+    yield untilMs !== null && endedMs > untilMs ? { place, isPassed: true } : { place, state: run.state };
   }
 }
 
