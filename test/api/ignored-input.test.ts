@@ -11,8 +11,8 @@ const STRAY = 'no_such_member';
 
 function setup() {
   const backend = new FakeBackend();
-  backend.level = 9;
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
+  backend.level = 10;
+  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 10 } };
   backend.stored.set('a', jobView('a'));
   return fakeContext(backend);
 }

@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { dispatchRequest } from '../../src/api/dispatch.ts';
 import { listRuns } from '../../src/api/reads/list-runs.ts';
 import type { Submission } from '../../src/scheduler/state/model/intent.ts';
+import { runView as rowView } from '../../src/scheduler/state/model/reader.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 import { diskOf } from './machine-disk.ts';
@@ -140,4 +142,23 @@ test("a job's default key that looks like the key of a repeat does not prevent t
 
   assert.equal(at(explicit.json, 'run.id'), at(byDefault.json, 'run.id'));
   assert.deepEqual([at(repeat.json, 'items.0.state'), at(repeat.json, 'items.0.repeated')], ['pending', undefined]);
+});
+
+test("a restricted token cannot retry a run whose overrides it could not have sent, nor learn of others' expired runs", async () => {
+  const api = overrides();
+  await api.put({ command: 'true' });
+  const first = await api.run('admin', { env: { PASSWORD: 'secret:other' } });
+  const id = String(at(first.json, 'run.id'));
+  api.configOf(first);
+  api.machine.finish(`${id}-0-1`, 'failed');
+  api.backend.finished.set(id, { run: rowView(api.machine.run(id) as RunRow), executions: [], job: null });
+  api.backend.jobOfExpiredRun = async () => 'another-job';
+
+  const refused = await api.ask('scoped-operator', 'POST', `/v1/queues/job/failures/retry?run=${id}`);
+  const allowed = await api.ask('admin', 'POST', `/v1/queues/job/failures/retry?run=${id}`);
+  const reasons = [];
+  for (const token of ['scoped-operator', 'admin'] as const)
+    reasons.push(at((await api.ask(token, 'GET', '/v1/runs/0-9-s1')).json, 'reason'));
+
+  assert.deepEqual([refused.status, at(allowed.json, 'retried'), reasons], [403, 1, [undefined, 'expired']]);
 });
