@@ -1,4 +1,5 @@
 /** Retries or discards any number of failures, in requests that are short enough for proxies and NATS. */
+import { setTimeout as pause } from 'node:timers/promises';
 import type { DiscardedFailures, RetriedFailures } from '../api/failures/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import { type ClientCall, parseReply, type SendRequest } from './client.ts';
@@ -7,10 +8,12 @@ import type { CallOf } from './typed-call.ts';
 export type FailureFilter = Omit<NonNullable<CallOf<'queue-retry'>['query']>, 'cursor' | 'timeout'>;
 
 const STEP = '3s';
+/** How long to let workers drain a full backlog before continuing. */
+const DRAIN_MS = 1_000;
 
 /**
- * Follows `next` to the end, and adds up the counts. If a request fails after earlier ones have succeeded, its error
- * becomes the result's `problem`, so that their counts are not lost.
+ * Follows `next` to the end, and adds up the counts. `ask` decides how long to wait if the backlog stays full. If a
+ * request fails after earlier ones have succeeded, its error becomes the result's `problem`, to keep their counts.
  */
 export async function settleFailures<Answer extends RetriedFailures | DiscardedFailures>(
   ask: SendRequest,
@@ -22,8 +25,9 @@ export async function settleFailures<Answer extends RetriedFailures | DiscardedF
     return parseReply(await ask({ ...call, query })) as unknown as Answer;
   };
   let total = await step(null);
-  while (total.next !== null && total.problem === undefined) {
+  while (total.next !== null && (total.problem === undefined || total.problem.code === 'overloaded')) {
     onProgress(total);
+    if (total.problem !== undefined) await pause(DRAIN_MS);
     try {
       total = added(total, await step(total.next));
     } catch (error) {
@@ -38,5 +42,6 @@ function added<Answer extends RetriedFailures | DiscardedFailures>(earlier: Answ
   const sums = (['retried', 'skipped', 'discarded'] as const).flatMap((field) =>
     field in later ? [[field, Number(Reflect.get(earlier, field)) + Number(Reflect.get(later, field))]] : [],
   );
-  return { ...earlier, ...later, ...Object.fromEntries(sums) };
+  const { problem: _problem, ...first } = earlier;
+  return { ...first, ...later, ...Object.fromEntries(sums) };
 }

@@ -45,7 +45,8 @@ export class RetryPolicy {
     if (outageMs > OUTAGE_MS_MAX) throw failure;
     if (outageMs > OUTAGE_MS_MAX / 10 && !this.#hasNotified) {
       this.#hasNotified = true;
-      note?.('the server has stopped responding; retrying');
+      const isRefusal = failure instanceof CodedError && failure.code === 'overloaded';
+      note?.(`${isRefusal ? failure.message : 'the server has stopped responding'}; retrying`);
     }
     await pause(RETRY_MS, undefined, { signal }).catch(() => {
       throw failure;

@@ -21,19 +21,21 @@ async function answering(...answers: Readonly<Record<string, unknown>>[]) {
   return { urls, cli: (...args: string[]) => carillon(args, { env }) };
 }
 
-test('queue retry follows the cursor and adds up the counts', async () => {
+test('queue retry follows the cursor, also past a full backlog, and adds up the counts', async () => {
   const part = { job: 'mail', retried: 200, skipped: 0, remaining: 7, next: '200.207' };
-  const { cli, urls } = await answering(part, { ...part, retried: 7, remaining: 0, next: null });
+  const problem = { code: 'overloaded', detail: 'the backlog is full' };
+  const { cli, urls } = await answering({ ...part, problem }, { ...part, retried: 7, remaining: 0, next: null });
 
-  const { code, out } = await cli('queue', 'retry', 'mail', '--group', 'abc');
+  const { code, out, error } = await cli('queue', 'retry', 'mail', '--group', 'abc');
 
   assert.deepEqual([code, out], [0, 'retried 207 failed runs; job mail keeps 0 failed runs\n']);
+  assert.equal(error, 'retried 200 failed runs so far\n');
   assert.match(urls[1] ?? '', /^\/v1\/queues\/mail\/failures\/retry\?group=abc&.*cursor=200\.207/);
 });
 
 test('queue retry exits with status 1 if it stops early or skips a run', async () => {
   const part = { job: 'mail', retried: 3, skipped: 0, remaining: 2, next: '3.5' };
-  const problem = { code: 'overloaded', detail: 'the backlog is full' };
+  const problem = { code: 'storage-low', detail: 'the disks are full' };
   const skipping = { ...part, skipped: 2, skipped_because: "run r holds the key 'k'", next: null };
   const { cli } = await answering({ ...part, problem }, skipping, part, { status: 404, detail: 'the job is gone' });
 
@@ -41,7 +43,7 @@ test('queue retry exits with status 1 if it stops early or skips a run', async (
   for (let time = 0; time < 3; time += 1) ends.push(await cli('queue', 'retry', 'mail', '--all'));
 
   for (const { code, out } of ends) assert.deepEqual([code, out.split(';')[0]], [1, 'retried 3 failed runs']);
-  assert.match(ends.map(({ error }) => error).join(), /the backlog is full.*holds the key 'k'.*the job is gone/s);
+  assert.match(ends.map(({ error }) => error).join(), /the disks are full.*holds the key 'k'.*the job is gone/s);
 });
 
 test('queue discard needs a filter that is not empty, or --all', async () => {
