@@ -12,8 +12,8 @@ import type { JobRow, RunRow } from '../model/rows.ts';
 import { listAsPurging } from '../queue/purged-runs.ts';
 import { removeJob } from './purge.ts';
 
-/** A job with more active runs than this is assumed to have an accepted one. It is checked again as they end. */
-const VISITED_MAX = 100;
+/** After this many scheduled runs in a list, an accepted run is assumed to follow. That is checked again as they end. */
+const VISITED_MAX = 1_000;
 
 /** Called when a run of an ephemeral job has succeeded. */
 export function spendJob(applying: ApplyContext, row: JobRow): void {
@@ -38,12 +38,11 @@ function isDone(state: State, uid: string): boolean {
 }
 
 function hasAcceptedRuns(state: State, uid: string): boolean {
-  const { openHead, delayedHead, openRuns, delayedRuns } = statusRow(state, uid);
-  if (openRuns + delayedRuns > VISITED_MAX) return true;
-  return [openHead, delayedHead].some((head) => {
-    for (let [key, visited] = [head, 0]; key !== null && visited < VISITED_MAX; visited += 1) {
+  const { openHead, delayedHead } = statusRow(state, uid);
+  return [delayedHead, openHead].some((head) => {
+    for (let [key, visited] = [head, 0]; key !== null; visited += 1) {
       const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
-      if (run !== undefined && isRequestedCause(run.cause)) return true;
+      if (visited === VISITED_MAX || (run !== undefined && isRequestedCause(run.cause))) return true;
       key = run?.older ?? null;
     }
     return false;
