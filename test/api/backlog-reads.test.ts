@@ -174,3 +174,28 @@ test('a queue has its counts and its oldest waiting run, and the longest wait co
   assert.equal(oldest?.id, keyed);
   assert.equal(Math.floor((clock.now() - (oldest?.waitingSinceMs ?? 0)) / SECOND_MS), 60);
 });
+
+test('runs behind a concurrency key count in the age of a queue, but a run in a lane tells what blocks it', async () => {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  const uids = ['a', 'z'].map((name) => machine.put({ name, schedule: '@manually', targets: 1 }));
+  machine.node('n1');
+  const sinceMs = machine.nowMs;
+  for (const name of ['z', 'z', 'a', 'a']) {
+    machine.submit({ type: 'run-job', name, terms: { concurrencyKey: 'customer' } });
+    machine.nowMs += SECOND_MS;
+  }
+  machine.submit({ type: 'run-jobs', name: 'a', runs: [{}], isLast: true });
+  const storage = storageOf(machine);
+  const reader = new DiskReader(() => storage);
+  const jobs = new JobEntries(reader);
+  for (const uid of uids) jobs.read(uid);
+
+  const queues = new QueueReader(reader, new VirtualClock(machine.nowMs));
+  const { items } = await queues.list(jobs.all.values(), { ...ALL, sort: 'oldest' });
+
+  const ages = items.map(
+    ({ job, oldest }) => `${job.job.name} ${oldest?.state} ${(oldest?.waitingSinceMs ?? 0) - sinceMs}`,
+  );
+  assert.deepEqual(ages, ['z delayed 1000', 'a pending 3000']);
+});

@@ -75,9 +75,11 @@ export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise
     const run = reader.get<RunRow>(keys.run(uid, key));
     if (run !== undefined) heads.push({ run: run.id, fromMs: run.linedUpMs ?? run.createdMs });
   }
-  const [head] = heads.sort((left, right) => left.fromMs - right.fromMs);
+  const [oldest] = heads.sort((left, right) => left.fromMs - right.fromMs);
+  // Runs behind a key wait for the runs in the lanes, so these tell what blocks the queue.
+  const head = heads.find(({ run }) => keys.behind(run) !== behind[0]?.key) ?? oldest;
   const run = head && reader.get<RunRow>(keys.run(...partsOfRun(head.run)));
-  return head === undefined || run === undefined ? null : { ...runView(run), waitingSinceMs: head.fromMs || null };
+  return run === undefined ? null : { ...runView(run), waitingSinceMs: oldest?.fromMs || null };
 }
 
 /** The longest current wait, excluding backfills and runs held back by a pause. */

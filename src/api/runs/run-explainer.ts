@@ -42,7 +42,7 @@ export class RunExplainer {
   /** Returns '' if there is nothing to explain. */
   async why({ run, telling }: Pick<ListedRun, 'run' | 'telling'>): Promise<string> {
     const { state, reason } = run;
-    if (state === 'delayed' && this.#blocker(run) === 'rate') return KEY_RATE;
+    if (reason === 'overlap' && this.#blocker(run) === 'rate') return KEY_RATE;
     if (state === 'delayed') return run.beginsMs === undefined ? TURN : `waits until ${writeInstant(run.beginsMs)}`;
     if (state === 'pending') return `waits ${describeWait(reason, await this.lacking(run))}`;
     if (state === 'missed') return describeMiss(reason, await this.lacking(run));
