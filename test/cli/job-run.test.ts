@@ -227,6 +227,7 @@ test('a run that still waits for a slot is not said to go on', async () => {
   backend.stored.set('a', jobView('a'));
   backend.waitAnswer = { type: 'failed', code: 'deadline', message: 'not ended' };
   backend.run = async (id) => ({ run: runView(id, { state: 'pending' }), executions: [], job: null, index: 1 });
+  backend.blocker = () => 'slot';
 
   const { code, error } = await cli(['job', 'run', 'a', '--timeout', '1ms']);
 

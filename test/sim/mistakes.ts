@@ -142,7 +142,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a new leader does not know what has waited since before its time',
     file: 'scheduler/leader/cache/leader-cache.js',
-    find: 'this.waiting.add(wait);',
+    find: 'this.waiting.open(lane);',
     replace: '{ }',
     seedsMax: 20,
   },
