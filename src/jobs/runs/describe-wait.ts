@@ -37,6 +37,7 @@ export function describeWait(reason: string, context: WaitContext): string {
   const { limits = [], blocker, parents = [], node, lack } = context;
   if (isHeldBy(blocker) || blocker === 'overlap') return WAIT_DESCRIPTIONS[blocker];
   if (blocker === 'concurrency_key') return 'for its turn among the runs with its concurrency key';
+  if (blocker === 'purged') return 'to be cancelled, because its queue is being purged';
   if (parents.length > 0) return `for ${parents.join(' and ')} to finish`;
   if (limits.length > 0) return limits.map(describeLimitWait).join(' and ');
   if (node !== undefined && reason !== 'overlap') return `for a free slot on ${node}, to which it is pinned`;
