@@ -14,6 +14,8 @@ import './styles/month.css';
 import './styles/run.css';
 import './styles/terminal.css';
 import './styles/changes.css';
+import './styles/queues.css';
+import './styles/queue-runs.css';
 import { QueryClientProvider } from '@tanstack/react-query';
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
@@ -29,6 +31,8 @@ import { JobPage } from './pages/job.tsx';
 import { JobsPage } from './pages/jobs.tsx';
 import { NodesPage } from './pages/nodes.tsx';
 import { OverviewPage } from './pages/overview.tsx';
+import { QueuePage } from './pages/queue.tsx';
+import { QueuesPage } from './pages/queues.tsx';
 import { RunPage } from './pages/run.tsx';
 import { RunsPage } from './pages/runs.tsx';
 import { UpcomingPage } from './pages/upcoming.tsx';
@@ -74,6 +78,8 @@ if (root !== null) {
                 <EditorPage />
               </Route>
               <Route path="/jobs/:job/edit">{({ job }) => <EditorPage key={job} name={job} />}</Route>
+              <Route path="/queues" component={QueuesPage} />
+              <Route path="/queues/:job">{({ job }) => <QueuePage key={job} name={job} />}</Route>
               <Route path="/runs" component={RunsPage} />
               <Route path="/upcoming" component={UpcomingPage} />
               <Route path="/calendars" component={CalendarsPage} />

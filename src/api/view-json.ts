@@ -11,7 +11,7 @@ import { unescapeKey } from '../jobs/runs/repeat-key.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/model/views.ts';
-import { type JsonOut, RawJson } from './json.ts';
+import { type JsonOut, RawJson, shorten } from './json.ts';
 import { writeOptions } from './raw-options.ts';
 import { lastLine } from './runs/output-text.ts';
 
@@ -97,11 +97,14 @@ export function writeOverrides({ change }: RunView): Readonly<Record<string, Jso
   };
 }
 
+const PREVIEW_LENGTH = 200;
+
 export function writeListedRun(
   { run, nodes, startedMs, tookMs, nextTryMs, telling }: ListedRun,
   explanation: Readonly<Record<string, JsonOut>>,
 ): JsonOut {
   const line = isFinished(run.state) ? lastLine(telling?.outputTail ?? '') : '';
+  const payload = run.change && payloadJson(run.change);
   return {
     ...writeRun(run),
     ...explanation,
@@ -110,6 +113,7 @@ export function writeListedRun(
     took_ms: tookMs,
     ...(nextTryMs === undefined ? {} : { next_try_at: writeInstant(nextTryMs) }),
     ...(line === '' ? {} : { last_line: line }),
+    ...(payload === undefined ? {} : { payload_preview: shorten(payload, PREVIEW_LENGTH) }),
   };
 }
 

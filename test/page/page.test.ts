@@ -1,12 +1,11 @@
 /** The web page as people use it, in a real browser on a real cluster. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
-import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import type { Cluster } from '../helpers/cluster.ts';
 import { startDevNode, until } from '../helpers/dev-node.ts';
+import { accessibilityFaults } from './accessibility.ts';
 import { type Browser, startBrowser, type Tab } from './browser.ts';
 import { startDemo } from './demo.ts';
 
@@ -127,7 +126,6 @@ test('text of users stays text', async () => {
 });
 
 test('no page has a serious fault for those who cannot see or point', async () => {
-  const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
   const { tab, origin } = await openTab();
   const run = await until('something has run', async () => {
     const { body } = await cluster.call('GET', '/v1/runs?limit=1', { status: 200 });
@@ -138,11 +136,8 @@ test('no page has a serious fault for those who cannot see or point', async () =
   for (const path of [...pages, 'runs', 'upcoming', 'nodes', 'cluster']) {
     await tab.goto(`${origin}/ui/${path}`);
     await tab.locator('.card').first().waitFor();
-    await tab.evaluate(axe);
-    const faults = await tab.evaluate(`axe.run().then(({ violations }) => violations
-      .filter(({ impact }) => impact === 'serious' || impact === 'critical')
-      .map(({ id, nodes }) => id + ': ' + nodes.map(({ html }) => html.slice(0, 200)).join(' ')))`);
-    assert.deepEqual(faults, [], path);
+    if (path === 'new') await tab.getByRole('button', { name: 'Expand all' }).click();
+    assert.deepEqual(await accessibilityFaults(tab), [], path);
   }
 });
 

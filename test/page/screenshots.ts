@@ -9,6 +9,7 @@ import type { Cluster } from '../helpers/cluster.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { type Browser, startBrowser } from './browser.ts';
 import { startDemo } from './demo.ts';
+import { startQueues } from './demo-queues.ts';
 
 const MINUTES = Number(process.argv[2] ?? 6);
 const FOLDER = join(projectRoot(), 'screenshots');
@@ -25,6 +26,8 @@ const PAGES: Readonly<Record<string, string>> = {
   job: 'jobs/invoice-export',
   edit: 'jobs/invoice-export/edit',
   new: 'new',
+  queues: 'queues',
+  queue: 'queues/charge-card',
   runs: 'runs',
   upcoming: 'upcoming?span=5m',
   nodes: 'nodes',
@@ -36,8 +39,10 @@ const empty = await startDemo({ isEmpty: true });
 await shoot(browser, empty, 'empty', PAGES);
 await empty.close();
 const busy = await startDemo();
+const stopQueues = await startQueues(busy.anyServer.url);
 await pause(MINUTES * 60_000);
 await shoot(browser, busy, 'busy', { ...PAGES, run: await failedRun(busy) });
+await stopQueues();
 const [first = '', second = ''] = busy.servers.keys();
 await Promise.all([busy.stop(first, 'SIGKILL'), busy.stop(second, 'SIGKILL')]);
 await shoot(browser, busy, 'failing', PAGES);

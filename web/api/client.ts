@@ -39,6 +39,8 @@ export interface Request {
   readonly body?: unknown;
   readonly signal?: AbortSignal;
   readonly headers?: Readonly<Record<string, string>>;
+  /** Parses the response. Default: `JSON.parse`. */
+  readonly parse?: (text: string) => unknown;
 }
 
 export async function fetchJson<Body>(path: string, request: Request = {}): Promise<Reply<Body>> {
@@ -47,7 +49,7 @@ export async function fetchJson<Body>(path: string, request: Request = {}): Prom
   const { headers } = response;
   const warning = headers.get('Carillon-Warning');
   return {
-    body: JSON.parse(text) as Body,
+    body: (request.parse ?? JSON.parse)(text) as Body,
     total: Number(headers.get('X-Total-Count') ?? 0),
     warning: warning === null ? null : decodeWarning(warning),
     node: headers.get('X-Whom'),

@@ -69,8 +69,10 @@ function isAffected(path: string, { jobs, nodes, cluster }: ChangeEvent): boolea
   if (/^\/v1\/(cluster|settings|whoami)$/.test(pathname)) return nodes || cluster;
   // Pauses and limits can affect any response about jobs.
   if (cluster || jobs === 'all') return true;
+  // Workers are nodes.
+  if (nodes && pathname.startsWith('/v1/queues')) return true;
   if (pathname === '/v1/members') return nodes || jobs.length > 0;
-  const ofOne = /^\/v1\/jobs\/([^/]+)/.exec(pathname)?.[1];
+  const ofOne = /^\/v1\/(?:jobs|queues)\/([^/]+)/.exec(pathname)?.[1];
   const asked = searchParams.get('job') || searchParams.get('jobs');
   const names = ofOne === undefined ? asked?.split(',') : [decodeURIComponent(ofOne)];
   return names === undefined ? jobs.length > 0 : names.some((name) => jobs.includes(name));
@@ -78,6 +80,8 @@ function isAffected(path: string, { jobs, nodes, cluster }: ChangeEvent): boolea
 
 export const FAST_POLL_MS = 2_000;
 export const SLOW_POLL_MS = 10_000;
+/** As often as the server samples the rates of queues. */
+export const QUEUE_POLL_MS = 5_000;
 /** Polling interval while the event stream is connected. */
 const IDLE_POLL_MS = 30_000;
 /** The largest fraction of time that a polled query may spend waiting for the server. */
@@ -155,8 +159,8 @@ export function useApiEach<Body>(paths: readonly string[]): readonly UseQueryRes
 }
 
 function apiQueryOptions<Body>(path: string | null, everyMs: number | false, load: typeof fetchJson<Body>) {
-  // No event reports replication progress or servers waiting to join, so keep polling.
-  const needsPolling = path === '/v1/cluster' && everyMs === FAST_POLL_MS;
+  // No event reports replication progress, servers waiting to join or the rates of a queue, so keep polling.
+  const needsPolling = (path === '/v1/cluster' && everyMs === FAST_POLL_MS) || everyMs === QUEUE_POLL_MS;
   return queryOptions({
     queryKey: [path],
     enabled: path !== null,

@@ -44,11 +44,17 @@ export function PageHeader(props: {
   );
 }
 
-export function EmptyState({ title, children }: { readonly title: string; readonly children?: ReactNode }) {
+export function EmptyState(props: {
+  readonly title: string;
+  readonly children?: ReactNode;
+  readonly action?: ReactNode;
+}) {
+  const { title, children, action } = props;
   return (
     <div className="empty">
       <h1>{title}</h1>
       <p>{children}</p>
+      {action}
     </div>
   );
 }

@@ -33,6 +33,7 @@ export function formatOf({ kind: { type } }: Field, zone: string | undefined): F
 
 const FORMATS: ReadonlyMap<string, Format> = new Map([
   ['string', LINE],
+  ['rate', LINE],
   ['duration', DURATION],
   ['size', SIZE],
   ['list', NAMES],

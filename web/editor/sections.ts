@@ -46,7 +46,7 @@ const NAMED: readonly Section[] = [
   },
   {
     title: 'Queue',
-    topics: 'delay, deduplication, priority, backlog',
+    topics: 'delay, priority, backlog, keys, kept failures',
     fields: ['delay', 'key', 'priority', ...Object.values(QUEUE_FIELDS).map(({ json }) => json)],
   },
   {
@@ -79,6 +79,8 @@ const LABELS: Readonly<Record<string, string>> = {
   displayname: 'Display name',
   env: 'Environment variables',
   key: 'Deduplication key',
+  key_concurrency: 'Concurrency per key',
+  key_rate: 'Rate per key',
   limits: 'Shared limits',
   metadata: 'Labels',
   nats_subjects: 'NATS subjects',

@@ -150,7 +150,7 @@ export function fromNow(at: string, nowMs: number): string {
 /** How overdue a time must have been at the last fetch before the UI shows a reason. */
 const DUE_NOW_MS = 3_000;
 
-/** Formats as `in 4 min`. For an overdue time, says whether it is waiting for a slot or for a leader. */
+/** Formats as `in 4 min`. Only the server knows why a time is overdue, unless there is no leader. */
 export function untilNext(
   at: string,
   nowMs: number,
@@ -159,5 +159,5 @@ export function untilNext(
   const atMs = Date.parse(at);
   if (atMs - nowMs >= 1_000) return fromNow(at, nowMs);
   if (seen.atMs - atMs < DUE_NOW_MS) return 'due now';
-  return seen.hasLeader ? 'waiting for a slot' : 'waiting for a leader';
+  return seen.hasLeader ? 'overdue' : 'waiting for a leader';
 }

@@ -20,6 +20,7 @@ import {
   undoOf,
   useJobActions,
 } from './actions.ts';
+import { LostRuns } from './lost-runs.tsx';
 import { PauseDialog } from './pause-dialog.tsx';
 
 const SIMPLE: readonly (readonly [text: string, order: JobAction, question: string, act: UiOperation])[] = [
@@ -115,6 +116,7 @@ export function BulkActions({ names, shown, onChoose }: BulkActionsProps) {
         >
           {list}
           <p>Run history is deleted too. Running attempts are allowed to finish.</p>
+          <LostRuns jobs={names} />
         </Dialog>
       )}
       {typeof dialog === 'object' && (

@@ -27,6 +27,7 @@ import {
 } from './actions.ts';
 import { BackfillDialog } from './backfill-dialog.tsx';
 import { InputsDialog } from './inputs-dialog.tsx';
+import { LostRuns } from './lost-runs.tsx';
 import { PauseDialog } from './pause-dialog.tsx';
 
 export function JobActions({ job }: { readonly job: Job }) {
@@ -153,6 +154,7 @@ export function JobActions({ job }: { readonly job: Job }) {
       {dialog === 'pause' && (
         <PauseDialog
           what={job.name}
+          isHolding={job.on_pause === 'hold'}
           zone={job.zone}
           onNo={() => setDialog(undefined)}
           onPause={(fields) => perform(pauseJob(fields))}
@@ -167,6 +169,7 @@ export function JobActions({ job }: { readonly job: Job }) {
           onYes={() => perform(deleteVersion(dialog), () => navigate('/jobs'))}
         >
           <p>This deletes the job and its run history. Running attempts are allowed to finish.</p>
+          <LostRuns jobs={[job.name]} />
         </Dialog>
       )}
     </>

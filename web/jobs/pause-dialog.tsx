@@ -9,6 +9,8 @@ interface PauseDialogProps {
   readonly what: string;
   /** The job's time zone, when pausing a single job. Defaults to the cluster's. */
   readonly zone?: string;
+  /** The job has `on_pause: hold`. */
+  readonly isHolding?: boolean;
   readonly onPause: (fields: { readonly reason: string; readonly until: string }) => void;
   readonly onNo: () => void;
   readonly children?: ReactNode;
@@ -21,7 +23,7 @@ const ENDS = [
   ['', 'until resumed'],
 ] as const;
 
-export function PauseDialog({ what, zone: ofJob, onPause, onNo, children }: PauseDialogProps) {
+export function PauseDialog({ what, zone: ofJob, isHolding = false, onPause, onNo, children }: PauseDialogProps) {
   const [reason, setReason] = useState('');
   const [until, setUntil] = useState('1h');
   const settings = useApi<{ readonly default_zone: string }>('/v1/settings').data?.body;
@@ -38,8 +40,9 @@ export function PauseDialog({ what, zone: ofJob, onPause, onNo, children }: Paus
     >
       {children}
       <p>
-        During the pause, scheduled runs are skipped and queued runs stay queued. Running attempts continue, and you can
-        still start manual runs.
+        {isHolding
+          ? 'During the pause, new runs are accepted but do not start. Running attempts continue.'
+          : 'During the pause, scheduled runs are skipped and queued runs stay queued. Running attempts continue, and manual and enqueued runs still start.'}
       </p>
       <label>
         Until

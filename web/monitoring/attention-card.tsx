@@ -3,20 +3,23 @@ import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
 import type { ScoreLine, Why } from '../../src/api/job-schemas.ts';
-import type { Failures, ListedRun } from '../../src/api/runs/schemas.ts';
+import type { Queue } from '../../src/api/queues/schemas.ts';
+import type { Failures } from '../../src/api/runs/schemas.ts';
 import { type Failure, isPaused, isTime } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
-import { type Started, useApi, useStaleness, useWrites } from '../api/queries.ts';
+import { useApi, useStaleness, useWrites } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { StatusIcon } from '../components/status-icon.tsx';
 import { showToast } from '../components/toast.ts';
-import { reasonOf, statusOfFire, waitReasonOf } from '../format/status.ts';
+import { reasonOf, statusOfFire } from '../format/status.ts';
 import { capitalize, count, endOfPause, times } from '../format/text.ts';
 import { duration, formatTimeWithZone, useNow, useZone } from '../format/time.ts';
 import { displayNameOf, EXEC_JOB } from '../jobs/job-list.ts';
 import { quarantineText, ReleaseButton } from '../jobs/quarantine.tsx';
+import { ageText, queuePath, queueReasonOf } from '../queues/queue-text.ts';
+import { useRunAgain } from '../runs/run-again.ts';
 import { hasRecovered } from './failures.ts';
 import { clusterProblem } from './health.ts';
 
@@ -38,26 +41,29 @@ export function AttentionCard(props: {
   /** The error from loading `failures`. */
   readonly error: unknown;
   readonly late: readonly ScoreLine[];
-  /** The oldest run of each long-queued job. */
-  readonly waiting: readonly ListedRun[];
+  readonly behind: readonly Queue[];
+  readonly queues: readonly Queue[];
   readonly cluster: Cluster | undefined;
   readonly since: ReactNode;
 }) {
-  const { since, error, ...shown } = props;
-  const [{ failures, late, waiting, cluster }, hold] = useFrozenOnHover(shown, refreshKey(props.failures));
+  const { since, error, queues, ...shown } = props;
+  const [{ failures, late, behind, cluster }, hold] = useFrozenOnHover(shown, refreshKey(props.failures));
   const [isWhole, setIsWhole] = useState(false);
   const ofCluster = cluster && clusterProblem(cluster);
   const { items = [], is_cut: isCut = false } = failures ?? {};
   const lasting = items.filter((item) => item.is_lasting);
+  const failed = (failure: Failure): ReactNode => (
+    <Failed key={failure.job} failure={failure} kept={queues.find(({ name }) => name === failure.job)?.failed ?? 0} />
+  );
   const needs = [
+    ...behind.map((queue) => <Behind key={`${queue.name} is behind`} queue={queue} />),
     ...lasting.map((failure) =>
       failure.quarantine === undefined ? (
-        <Failed key={failure.job} failure={failure} />
+        failed(failure)
       ) : (
         <Quarantined key={failure.job} job={failure.job} zone={failure.zone} quarantine={failure.quarantine} />
       ),
     ),
-    ...waiting.map((run) => <Queued key={`${run.job} waits`} run={run} />),
     ...late.map((line) => <Late key={`${line.job} was late`} line={line} />),
   ];
   const emptyText =
@@ -79,8 +85,11 @@ export function AttentionCard(props: {
         <p className="soft">{failures === undefined ? 'Loading …' : emptyText}</p>
       )}
       {needs.slice(0, most)}
-      <PastFailures title="Failed, then recovered" failures={recovered.slice(0, left)} />
-      <PastFailures title="Failed, no longer active" failures={others.slice(0, Math.max(0, left - recovered.length))} />
+      <PastFailures title="Failed, then recovered" items={recovered.slice(0, left).map(failed)} />
+      <PastFailures
+        title="Failed, no longer active"
+        items={others.slice(0, Math.max(0, left - recovered.length)).map(failed)}
+      />
       {hidden > 0 && (
         <button type="button" className="older" onClick={() => setIsWhole(true)}>
           Show {hidden} more
@@ -100,28 +109,28 @@ function refreshKey(failures: Failures | undefined): string {
   return `${new Date(failures.since).toISOString().slice(0, 13)} ${taken.join()}`;
 }
 
-function PastFailures({ title, failures }: { readonly title: string; readonly failures: readonly Failure[] }) {
-  if (failures.length === 0) return null;
+function PastFailures({ title, items }: { readonly title: string; readonly items: readonly ReactNode[] }) {
+  if (items.length === 0) return null;
   return (
     <>
       <h3>{title}</h3>
-      {failures.map((failure) => (
-        <Failed key={failure.job} failure={failure} />
-      ))}
+      {items}
     </>
   );
 }
 
-function Queued({ run }: { readonly run: ListedRun }) {
+function Behind({ queue }: { readonly queue: Queue }) {
   const zone = useZone();
   const nowMs = useNow();
-  const since = run.waiting_since ?? run.created_at;
+  const { name, waiting } = queue;
   return (
     <AttentionItem
       kind="late"
-      title={`${displayNameOf(run.job)} queued for ${duration(nowMs - Date.parse(since))}`}
-      why={`Waiting ${waitReasonOf(run, zone)}, since ${formatTimeWithZone(since, zone)}.`}
-      action={<ActionLink href={pathOf(run.job, run.id)} label={`View the queued run of ${run.job}`} />}
+      title={`${displayNameOf(name)} has ${count(waiting, 'waiting run')}`}
+      why={`${waiting === 1 ? 'It' : 'The oldest'} has waited ${ageText(queue, nowMs)} ${queueReasonOf(queue, zone)}`
+        .trim()
+        .concat('.')}
+      action={<ActionLink href={queuePath(name)} label={`View the queue of ${name}`} />}
     />
   );
 }
@@ -138,15 +147,13 @@ function Quarantined({ job, zone: own, quarantine }: Required<Pick<Failure, 'job
   );
 }
 
-function Failed({ failure }: { readonly failure: Failure }) {
+/** `kept` is the number of the job's failed runs that wait to be retried or discarded. */
+function Failed({ failure, kept }: { readonly failure: Failure; readonly kept: number }) {
   const { job, run, outcome, reason, node_name: node, last_at: at, last_line: line, is_lasting: isLasting } = failure;
   const zone = useZone(failure.zone);
-  const writes = useWrites<Started>();
+  const again = useRunAgain();
   const { may } = usePermissions();
-  const again = () =>
-    writes.mutate([{ method: 'POST', path: `/v1/jobs/${encodeSegment(job)}/run?wait=false` }], {
-      onSuccess: ([reply]) => showToast(`Started a new run of ${job}.`, pathOf(job, reply?.body.run?.id)),
-    });
+  const started = (id: string): void => showToast(`Started a new run of ${job}.`, pathOf(job, id));
   return (
     <AttentionItem
       kind={outcome === 'missed' ? 'missed' : 'bad'}
@@ -157,21 +164,28 @@ function Failed({ failure }: { readonly failure: Failure }) {
         job !== EXEC_JOB &&
         may('run') && (
           <div className="need-actions">
-            <button
-              type="button"
-              className="small"
-              disabled={writes.isDisabled}
-              aria-label={`Run again: ${job}`}
-              onClick={again}
-            >
-              Run again
-            </button>
+            {(kept === 0 || may('queue-retry')) && (
+              <button
+                type="button"
+                className="small"
+                disabled={again.isDisabled}
+                aria-label={`Run again: ${job}`}
+                onClick={() => again.mutate({ job, run }, { onSuccess: started })}
+              >
+                Run again
+              </button>
+            )}
             {isLasting && <AcknowledgeButton failure={failure} />}
           </div>
         )
       }
     >
-      <ErrorMessage error={writes.error} />
+      {kept > 1 && (
+        <p>
+          <Link href={queuePath(job)}>Review {count(kept, 'failed run')}</Link>
+        </p>
+      )}
+      <ErrorMessage error={again.error} />
     </AttentionItem>
   );
 }

@@ -17,18 +17,22 @@ interface ProblemCounts {
   /** Failing jobs that have been acknowledged. */
   readonly taken: number;
   readonly since: string;
+  /** False if the backlog of some jobs is unknown, so that nothing can be said about them. */
+  readonly isComplete: boolean;
 }
 
 export function headline(cluster: Cluster | undefined, problems: ProblemCounts | undefined, isStale: boolean): string {
   if (cluster !== undefined && cluster.leader === null) return 'The cluster has no leader. No runs can start.';
   if (isStale) return 'This server’s data is out of date.';
   if (cluster === undefined || problems === undefined) return 'Loading …';
-  const { needs, over, taken, since } = problems;
+  const { needs, over, taken, since, isComplete } = problems;
+  const rest = isComplete ? ' All other jobs are on time.' : '';
   const acknowledgedText =
     taken === 0 ? '' : ` ${NUMBERS[taken] ?? taken} ${taken === 1 ? 'failure is' : 'failures are'} acknowledged.`;
   if (needs > 0)
-    return `${NUMBERS[needs] ?? needs} ${needs === 1 ? 'job needs' : 'jobs need'} attention.${acknowledgedText} All other jobs are on time.`;
-  if (taken > 0) return `${acknowledgedText.trim()} All other jobs are on time.`;
+    return `${NUMBERS[needs] ?? needs} ${needs === 1 ? 'job needs' : 'jobs need'} attention.${acknowledgedText}${rest}`;
+  if (taken > 0) return `${acknowledgedText.trim()}${rest}`;
+  if (!isComplete) return 'No job is failing, but not all queues could be checked.';
   if (countUnreachable(cluster) > 0) return 'All jobs are healthy, but the cluster needs attention.';
   return over === 0
     ? 'Everything is healthy.'

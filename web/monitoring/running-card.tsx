@@ -1,30 +1,27 @@
-/** Lists running attempts, longest-running first, and queued runs. */
+/** Lists running attempts, longest-running first, and the jobs with waiting runs. */
 
-import { useMemo } from 'react';
 import { Link } from 'wouter';
-import type { Execution, ListedRun } from '../../src/api/runs/schemas.ts';
-import type { Failure } from '../api/api-types.ts';
-import { encodeSegment, query } from '../api/client.ts';
-import { FAST_POLL_MS, type Page, useApi } from '../api/queries.ts';
+import type { Queue } from '../../src/api/queues/schemas.ts';
+import type { Execution } from '../../src/api/runs/schemas.ts';
+import { encodeSegment } from '../api/client.ts';
+import { FAST_POLL_MS, useApi } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { StatusLabel } from '../components/status-icon.tsx';
-import { waitReasonOf } from '../format/status.ts';
-import { LONG_WAIT_MS } from '../format/text.ts';
 import { duration, useNow, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
+import { figure, queuePath, queueReasonOf } from '../queues/queue-text.ts';
 
 const SHOWN_MAX = 8;
 
-export function RunningCard() {
+export function RunningCard({ queues }: { readonly queues: readonly Queue[] }) {
   const nowMs = useNow();
   const zone = useZone();
   const busy = useApi<readonly Execution[]>('/v1/busy', FAST_POLL_MS).data;
   const [running, hold] = useFrozenOnHover(busy?.body ?? []);
-  const { items: pending = [], next = null } = usePending() ?? {};
-  /** The oldest queued run of each job. */
-  const waiting = new Map(pending.map((run) => [run.job, run]));
-  const waits = pending.length === 0 ? '' : `, ${pending.length}${next === null ? '' : '+'} queued`;
+  const waiting = queues.filter((queue) => queue.waiting > 0).sort((left, right) => right.waiting - left.waiting);
+  const total = waiting.reduce((sum, queue) => sum + queue.waiting, 0);
+  const waits = total === 0 ? '' : ` running, ${figure(total)} waiting`;
   return (
     <Card title="Running" note={`${running.length}${waits}`} hold={hold}>
       {running.length === 0 && <p className="soft">Nothing is running.</p>}
@@ -48,37 +45,13 @@ export function RunningCard() {
         </table>
       )}
       {running.length > SHOWN_MAX && <p className="soft">and {running.length - SHOWN_MAX} more</p>}
-      {[...waiting.values()].slice(0, SHOWN_MAX).map(({ id, job, ...run }) => (
-        <p key={id} className="soft">
-          <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(id)}`}>{displayNameOf(job)}</Link> is waiting{' '}
-          {waitReasonOf(run, zone)}
+      {waiting.slice(0, SHOWN_MAX).map((queue) => (
+        <p key={queue.name} className="soft backlog">
+          <Link href={queuePath(queue.name)}>{displayNameOf(queue.name)}</Link>{' '}
+          {queue.waiting === 1 ? 'is waiting' : `has ${figure(queue.waiting)} runs waiting`}{' '}
+          {queueReasonOf(queue, zone)}
         </p>
       ))}
     </Card>
   );
-}
-
-const RUNS_MAX = 500;
-const CHECK_MS = 10_000;
-
-/** Newest first. */
-function usePending(): Page<ListedRun> | undefined {
-  return useApi<Page<ListedRun>>(`/v1/runs${query({ state: 'pending', limit: RUNS_MAX })}`).data?.body;
-}
-
-/** Returns each job's oldest long-queued run, except for failing, paused and disabled jobs. */
-export function useWaiting(failures: readonly Failure[]): readonly ListedRun[] {
-  const runs = usePending()?.items;
-  const nowMs = useNow(CHECK_MS);
-  return useMemo(() => {
-    const failing = new Set(failures.filter((failure) => failure.is_lasting).map(({ job }) => job));
-    const oldest = new Map<string, ListedRun>();
-    // Runs are listed newest first, so the oldest is set last.
-    for (const run of runs ?? []) {
-      const isLong = run.waiting_since !== null && nowMs - Date.parse(run.waiting_since) >= LONG_WAIT_MS;
-      const isHeld = run.blocked_by === 'paused' || run.blocked_by === 'disabled';
-      if (isLong && !failing.has(run.job) && !isHeld) oldest.set(run.job, run);
-    }
-    return [...oldest.values()];
-  }, [failures, runs, nowMs]);
 }

@@ -2,6 +2,7 @@
 import { useState } from 'react';
 import { Link, Redirect } from 'wouter';
 import type { Job, Preview, ScoreLine } from '../../src/api/job-schemas.ts';
+import type { Queue } from '../../src/api/queues/schemas.ts';
 import type { Execution, ListedRun } from '../../src/api/runs/schemas.ts';
 import { documentTriggers } from '../../src/jobs/dependencies.ts';
 import { kindOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
@@ -13,7 +14,7 @@ import { Card, PageHeader } from '../components/card.tsx';
 import { Shape } from '../components/status-icon.tsx';
 import { definitionOf, writeDraft } from '../format/job-document.ts';
 import { statusOfRun } from '../format/status.ts';
-import { capitalize, endOfPause, pairsOf, skippedTimes } from '../format/text.ts';
+import { capitalize, count, endOfPause, pairsOf, skippedTimes } from '../format/text.ts';
 import { duration, formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
 import { DependenciesCard } from '../jobs/dependencies-card.tsx';
 import { JobActions } from '../jobs/job-actions.tsx';
@@ -22,6 +23,7 @@ import { NoSuchJob } from '../jobs/no-jobs.tsx';
 import { quarantineText, ReleaseButton } from '../jobs/quarantine.tsx';
 import { History, WhyNow } from '../jobs/run-history.tsx';
 import { Versions } from '../jobs/versions.tsx';
+import { backlogText, queuePath } from '../queues/queue-text.ts';
 import { useWidth } from '../timeline/timeline.tsx';
 import { spanFor, TimelineCard } from '../timeline/timeline-card.tsx';
 
@@ -73,6 +75,7 @@ export function JobPage({ name }: { readonly name: string }) {
         )}
         {isScheduled && <ScheduleSummary job={job} preview={preview} delayed={delayed.data?.body.items[0]} />}
         {parents.length > 0 && (!isScheduled || job.waiting_since != null) && <WhyNow job={name} zone={zone} />}
+        <Backlog job={job} />
         <Labels job={job} />
       </PageHeader>
       <TimelineCard isNamed={false} jobs={[name]} zone={zone} span={spanFor(intervalOf(preview))} />
@@ -145,6 +148,20 @@ function pauseOf(pause: NonNullable<Job['paused']>, zone: string): string {
 function pauseScope(label: string | null | undefined): string {
   if (label === undefined) return '';
   return label === null ? ' (all jobs)' : ` (all jobs with ${label})`;
+}
+
+/** Links to the queue page if the job is a queue or has a backlog. */
+function Backlog({ job }: { readonly job: Job }) {
+  const queue = useApi<Queue>(`/v1/queues/${encodeSegment(job.name)}`).data?.body;
+  if (queue === undefined) return null;
+  const parts = [backlogText([queue]), queue.failed > 0 && count(queue.failed, 'failed run')].filter(Boolean);
+  if (parts.length === 0 && job.executor !== 'worker') return null;
+  return (
+    <p>
+      {parts.length === 0 ? 'No runs are waiting' : parts.join(', ')}.{' '}
+      <Link href={queuePath(job.name)}>View the queue</Link>
+    </p>
+  );
 }
 
 function Labels({ job }: { readonly job: Job }) {

@@ -2,6 +2,7 @@
 import { useMemo, useState } from 'react';
 import { Link } from 'wouter';
 import type { Cluster, Member } from '../../src/api/cluster/schemas.ts';
+import type { Queues } from '../../src/api/queues/schemas.ts';
 import type { Failures } from '../../src/api/runs/schemas.ts';
 import { isPaused } from '../api/api-types.ts';
 import { query } from '../api/client.ts';
@@ -10,20 +11,23 @@ import { useApi, useStaleness, useWrites } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { showToast } from '../components/toast.ts';
 import { count, endOfPause } from '../format/text.ts';
-import { instantOf, localOf, useZone } from '../format/time.ts';
+import { instantOf, localOf, useNow, useZone } from '../format/time.ts';
 import { EXEC_JOB, useJobs } from '../jobs/job-list.ts';
 import { NewJob, NoJobs } from '../jobs/no-jobs.tsx';
 import { PauseDialog } from '../jobs/pause-dialog.tsx';
 import { AttentionCard, lateJobs } from '../monitoring/attention-card.tsx';
 import { formatSince, hasRecovered, isSpan, SINCE, useFailures, useSince } from '../monitoring/failures.ts';
 import { describeCluster, headline } from '../monitoring/health.ts';
-import { RunningCard, useWaiting } from '../monitoring/running-card.tsx';
+import { RunningCard } from '../monitoring/running-card.tsx';
+import { hasWaitedLong, isBehind } from '../queues/queue-text.ts';
 import { StartsCard } from '../timeline/starts.tsx';
 import { TimelineCard, useTimelineRows } from '../timeline/timeline-card.tsx';
 
 const LINES_MAX = 12;
 const RESELECT_MS = 60_000;
 const SPAN = '1h';
+const QUEUES_MAX = 200;
+const CHECK_MS = 10_000;
 
 export function OverviewPage() {
   const zone = useZone();
@@ -40,7 +44,12 @@ export function OverviewPage() {
     return [...new Set(all)].slice(0, LINES_MAX).sort();
   }, [failures, soon.jobs]);
   const late = lateJobs(useTimelineRows(names, SPAN), failures?.items ?? []);
-  const waiting = useWaiting(failures?.items ?? []);
+  const backlog = useApi<Queues>(`/v1/queues${query({ _sort: 'oldest', _end: QUEUES_MAX })}`);
+  const { items: queues = [], total: queuesTotal } = backlog.data?.body ?? {};
+  const nowMs = useNow(CHECK_MS);
+  const behind = queues.filter((queue) => isBehind(queue, nowMs));
+  // The list starts with the longest wait, so a queue that is not listed has waited no longer than any that is.
+  const isComplete = queues.length === queuesTotal || queues.some((queue) => !hasWaitedLong(queue, nowMs));
   const pausedJobs = useJobs({ paused: 'true', _end: 1 }).total ?? 0;
   const paused = soon.jobs.find((job) => isPaused(job) && job.paused?.label === null)?.paused;
 
@@ -53,10 +62,13 @@ export function OverviewPage() {
             ? 'All jobs are paused.'
             : headline(
                 cluster,
-                failures && {
-                  ...countsOf(failures, late.length + waiting.length),
-                  since: formatSince(since, zone),
-                },
+                failures === undefined || backlog.isPending
+                  ? undefined
+                  : {
+                      ...countsOf(failures, [...late.map(({ job }) => job), ...behind.map(({ name }) => name)]),
+                      since: formatSince(since, zone),
+                      isComplete,
+                    },
                 isStale,
               )
         }
@@ -86,22 +98,27 @@ export function OverviewPage() {
             failures={failures}
             error={found.error}
             late={late}
-            waiting={waiting}
+            behind={behind}
+            queues={queues}
             cluster={cluster}
             since={<SinceChoice since={since} zone={zone} onChange={setSince} />}
           />
-          <RunningCard />
+          <RunningCard queues={queues} />
         </div>
       </div>
     </>
   );
 }
 
-/** `others` is the number of late or long-queued jobs. */
-function countsOf({ items }: Failures, others: number) {
+/** `others` are the jobs that are late or behind. A job with several problems counts once. */
+function countsOf({ items }: Failures, others: readonly string[]) {
   const lasting = items.filter((item) => item.is_lasting);
-  const taken = lasting.filter((item) => item.taken !== undefined).length;
-  return { needs: lasting.length - taken + others, taken, over: items.filter(hasRecovered).length };
+  const open = lasting.filter((item) => item.taken === undefined).map(({ job }) => job);
+  return {
+    needs: new Set([...open, ...others]).size,
+    taken: lasting.length - open.length,
+    over: items.filter(hasRecovered).length,
+  };
 }
 
 function Actions({ isPaused: isHeld }: { readonly isPaused: boolean }) {

@@ -13,7 +13,7 @@ import {
 import { progressText } from '../../src/jobs/runs/progress.ts';
 import { ApiError, encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
-import { FAST_POLL_MS, type Started, useApi, useWrites } from '../api/queries.ts';
+import { FAST_POLL_MS, useApi, useWrites } from '../api/queries.ts';
 import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
 import { useUrlState } from '../components/url-state.ts';
@@ -23,6 +23,8 @@ import { formatTime, formatTimeWithZone, useNow, useZone } from '../format/time.
 import { displayNameOf } from '../jobs/job-list.ts';
 import { useLogs } from '../runs/logs.ts';
 import { Output } from '../runs/output.tsx';
+import { hasOwnInput, isFailure, useRunAgain } from '../runs/run-again.ts';
+import { errorOf, fetchRun, RunData } from '../runs/run-data.tsx';
 import { stepsOf } from '../runs/run-steps.ts';
 
 /** Limits the per-node remarks of a run on many nodes. */
@@ -32,7 +34,11 @@ const TOGETHER_MAX = 100;
 
 export function RunPage({ job, id }: { readonly job: string; readonly id: string }) {
   const zone = useZone(useApi<Job>(`/v1/jobs/${encodeSegment(job)}`, false).data?.body.zone);
-  const found = useApi<WholeRun>(`/v1/jobs/${encodeSegment(job)}/runs/${encodeSegment(id)}`, FAST_POLL_MS / 2);
+  const found = useApi<WholeRun>(
+    `/v1/jobs/${encodeSegment(job)}/runs/${encodeSegment(id)}`,
+    FAST_POLL_MS / 2,
+    fetchRun,
+  );
   const [read, write] = useUrlState();
   const shown = read('execution');
   const run = found.data?.body;
@@ -44,12 +50,13 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
   const printed = useLogs(id, run && run.executions.length > TOGETHER_MAX ? execution?.node_name : undefined);
   if (found.error instanceof ApiError && found.error.status === 404) {
     return (
-      <EmptyState title="Run not found">
+      <EmptyState title={found.error.reason === 'expired' ? 'This run has expired' : 'Run not found'}>
         Only a job’s most recent runs are retained. <Link href={`/jobs/${encodeSegment(job)}`}>Go to {job}</Link>
       </EmptyState>
     );
   }
   if (run === undefined) return <PageHeader title={job} />;
+  const [payload, result] = [run.payload, execution?.result ?? undefined];
   const time = formatTimeWithZone(timeOfRun(run), zone);
   return (
     <>
@@ -62,6 +69,17 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
           </StatusLabel>{' '}
           {describe(run, zone)} <Link href={`/jobs/${encodeSegment(job)}`}>All runs of {displayNameOf(job)}</Link>
         </p>
+        {run.blocked_by !== undefined && (
+          <p className="pills">
+            <span>blocked by {run.blocked_by.replace('_', ' ')}</span>
+          </p>
+        )}
+        {run.retried_as !== undefined && (
+          <p>
+            This run was retried.{' '}
+            <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(run.retried_as)}`}>View the retry</Link>
+          </p>
+        )}
         <Parents run={run} zone={zone} />
         {remarksOn(run).map((remark) => (
           <p key={remark}>{remark}.</p>
@@ -71,10 +89,10 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
         <Steps run={run} zone={zone} shown={execution?.id} onShow={show} />
         {run.scheduled_at !== null && <Explanation job={job} time={run.scheduled_at} zone={zone} />}
       </Card>
-      {execution !== undefined && execution.result !== null && (
-        <Card title="Result">
-          <pre>{JSON.stringify(execution.result, null, 2)}</pre>
-        </Card>
+      {(payload !== undefined || result !== undefined) && (
+        <section className="card">
+          <RunData payload={payload} result={result} error={errorOf(run)} />
+        </section>
       )}
       {execution !== undefined && (
         <Output key={execution.id} execution={execution} printed={printed?.get(execution.id)} />
@@ -130,8 +148,12 @@ function describe(run: WholeRun, zone: string): string {
   if (state === 'pending' || state === 'delayed') return `${waitReasonOf(run, zone)}. ${how}`;
   if (last === undefined)
     return `${state === 'cancelled' ? 'before it started' : `because ${why ?? describeReason(reason)}`}. ${how}`;
+  const at =
+    run.blocked_by === 'backoff' && run.next_try_at !== null
+      ? ` at ${formatTimeWithZone(run.next_try_at, zone, 'second')}`
+      : '';
   if (isAwaitingRetry(run))
-    return `to retry at ${formatTimeWithZone(run.next_try_at ?? '', zone, 'second')} (attempt ${last.attempt} on ${last.node_name}: ${describeEnding(last)}). ${how}`;
+    return `to retry${at} (attempt ${last.attempt} on ${last.node_name}: ${describeEnding(last)}). ${how}`;
   const tries = last.attempt > 1 ? `, attempt ${last.attempt}` : '';
   return `${state === 'succeeded' || last.outcome === null ? '' : `(${why ?? describeEnding(last)}) `}on ${last.node_name}${tries}. ${how}`;
 }
@@ -141,6 +163,7 @@ function remarksOn({
   stopped_by: by,
   updated_by: updater,
   left_out: leftOut,
+  discarded,
   executions,
 }: WholeRun): readonly string[] {
   const done = executions.flatMap(({ node_name: node, progress }) =>
@@ -152,6 +175,7 @@ function remarksOn({
   return [
     ...(updater === undefined ? [] : [`Updated by ${updater}`]),
     ...(by === undefined ? [] : [`Stopped by ${by}`]),
+    ...(discarded === true ? ['This failure was discarded'] : []),
     ...(leftOut === undefined ? [] : [capitalize(describeSkippedNodes(leftOut))]),
     ...done.slice(0, REMARKS_MAX),
     ...held.slice(0, REMARKS_MAX),
@@ -159,23 +183,17 @@ function remarksOn({
 }
 
 /** False while an attempt on another target is still running. */
-function isAwaitingRetry({ next_try_at: next = null, executions }: WholeRun): boolean {
-  return next !== null && executions.every(({ outcome }) => outcome !== null);
+function isAwaitingRetry({ state, blocked_by: blocker, executions }: WholeRun): boolean {
+  return state === 'running' && blocker !== undefined && executions.every(({ outcome }) => outcome !== null);
 }
 
 function Actions({ run }: { readonly run: WholeRun }) {
   const [, navigate] = useLocation();
-  const writes = useWrites<Started>();
+  const writes = useWrites();
   const { may } = usePermissions();
   const isOpen = run.finished_at === null;
-  const again = () => {
-    writes.mutate([{ method: 'POST', path: `/v1/jobs/${encodeSegment(run.job)}/run?wait=false` }], {
-      onSuccess: ([reply]) => {
-        if (reply?.body.run !== undefined)
-          navigate(`/jobs/${encodeSegment(run.job)}/runs/${encodeSegment(reply.body.run.id)}`);
-      },
-    });
-  };
+  const again = useRunAgain();
+  const show = (id: string): void => navigate(`/jobs/${encodeSegment(run.job)}/runs/${encodeSegment(id)}`);
   return (
     <>
       {isOpen && may('run-stop') && (
@@ -187,13 +205,17 @@ function Actions({ run }: { readonly run: WholeRun }) {
           Stop
         </button>
       )}
-      {/* Running the job again would not repeat this run's own parameters. */}
-      {run.given === undefined && may('run') && (
-        <button type="button" className="main" disabled={writes.isDisabled} onClick={again}>
+      {(hasOwnInput(run) ? isFailure(run) && run.retried_as === undefined && may('queue-retry') : may('run')) && (
+        <button
+          type="button"
+          className="main"
+          disabled={again.isDisabled}
+          onClick={() => again.mutate({ job: run.job, run: run.id }, { onSuccess: show })}
+        >
           Run again
         </button>
       )}
-      <ErrorMessage error={writes.error} />
+      <ErrorMessage error={writes.error ?? again.error} />
     </>
   );
 }

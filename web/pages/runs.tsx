@@ -1,4 +1,5 @@
 /** The run list: active runs first, then the most recently finished. */
+import { useState } from 'react';
 import { Link } from 'wouter';
 import type { ListedRun } from '../../src/api/runs/schemas.ts';
 import { encodeSegment, query } from '../api/client.ts';
@@ -6,10 +7,10 @@ import { usePermissions } from '../api/permissions.ts';
 import { FAST_POLL_MS, type Page, pagedLoader, useApi, useWrites } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
+import { Dialog } from '../components/dialog.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
-import { StatusLabel } from '../components/status-icon.tsx';
 import { useUrlState } from '../components/url-state.ts';
-import { CAUSES, labelOfRun, statusOfRun, timeOfRun, waitReasonOf } from '../format/status.ts';
+import { CAUSES, timeOfRun, waitReasonOf } from '../format/status.ts';
 import {
   duration,
   formatTime,
@@ -24,6 +25,7 @@ import {
   useZone,
 } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
+import { RunStatus } from '../runs/run-status.tsx';
 
 const PER_PAGE = 50;
 const PAGES_MAX = 20;
@@ -148,18 +150,24 @@ interface ReplayButtonProps {
 function ReplayButton({ path, count, onDone }: ReplayButtonProps) {
   const writes = useWrites();
   const { may } = usePermissions();
+  const [isAsking, setIsAsking] = useState(false);
   if (!may('run-again')) return null;
+  const replay = (): void => {
+    setIsAsking(false);
+    writes.mutate([{ method: 'POST', path }], { onSuccess: onDone });
+  };
   return (
-    <p>
-      <button
-        type="button"
-        disabled={writes.isDisabled}
-        onClick={() => writes.mutate([{ method: 'POST', path }], { onSuccess: onDone })}
-      >
+    <div className="filters">
+      <button type="button" disabled={writes.isDisabled} onClick={() => (count === 1 ? replay() : setIsAsking(true))}>
         {count === 1 ? 'Replay this run' : `Replay these ${count} runs`}
       </button>
       <ErrorMessage error={writes.error} />
-    </p>
+      {isAsking && (
+        <Dialog title={`Replay ${count} runs?`} yes="Replay" onYes={replay} onNo={() => setIsAsking(false)}>
+          <p>Each run starts again with its payload. Runs that were already replayed are skipped.</p>
+        </Dialog>
+      )}
+    </div>
   );
 }
 
@@ -228,7 +236,7 @@ function Row({ run, precision, isOfMany }: RowProps) {
         </Link>
       </td>
       <td>
-        <StatusLabel kind={statusOfRun(run.state)}>{labelOfRun(run.state)}</StatusLabel>
+        <RunStatus run={run} />
       </td>
       <td className={`soft why${why === '' ? '' : ' said'}`}>
         {[first, others.length > 0 ? `and ${others.length} more` : '', CAUSES[run.cause], why]

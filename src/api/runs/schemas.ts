@@ -138,6 +138,7 @@ export const LISTED_RUN = object(
     took_ms: orNull(integer('milliseconds from then to the end of its last attempt')),
     next_try_at: optional(time('when the next attempt starts, if the run is waiting to retry')),
     last_line: optional(text('the last line of output, if it failed')),
+    payload_preview: optional(text('its payload as JSON text, cut after 200 characters')),
   },
   'ListedRun',
 );

@@ -1,0 +1,310 @@
+/** The Queues pages, and what the other pages say about backlogs, in a real browser. */
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import type { Queue, Queues } from '../../src/api/queues/schemas.ts';
+import { type Connection, connect, type Worker } from '../../src/client/connect.ts';
+import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { accessibilityFaults } from './accessibility.ts';
+import { type Browser, type Context, startBrowser, type Tab } from './browser.ts';
+
+const ADMIN = 'a-token-that-nobody-guesses';
+const HTML = '<img src=x onerror="globalThis.isFooled=true">';
+let browser: Browser;
+let node: DevNode;
+let carillon: Connection;
+let context: Context | undefined;
+const workers: Worker[] = [];
+
+before(async () => {
+  const file = join(await temporaryDirectory(), 'token');
+  await writeFile(file, ADMIN, { mode: 0o600 });
+  [browser, node] = await Promise.all([startBrowser(), startDevNode({ args: ['--api-token-file', file] })]);
+  carillon = await connect(node.url, { token: ADMIN });
+});
+
+after(async () => {
+  await Promise.all(workers.map((worker) => worker.close()));
+  await carillon?.close();
+  await browser?.close();
+  await node?.stop();
+});
+
+async function call<Body = Readonly<Record<string, unknown>>>(
+  method: string,
+  path: string,
+  body?: unknown,
+): Promise<Body> {
+  const headers = { authorization: `Bearer ${ADMIN}` };
+  const reply = await node.call(method, path, { headers, ...(body === undefined ? {} : { body }) });
+  assert.ok(reply.status < 300, reply.text);
+  return JSON.parse(reply.text) as Body;
+}
+
+/** Closes the previous tab, which would keep polling. */
+async function openTab(
+  path: string,
+  { token = ADMIN, isPhone = false, prepare = async (_tab: Tab): Promise<void> => {} } = {},
+): Promise<Tab> {
+  await context?.close();
+  context = await browser.newContext(isPhone ? { viewport: { width: 390, height: 844 }, colorScheme: 'dark' } : {});
+  const tab = await context.newPage();
+  await prepare(tab);
+  await tab.goto(`${node.url}/ui/${path}`);
+  await tab.getByLabel('Token').fill(token);
+  await tab.getByRole('button', { name: 'Sign in' }).click();
+  return tab;
+}
+
+async function fill(name: string, runs: readonly object[], fields: object = {}): Promise<void> {
+  await call('PUT', `/v1/queues/${name}`, fields);
+  await call('POST', `/v1/jobs/${name}/runs`, { runs });
+}
+
+async function untilQueue(name: string, counts: Partial<Queue>): Promise<void> {
+  await until(`${name} has ${JSON.stringify(counts)}`, async () => {
+    const queue = await call('GET', `/v1/queues/${name}`);
+    return Object.entries(counts).every(([field, value]) => queue[field] === value) || undefined;
+  });
+}
+
+/** Fails one run with each error. A retry succeeds, and adds its payload to the returned list. */
+async function failRuns(name: string, errors: readonly string[]): Promise<readonly unknown[]> {
+  const [seen, retried] = [new Set<number>(), [] as unknown[]];
+  await fill(
+    name,
+    errors.map((error, order) => ({ payload: { order, error }, key: `order-${order}` })),
+  );
+  const worker = carillon.work(name, async (input, { fail }) => {
+    const payload = input as { readonly order: number; readonly error: string };
+    if (seen.has(payload.order)) return retried.push(payload);
+    seen.add(payload.order);
+    return fail(payload.error, { retry: false });
+  });
+  workers.push(worker);
+  await untilQueue(name, { failed: errors.length });
+  return retried;
+}
+
+function confirm(tab: Tab, title: string, button: string): Promise<void> {
+  return tab.getByRole('dialog', { name: title }).getByRole('button', { name: button, exact: true }).click();
+}
+
+test('the empty page creates the first queue, whose page says how to start a worker', async () => {
+  const tab = await openTab('queues');
+
+  await tab.getByRole('button', { name: 'Create your first queue' }).click();
+  await tab.getByLabel(/^Name/).fill('Not valid');
+  await confirm(tab, 'New queue', 'Create');
+  await tab.getByRole('dialog').getByRole('alert').waitFor();
+  await tab.getByLabel(/^Name/).fill('first');
+  await confirm(tab, 'New queue', 'Create');
+
+  await tab.getByText("carillon.work('first', handler)").waitFor();
+  assert.equal((await call('GET', '/v1/jobs/first'))['on_lost'], 'retry');
+});
+
+test('the list counts a backlog, the queue says why it waits, and a purge names its count first', async () => {
+  await fill('backlog', [...Array.from({ length: 1_200 }, () => ({ payload: 1 })), { payload: 2, delay: '1h' }]);
+  const tab = await openTab('queues');
+  await tab
+    .getByRole('row', { name: /^backlog no workers 1,200 0 0 1 0/ })
+    .getByRole('link')
+    .click();
+  await tab.getByText(/The oldest run is waiting .*worker/).waitFor();
+
+  await tab.getByRole('button', { name: 'More', exact: true }).click();
+  await tab.getByRole('button', { name: 'Purge …' }).click();
+  await tab.getByText('1,200 waiting and 1 delayed runs will be cancelled.').waitFor();
+  await tab.getByRole('button', { name: '1,200 waiting' }).click();
+  await confirm(tab, 'Purge backlog?', 'Purge 1,200 runs');
+
+  await tab.locator('.head').filter({ hasText: 'No runs are waiting.' }).waitFor();
+  await untilQueue('backlog', { waiting: 0, delayed: 1 });
+});
+
+test('failures are grouped by cause, and one cause is retried and another discarded after a confirmation', async () => {
+  const retried = await failRuns('charge', ['card declined', 'gateway timeout', 'gateway timeout', 'card expired']);
+  const tab = await openTab('queues/charge');
+
+  await tab.getByRole('button', { name: /^Retry: .*gateway timeout/ }).click();
+  await confirm(tab, 'Retry 2 failed runs?', 'Retry');
+  await tab.getByText('Retried 2 failed runs.').waitFor();
+  await tab.getByRole('button', { name: /^Discard: .*card declined/ }).click();
+  await confirm(tab, 'Discard 1 failed run?', 'Discard');
+  await tab.getByText('Discarded 1 failed run.').waitFor();
+
+  await untilQueue('charge', { failed: 1, waiting: 0, running: 0 });
+  assert.deepEqual(
+    retried,
+    [1, 2].map((order) => ({ order, error: 'gateway timeout' })),
+  );
+  await tab.getByRole('button', { name: /^View runs: .*card expired/ }).click();
+  await tab
+    .locator('summary')
+    .filter({ hasText: /order-3.*card expired/ })
+    .click();
+  await tab.getByRole('button', { name: 'Retry this run' }).click();
+  await untilQueue('charge', { failed: 0 });
+});
+
+test('"Retry all" leaves the runs that fail while its confirmation is open', async () => {
+  await failRuns('sms', ['busy', 'unknown number']);
+  const tab = await openTab('queues/sms');
+  await tab.getByRole('button', { name: 'Retry all …' }).click();
+  await call('POST', '/v1/jobs/sms/run', { payload: { order: 9, error: 'busy' } });
+
+  await confirm(tab, 'Retry 2 failed runs?', 'Retry');
+
+  await tab.getByText('Retried 2 failed runs.').waitFor();
+  await untilQueue('sms', { failed: 1 });
+});
+
+test('"Run again" on the overview repeats the failed run with its payload', async () => {
+  const retried = await failRuns('invoice', ['printer on fire']);
+  const tab = await openTab('');
+
+  await tab.getByRole('button', { name: 'Run again: invoice' }).click();
+
+  await tab.getByText('Started a new run of invoice.').waitFor();
+  await untilQueue('invoice', { failed: 0, waiting: 0, running: 0 });
+  assert.deepEqual(retried, [{ order: 0, error: 'printer on fire' }]);
+});
+
+test('a run is found by its key, with its payload beside its result as text and with exact numbers', async () => {
+  await fill('echo', [{ payload: 'other', key: 'customer-8' }]);
+  workers.push(carillon.work('echo', async () => ({ note: HTML })));
+  await call(
+    'POST',
+    '/v1/jobs/echo/run',
+    `{"key": "customer-7", "payload": {"id": 12345678901234567891, "note": ${JSON.stringify(HTML)}}}`,
+  );
+  const tab = await openTab('queues/echo?state=delayed');
+
+  await tab.getByLabel('Run key').fill('customer-7');
+  await tab
+    .locator('.queue-runs li:only-child summary')
+    .filter({ hasText: 'customer-7 {"id":12345678901234567891' })
+    .press('Enter');
+
+  await tab
+    .getByRole('figure', { name: 'Payload' })
+    .filter({ hasText: /12345678901234567891.*<img src=x/s })
+    .waitFor();
+  await tab.getByRole('figure', { name: 'Result' }).filter({ hasText: '<img src=x' }).waitFor();
+  assert.equal(await tab.evaluate('globalThis.isFooled'), undefined);
+});
+
+test('the limits of a queue are edited in place, and an invalid value is explained at its field', async () => {
+  await call('PUT', '/v1/limits/crm?units=5&rate=120/minute');
+  await fill('sync', [{ payload: 1 }], { limits: { crm: 1 }, max_backlog: 50, retries: 7 });
+  const tab = await openTab('queues/sync');
+
+  await tab.getByRole('button', { name: 'Edit limits' }).click();
+  await tab.getByLabel('Max backlog').fill('');
+  await tab.getByLabel('Concurrency per key').fill('many');
+  await confirm(tab, 'Limits of sync', 'Save');
+  await tab
+    .locator('.field')
+    .filter({ hasText: /Concurrency per key.*Allowed/ })
+    .waitFor();
+  await tab.getByLabel('Concurrency per key').fill('3');
+  await tab.getByLabel('Rate per key').fill('10/minute');
+  await confirm(tab, 'Limits of sync', 'Save');
+  await tab.getByText('The limits of sync were saved.').waitFor();
+  await tab.getByRole('button', { name: 'Edit the shared limit crm' }).click();
+  await tab.getByLabel(/^Concurrency/).fill('9');
+  await tab.getByLabel(/^Rate/).fill('');
+  await confirm(tab, 'Shared limit crm', 'Save');
+
+  await tab.getByText('0 of 9 in use, no rate limit').waitFor();
+  const job = await call('GET', '/v1/jobs/sync');
+  assert.deepEqual(
+    [job['max_backlog'], job['key_concurrency'], job['key_rate'], job['retries']],
+    [undefined, 3, '10/minute', 7],
+  );
+});
+
+test('a queue is paused and resumed, and its runs show what the API says blocks them', async () => {
+  await fill('held', [{ payload: 1 }]);
+  const tab = await openTab('queues/held');
+
+  await tab.getByRole('button', { name: 'Pause …' }).click();
+  await tab.getByText('new runs are accepted but do not start').waitFor();
+  await confirm(tab, 'Pause held?', 'Pause');
+  await tab.locator('.blocker').filter({ hasText: 'paused' }).waitFor();
+  await tab.getByRole('button', { name: 'Resume' }).click();
+
+  await tab.getByText('held was resumed.').waitFor();
+  assert.equal((await call('GET', '/v1/jobs/held'))['paused'], null);
+});
+
+test('the overview reports a backlog of any size whose oldest run has waited long', async () => {
+  await fill(
+    'slow',
+    Array.from({ length: 600 }, () => ({ payload: 1 })),
+  );
+  const since = new Date(Date.now() - 13 * 60_000).toISOString();
+  const prepare = (page: Tab): Promise<void> =>
+    page.route(/\/v1\/queues\?/, async (route) => {
+      const items = (await call<Queues>('GET', '/v1/queues?q=slow')).items.map((queue) => ({
+        ...queue,
+        waiting_since: since,
+      }));
+      await route.fulfill({ json: { items, total: 1 } });
+    });
+
+  const tab = await openTab('', { prepare });
+
+  await tab
+    .locator('.need')
+    .filter({ hasText: /slow has 600 waiting runs.*The oldest has waited 13 min/ })
+    .waitFor();
+  await tab.getByRole('heading', { name: /needs? attention\./ }).waitFor();
+});
+
+test('deleting a job says how many waiting and delayed runs go with it', async () => {
+  await fill('doomed', [{ payload: 1 }, { payload: 2 }, { payload: 3, delay: '1h' }]);
+  const tab = await openTab('jobs/doomed');
+
+  await tab.getByRole('button', { name: 'More' }).click();
+  await tab.getByRole('button', { name: 'Delete …' }).click();
+
+  await tab.getByText('2 waiting and 1 delayed runs will be deleted without running.').waitFor();
+});
+
+test('a viewer sees failures and limits, but no control that changes them', async () => {
+  await failRuns('watched', ['one', 'other']);
+  const token = String((await call('POST', '/v1/tokens/reader', { role: 'viewer' }))['token']);
+  const tab = await openTab('queues/watched?state=failed', { token });
+
+  await tab.locator('summary').filter({ hasText: 'order-0' }).click();
+  await tab.getByRole('link', { name: 'Attempts and output' }).waitFor();
+  await tab.getByRole('button', { name: /^View runs: .*one/ }).waitFor();
+  await tab.getByRole('button', { name: 'More', exact: true }).click();
+
+  assert.doesNotMatch(String(await tab.locator('main').textContent()), /Retry |Discard|Purge|Pause|Edit/);
+});
+
+for (const isPhone of [false, true]) {
+  test(`the pages and their dialogs are accessible and fit ${isPhone ? 'a phone in the dark' : 'a desktop'}`, async () => {
+    const name = isPhone ? 'phone' : 'desktop';
+    await failRuns(name, [HTML.repeat(5), 'other']);
+    const tab = await openTab('queues', { isPhone });
+    const check = async (): Promise<void> => {
+      assert.deepEqual(await accessibilityFaults(tab), []);
+      assert.equal(await tab.evaluate('document.documentElement.scrollWidth - innerWidth'), 0);
+    };
+
+    await tab.getByRole('link', { name, exact: true }).waitFor();
+    await check();
+    await tab.getByRole('link', { name, exact: true }).click();
+    await tab.locator('summary').filter({ hasText: 'order-0' }).click();
+    await tab.getByRole('figure', { name: 'Error' }).waitFor();
+    await tab.getByRole('img', { name: /^Depth/ }).waitFor();
+    await check();
+    await tab.getByRole('button', { name: 'Edit limits' }).click();
+    await check();
+  });
+}

@@ -1,0 +1,144 @@
+/** The queue page: backlog, history, failures, runs, workers and limits of one job. */
+import type { ReactNode } from 'react';
+import { Link } from 'wouter';
+import type { Job } from '../../src/api/job-schemas.ts';
+import type { WholeQueue } from '../../src/api/queues/schemas.ts';
+import { ApiError, encodeSegment } from '../api/client.ts';
+import { QUEUE_POLL_MS, useApi } from '../api/queries.ts';
+import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.tsx';
+import { StatusLabel } from '../components/status-icon.tsx';
+import { capitalize, count, endOfPause } from '../format/text.ts';
+import { useNow, useZone } from '../format/time.ts';
+import { FailuresCard } from '../queues/failures-card.tsx';
+import { HistoryCharts } from '../queues/history-charts.tsx';
+import { LimitsCard } from '../queues/limits-card.tsx';
+import { QueueActions } from '../queues/queue-actions.tsx';
+import { ageText, drainText, figure, isBehind, NO_FIGURE, queueReasonOf, stateOf } from '../queues/queue-text.ts';
+import { RunsCard } from '../queues/runs-card.tsx';
+
+export function QueuePage({ name }: { readonly name: string }): ReactNode {
+  const found = useApi<WholeQueue>(`/v1/queues/${encodeSegment(name)}`, QUEUE_POLL_MS);
+  const job = useApi<Job>(`/v1/jobs/${encodeSegment(name)}`).data?.body;
+  const queue = found.data?.body;
+  if (found.error instanceof ApiError && found.error.status === 404)
+    return (
+      <EmptyState title={`Queue ${name} not found`}>
+        It may have been deleted. <Link href="/queues">All queues</Link>
+      </EmptyState>
+    );
+  if (queue === undefined || job === undefined)
+    return (
+      <PageHeader title={name}>
+        <ErrorMessage error={found.error} />
+      </PageHeader>
+    );
+  return (
+    <>
+      <PageHeader title={queue.displayname || name} tab={name} actions={<QueueActions queue={queue} job={job} />}>
+        {queue.displayname !== '' && <p className="mono soft">{name}</p>}
+        <Summary queue={queue} />
+        <ErrorMessage error={found.error} />
+      </PageHeader>
+      <Figures queue={queue} />
+      <HistoryCharts history={queue.history} />
+      <div className="cols">
+        <div>
+          <FailuresCard queue={queue} />
+          <RunsCard queue={queue} />
+        </div>
+        <div>
+          <WorkersCard queue={queue} />
+          <LimitsCard job={job} />
+        </div>
+      </div>
+    </>
+  );
+}
+
+interface QueueProps {
+  readonly queue: WholeQueue;
+}
+
+/** The queue's state, and why its oldest run is waiting. */
+function Summary({ queue }: QueueProps): ReactNode {
+  const zone = useZone();
+  const { kind, text } = stateOf(queue, useNow());
+  const { paused, waiting, why } = queue;
+  const pause = paused === null ? '' : `${paused.by ? ` by ${paused.by}` : ''} ${endOfPause(paused, zone)}`;
+  return (
+    <p>
+      <StatusLabel kind={kind}>
+        <b>{`${capitalize(text)}${text === 'paused' ? pause : ''}.`}</b>
+      </StatusLabel>{' '}
+      {waiting === 0
+        ? 'No runs are waiting.'
+        : why === undefined || text === 'paused'
+          ? `${count(waiting, 'run is', 'runs are')} waiting.`
+          : `The oldest run is waiting ${queueReasonOf(queue, zone)}.`}
+    </p>
+  );
+}
+
+function Figures({ queue }: QueueProps): ReactNode {
+  const nowMs = useNow();
+  const figures: readonly (readonly [title: string, text: string, alert?: string | false])[] = [
+    ['Waiting', figure(queue.waiting)],
+    ['Running', figure(queue.running)],
+    ['Retrying', figure(queue.retrying)],
+    ['Delayed', figure(queue.delayed)],
+    ['Failed', figure(queue.failed), 'bad'],
+    ['Oldest', ageText(queue, nowMs), isBehind(queue, nowMs) && 'late'],
+    ['In/min', figure(queue.in_per_minute)],
+    ['Out/min', figure(queue.out_per_minute)],
+    ['Time to drain', drainText(queue)],
+  ];
+  return (
+    <dl className="card figures">
+      {figures.map(([title, text, alert]) => (
+        <div key={title}>
+          <dt>{title}</dt>
+          <dd className={`figure-${text === '0' || text === NO_FIGURE ? 'zero' : alert || 'plain'}`}>{text}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+const WORKERS_MAX = 20;
+
+function WorkersCard({ queue: { name, executor, workers, slots, worker_list: list } }: QueueProps): ReactNode {
+  if (executor !== 'worker')
+    return (
+      <Card title="Workers">
+        <p className="soft">
+          This job needs no workers: <Link href="/nodes">nodes</Link> run it with the <code>{executor}</code> executor.
+        </p>
+      </Card>
+    );
+  if (workers === 0)
+    return (
+      <Card title="Workers">
+        <p className="soft">No worker is connected. Runs wait until your application starts one:</p>
+        <pre className="definition">{`carillon.work('${name}', handler)`}</pre>
+      </Card>
+    );
+  const shown = list.slice(0, WORKERS_MAX);
+  return (
+    <Card title="Workers" note={`${count(workers, 'worker')}, ${count(slots, 'slot')}`}>
+      <table className="workers">
+        <tbody>
+          {shown.map((worker) => (
+            <tr key={worker.id}>
+              <td className="key">{worker.name}</td>
+              <td className="num soft">
+                <meter aria-label={`Slots in use on ${worker.name}`} value={worker.running} max={worker.slots} />
+                <span>{`${worker.running} of ${worker.slots}`}</span>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {workers > shown.length && <p className="soft">and {figure(workers - shown.length)} more</p>}
+    </Card>
+  );
+}

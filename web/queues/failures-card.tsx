@@ -1,0 +1,148 @@
+/** A queue's kept failures by cause, with retry and discard. */
+import { type ReactNode, useState } from 'react';
+import type { FailureGroup, KeptFailures } from '../../src/api/failures/schemas.ts';
+import type { Queue } from '../../src/api/queues/schemas.ts';
+import { encodeSegment } from '../api/client.ts';
+import { Allowed } from '../api/permissions.ts';
+import { useApi } from '../api/queries.ts';
+import { Card, ErrorMessage } from '../components/card.tsx';
+import { Dialog } from '../components/dialog.tsx';
+import { useUrlState } from '../components/url-state.ts';
+import { count } from '../format/text.ts';
+import { formatTimeWithZone, useZone } from '../format/time.ts';
+import { type FailureAction, useFailureActions } from './failure-actions.ts';
+import { figure } from './queue-text.ts';
+import { RUNS_ID } from './runs-card.tsx';
+
+const SHOWN_MAX = 5;
+
+/** A bulk action that awaits confirmation. */
+interface Question extends FailureAction {
+  readonly runs: number;
+  readonly error: string | undefined;
+}
+
+export function FailuresCard({ queue: { name } }: { readonly queue: Queue }): ReactNode {
+  const zone = useZone();
+  const [, write] = useUrlState();
+  const found = useApi<KeptFailures>(`/v1/queues/${encodeSegment(name)}/failures?limit=1`);
+  const actions = useFailureActions(name);
+  const [question, setQuestion] = useState<Question>();
+  const [isWhole, setIsWhole] = useState(false);
+  const { count: total = 0, groups = [], items = [], dropped = 0, expired = 0 } = found.data?.body ?? {};
+  const buttons = (group?: FailureGroup): ReactNode => {
+    // Runs that fail while the dialog is open are not in its count, so they are left alone.
+    const filter = { ...(group === undefined ? {} : { group: group.id }), until: items[0]?.failed_at ?? '' };
+    const button = (verb: Question['verb'], text: string): ReactNode => (
+      <Allowed to={`queue-${verb}`}>
+        <button
+          type="button"
+          className="small"
+          disabled={actions.isDisabled}
+          {...(group === undefined ? {} : { 'aria-label': `${text}: ${group.error}` })}
+          onClick={() => setQuestion({ verb, filter, runs: group?.count ?? total, error: group?.error })}
+        >
+          {text}
+          {group === undefined && ' all'} …
+        </button>
+      </Allowed>
+    );
+    return (
+      <span className="act">
+        {button('retry', 'Retry')}
+        {button('discard', 'Discard')}
+      </span>
+    );
+  };
+  const view = ({ id }: FailureGroup): void => {
+    write('key', '');
+    write('state', 'failed');
+    write('group', id);
+    document.getElementById(RUNS_ID)?.focus();
+  };
+  return (
+    <Card title="Failures by cause" note={groups.length > 1 ? buttons() : undefined}>
+      <ErrorMessage error={actions.error ?? found.error} />
+      {actions.isPending && (
+        <p role="status" className="soft">
+          {actions.variables.verb === 'retry' ? 'Retrying …' : 'Discarding …'}
+        </p>
+      )}
+      {groups.length === 0 && found.error === null && (
+        <p className="soft">
+          {found.data === undefined
+            ? 'Loading …'
+            : 'No failures to review. A run that uses up its retries is kept here with its payload.'}
+        </p>
+      )}
+      <ul className="causes">
+        {groups.slice(0, isWhole ? undefined : SHOWN_MAX).map((group) => (
+          <li key={group.id}>
+            <b>
+              {figure(group.count)}
+              <meter aria-label="Share of all failures" value={group.count} max={total} />
+            </b>
+            <div>
+              <code className="last-line" title={group.error}>
+                {group.error}
+              </code>
+              <p className="soft">
+                Last at {formatTimeWithZone(group.last_at, zone)}, first at {formatTimeWithZone(group.first_at, zone)}.{' '}
+                <button
+                  type="button"
+                  className="link"
+                  aria-label={`View runs: ${group.error}`}
+                  onClick={() => view(group)}
+                >
+                  View runs
+                </button>
+              </p>
+            </div>
+            {buttons(group)}
+          </li>
+        ))}
+      </ul>
+      {!isWhole && groups.length > SHOWN_MAX && (
+        <button type="button" className="older" onClick={() => setIsWhole(true)}>
+          Show {groups.length - SHOWN_MAX} more
+        </button>
+      )}
+      {dropped + expired > 0 && (
+        <p className="warning backlog">
+          Retention has dropped {count(dropped + expired, 'failed run')} so far: {figure(expired)} for their age,{' '}
+          {figure(dropped)} for their number.
+        </p>
+      )}
+      {question !== undefined && (
+        <Confirmation
+          question={question}
+          onNo={() => setQuestion(undefined)}
+          onYes={() => {
+            setQuestion(undefined);
+            actions.mutate(question);
+          }}
+        />
+      )}
+    </Card>
+  );
+}
+
+function Confirmation(props: {
+  readonly question: Question;
+  readonly onYes: () => void;
+  readonly onNo: () => void;
+}): ReactNode {
+  const { question, ...handlers } = props;
+  const isRetry = question.verb === 'retry';
+  const yes = isRetry ? 'Retry' : 'Discard';
+  return (
+    <Dialog title={`${yes} ${count(question.runs, 'failed run')}?`} yes={yes} isDestructive={!isRetry} {...handlers}>
+      <p>
+        {isRetry
+          ? 'Each run is enqueued again with its payload and keys, oldest first.'
+          : 'Discarded runs cannot be retried. This cannot be undone.'}
+      </p>
+      {question.error !== undefined && <pre className="definition">{question.error}</pre>}
+    </Dialog>
+  );
+}

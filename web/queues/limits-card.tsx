@@ -1,0 +1,152 @@
+/** Shows and edits what limits a queue: its own fields, and the shared limits that it uses. */
+import { type ReactNode, useState } from 'react';
+import type { Limit } from '../../src/api/cluster/schemas.ts';
+import type { Job } from '../../src/api/job-schemas.ts';
+import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
+import { ApiError, encodeSegment, query } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { QUEUE_POLL_MS, useApi, useWrites } from '../api/queries.ts';
+import { Card, ErrorMessage } from '../components/card.tsx';
+import { Dialog } from '../components/dialog.tsx';
+import { showToast } from '../components/toast.ts';
+import { FormContext } from '../editor/fields.tsx';
+import { defaultTextOf } from '../editor/form-fields.ts';
+import { JobField } from '../editor/job-field.tsx';
+import { labelOf } from '../editor/sections.ts';
+import { type Document, definitionOf, isSame, withValue } from '../format/job-document.ts';
+import { figure } from './queue-text.ts';
+
+const OWN_LIMITS = DOCUMENT_FIELDS.filter(({ json }) => ['max_backlog', 'key_concurrency', 'key_rate'].includes(json));
+const EDITED = [...OWN_LIMITS.map(({ json }) => json), 'limits'];
+
+export function LimitsCard({ job }: { readonly job: Job }): ReactNode {
+  const { may, isLimited } = usePermissions();
+  const [dialog, setDialog] = useState<'own' | Limit>();
+  const names = Object.keys(job.limits ?? {});
+  const all = useApi<readonly Limit[]>(names.length === 0 ? null : '/v1/limits', QUEUE_POLL_MS).data?.body;
+  const stated = definitionOf(job);
+  const close = (): void => setDialog(undefined);
+  const edit = (label: string, what: 'own' | Limit): ReactNode => (
+    <button type="button" className="small" aria-label={label} onClick={() => setDialog(what)}>
+      Edit
+    </button>
+  );
+  return (
+    <Card title="Limits" note={may('put') ? edit('Edit limits', 'own') : undefined}>
+      <table className="facts limits">
+        <tbody>
+          {OWN_LIMITS.map((field) => (
+            <tr key={field.json}>
+              <th scope="row">{labelOf(field.json)}</th>
+              <td className={stated[field.json] === undefined ? 'num soft' : 'num'}>
+                {textOf(stated[field.json] ?? defaultTextOf(field))}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <h3>Shared limits</h3>
+      {names.length === 0 && <p className="soft">None. A shared limit caps concurrency and rate across jobs.</p>}
+      {names.map((name) => {
+        const limit = all?.find((one) => one.name === name);
+        return (
+          <div key={name} className="shared-limit">
+            <div>
+              <b>{name}</b>
+              <p className="soft">{limit === undefined ? all && 'This limit does not exist.' : usageOf(limit)}</p>
+            </div>
+            {all !== undefined &&
+              may('limit-set') &&
+              !isLimited &&
+              edit(`Edit the shared limit ${name}`, limit ?? { name, units: 1, used: 0 })}
+          </div>
+        );
+      })}
+      {dialog === 'own' && <OwnLimitsDialog name={job.name} stated={stated} onClose={close} />}
+      {typeof dialog === 'object' && <SharedLimitDialog limit={dialog} onClose={close} />}
+    </Card>
+  );
+}
+
+function textOf(value: unknown): string {
+  return typeof value === 'number' ? figure(value) : String(value);
+}
+
+function usageOf({ used, units, rate }: Limit): string {
+  return `${figure(used)} of ${figure(units)} in use, ${rate === undefined ? 'no rate limit' : `at most ${rate}`}`;
+}
+
+/** Sends only the changed fields, so that it does not overwrite another user's edit. */
+function OwnLimitsDialog(props: {
+  readonly name: string;
+  readonly stated: Document;
+  readonly onClose: () => void;
+}): ReactNode {
+  const { name, stated, onClose } = props;
+  const [before] = useState(stated);
+  const [document, setDocument] = useState(stated);
+  const writes = useWrites();
+  const changed = EDITED.filter((json) => !isSame(document[json], before[json]));
+  const faults = writes.error instanceof ApiError ? writes.error.faults : [];
+  const change = (path: string, value: unknown): void => {
+    writes.reset();
+    setDocument((draft) => withValue(draft, path, value));
+  };
+  const save = (): void => {
+    const body = Object.fromEntries(changed.map((json) => [json, document[json] ?? null]));
+    writes.mutate([{ method: 'PUT', path: `/v1/queues/${encodeSegment(name)}`, body }], {
+      onSuccess: () => {
+        showToast(`The limits of ${name} were saved.`);
+        onClose();
+      },
+    });
+  };
+  return (
+    <Dialog
+      title={`Limits of ${name}`}
+      yes="Save"
+      isReady={changed.length > 0 && !writes.isDisabled}
+      onYes={save}
+      onNo={onClose}
+    >
+      <p>Leave a field empty for its default.</p>
+      <FormContext value={{ document, faults, timing: undefined, change }}>
+        {EDITED.map((json) => (
+          <JobField key={json} json={json} />
+        ))}
+      </FormContext>
+      {faults.length === 0 && <ErrorMessage error={writes.error} />}
+    </Dialog>
+  );
+}
+
+function SharedLimitDialog({ limit, onClose }: { readonly limit: Limit; readonly onClose: () => void }): ReactNode {
+  const [units, setUnits] = useState(String(limit.units));
+  const [rate, setRate] = useState(limit.rate ?? '');
+  const writes = useWrites();
+  const save = (): void => {
+    const path = `/v1/limits/${encodeSegment(limit.name)}${query({ units, rate: rate.trim() || 'none' })}`;
+    writes.mutate([{ method: 'PUT', path }], {
+      onSuccess: () => {
+        showToast(`The shared limit ${limit.name} was saved.`);
+        onClose();
+      },
+    });
+  };
+  return (
+    <Dialog title={`Shared limit ${limit.name}`} yes="Save" isReady={!writes.isDisabled} onYes={save} onNo={onClose}>
+      <p>A change applies to every job that uses this limit.</p>
+      <label>
+        Concurrency
+        <input type="number" min={0} required value={units} onChange={({ target }) => setUnits(target.value)} />
+        <small>Units that can be in use at once. 0 blocks the jobs.</small>
+      </label>
+      <label>
+        Rate
+        <input value={rate} placeholder="no rate limit" onChange={({ target }) => setRate(target.value)} />
+        <small>For example, 100/minute.</small>
+      </label>
+      <ErrorMessage error={writes.error} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,173 @@
+/** A queue's runs by state or key. A row expands to show the run's payload beside its result. */
+import { type ReactNode, useState } from 'react';
+import { Link } from 'wouter';
+import type { KeptFailure } from '../../src/api/failures/schemas.ts';
+import type { Queue } from '../../src/api/queues/schemas.ts';
+import type { ListedRun } from '../../src/api/runs/schemas.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { FAST_POLL_MS, type Page, pagedLoader, useApi } from '../api/queries.ts';
+import { ErrorMessage } from '../components/card.tsx';
+import { Choice } from '../components/choice.tsx';
+import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
+import { useUrlState } from '../components/url-state.ts';
+import { labelOfRun } from '../format/status.ts';
+import { formatTime, useDebounced, useZone } from '../format/time.ts';
+import { RunStatus } from '../runs/run-status.tsx';
+import { RunDetails } from './run-details.tsx';
+
+export const RUNS_ID = 'runs';
+const PER_PAGE = 15;
+const PAGES_MAX = 64;
+const REQUESTS_MAX = 5;
+
+const STATES = [
+  ['', 'All'],
+  ['pending', 'Waiting'],
+  ['running', 'Running'],
+  ['delayed', 'Delayed'],
+  ['failed', 'Failed'],
+  ['succeeded', 'Succeeded'],
+] as const;
+
+const EMPTY_TEXTS: Readonly<Record<string, string>> = {
+  pending: 'No runs are waiting.',
+  running: 'Nothing is running.',
+  delayed: 'No runs are delayed.',
+  failed: 'No failures to review.',
+  succeeded: 'No recent run has succeeded.',
+};
+
+interface Row extends Pick<ListedRun, 'id' | 'state' | 'blocked_by'> {
+  readonly key: string | undefined;
+  /** The start of the payload, or the error of a kept failure. */
+  readonly preview: string;
+  readonly at: string;
+}
+
+export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
+  const { name } = queue;
+  const zone = useZone();
+  const [read, write] = useUrlState();
+  const [state, key] = [read('state'), useDebounced(read('key'))];
+  const group = state === 'failed' ? read('group') : '';
+  const pages = Math.min(PAGES_MAX, Math.max(1, Math.floor(Number(read('page'))) || 1));
+  const limit = pages * PER_PAGE;
+  const path =
+    state === 'failed'
+      ? `/v1/queues/${encodeSegment(name)}/failures${query({ group, key, limit })}`
+      : `/v1/runs${query({ job: name, state, key, limit })}`;
+  const load = pagedLoader<ListedRun | KeptFailure>(limit, REQUESTS_MAX);
+  const found = useApi<Page<ListedRun | KeptFailure>>(path, FAST_POLL_MS, load);
+  const { items = [], next = null } = found.data?.body ?? {};
+  /** Counts the actions on rows, each of which updates a frozen list. */
+  const [actions, setActions] = useState(0);
+  const [live, hold] = useFrozenOnHover(items.map(rowOf), `${found.data?.path} ${actions}`);
+  // The rows of a busy queue change every second, so they stand still while one is open.
+  const [opened, setOpened] = useState<{ readonly id: string; readonly path: string; readonly rows: readonly Row[] }>();
+  const open = opened?.path === path ? opened : undefined;
+  const rows = open?.rows ?? live;
+  const choose = (field: 'state' | 'key', value: string): void => {
+    write('group', '');
+    if (field === 'key' && read('key') === '' && state !== 'failed') write('state', '');
+    write(field, value);
+  };
+  return (
+    <section className="card" {...hold}>
+      <div className="row">
+        <h2 id={RUNS_ID} tabIndex={-1}>
+          Runs
+        </h2>
+        <small>
+          {open !== undefined && 'not updated while a run is open · '}
+          <Link href={`/runs${query({ job: name })}`}>Full history</Link>
+        </small>
+      </div>
+      <div className="filters">
+        <Choice label="State" values={STATES} value={state} onChange={(value) => choose('state', value)} />
+        <input
+          type="search"
+          aria-label="Run key"
+          placeholder="Find by exact key"
+          value={read('key')}
+          onChange={({ target }) => choose('key', target.value)}
+        />
+        {group !== '' && (
+          <button type="button" onClick={() => write('group', '')}>
+            Show all causes
+          </button>
+        )}
+      </div>
+      <ErrorMessage error={found.error} />
+      <ul className="queue-runs">
+        {rows.map((row) => (
+          <li key={row.id}>
+            <details
+              open={open?.id === row.id}
+              onToggle={({ currentTarget: { open: isOpen } }) =>
+                setOpened((before) =>
+                  isOpen ? { id: row.id, path, rows } : before?.id === row.id ? undefined : before,
+                )
+              }
+            >
+              <summary>
+                <RunStatus run={row} text={labelOf(row)} />{' '}
+                <span className="preview">
+                  {row.key !== undefined && <b>{row.key}</b>} <code>{row.preview}</code>
+                </span>{' '}
+                <time dateTime={row.at}>{formatTime(row.at, zone, 'second')}</time>
+              </summary>
+              {open?.id === row.id && (
+                <RunDetails
+                  job={name}
+                  id={row.id}
+                  isKept={state === 'failed'}
+                  onDone={() => {
+                    setOpened(undefined);
+                    setActions(actions + 1);
+                    document.getElementById(RUNS_ID)?.focus({ preventScroll: true });
+                  }}
+                />
+              )}
+            </details>
+          </li>
+        ))}
+      </ul>
+      {found.data !== undefined && rows.length === 0 && (
+        <p className="soft none">
+          {key === ''
+            ? emptyText(queue, state)
+            : `No ${next === null ? '' : 'recent '}run${state === '' ? '' : ' in this state'} has the key “${key}”.`}
+        </p>
+      )}
+      {next !== null && pages < PAGES_MAX && (
+        <button type="button" className="older" onClick={() => write('page', String(Math.min(PAGES_MAX, pages * 4)))}>
+          Show more
+        </button>
+      )}
+    </section>
+  );
+}
+
+function emptyText({ name, waiting }: Queue, state: string): ReactNode {
+  if (state === 'pending' && waiting > 0) return 'Runs that wait for their concurrency key are listed under Delayed.';
+  return (
+    EMPTY_TEXTS[state] ?? (
+      <>
+        No recent runs. To enqueue one: <code>{`carillon job run ${name} --payload '{}'`}</code>
+      </>
+    )
+  );
+}
+
+/** Uses the names of the queue's counts. */
+function labelOf({ state, blocked_by: blocker }: Row): string {
+  if (blocker === undefined || blocker === 'time') return state === 'pending' ? 'waiting' : labelOfRun(state);
+  return state === 'running' ? 'retrying' : 'waiting';
+}
+
+function rowOf(item: ListedRun | KeptFailure): Row {
+  const key = item.key ?? item.concurrency_key;
+  if ('failed_at' in item) return { id: item.run, state: 'failed', key, preview: item.error, at: item.failed_at };
+  const at = item.finished_at ?? item.started_at ?? item.begins_at ?? item.created_at;
+  return { ...item, key, preview: item.payload_preview ?? item.id, at };
+}

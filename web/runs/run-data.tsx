@@ -1,0 +1,52 @@
+/** Shows a run's payload beside its result. Both are users' data, and are only ever rendered as text. */
+import type { ReactNode } from 'react';
+import type { WholeRun } from '../../src/api/runs/schemas.ts';
+import { fetchJson, type Reply, type Request } from '../api/client.ts';
+import { parseExactly } from '../format/exact-json.ts';
+import { isFailure } from './run-again.ts';
+
+/** Loads a run without rounding the numbers in its payload and results. */
+export async function fetchRun(path: string, request?: Request): Promise<Reply<WholeRun>> {
+  return fetchJson<WholeRun>(path, { ...request, parse: parseExactly });
+}
+
+interface RunDataProps {
+  readonly payload: unknown;
+  readonly result: unknown;
+  /** Shown in place of a missing result. */
+  readonly error?: string | undefined;
+}
+
+export function RunData({ payload, result, error }: RunDataProps): ReactNode {
+  return (
+    <div className="run-data">
+      <Value title="Payload" text={JSON.stringify(payload, null, 2)} />
+      {result === undefined && error !== undefined ? (
+        <Value title="Error" text={error} />
+      ) : (
+        <Value title="Result" text={JSON.stringify(result, null, 2)} />
+      )}
+    </div>
+  );
+}
+
+function Value({ title, text }: { readonly title: string; readonly text: string | undefined }): ReactNode {
+  return (
+    <figure>
+      <figcaption>{title}</figcaption>
+      {text === undefined ? (
+        <p className="soft">None</p>
+      ) : (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a long value must be scrollable by keyboard.
+        <pre tabIndex={0}>{text}</pre>
+      )}
+    </figure>
+  );
+}
+
+/** Why a run failed, with the last line of its output. */
+export function errorOf(run: WholeRun): string | undefined {
+  if (!isFailure(run)) return undefined;
+  const line = run.executions.at(-1)?.output?.trimEnd().split('\n').at(-1);
+  return [...new Set([run.why ?? run.reason, line])].filter(Boolean).join('\n');
+}
