@@ -31,12 +31,17 @@ const FLUSH_EVERY_MS = 1_000;
 /** This many dirty rows indicate a burst. Its rows will change again soon, so the flush waits longer. */
 const BURST_ROWS = 8_000;
 const BURST_FLUSH_MS = 3_000;
-/** This many dirty rows are flushed immediately. */
-const FLUSH_ROWS = 60_000;
+/**
+ * This many dirty rows are flushed immediately. Large batches cost hundreds of megabytes in LevelDB and the allocator,
+ * and pay off only if many jobs are due together, so the number grows with the jobs.
+ */
+const FLUSH_ROWS_MIN = 12_000;
+const FLUSH_ROWS_PER_JOB = 6;
+const FLUSH_ROWS_MAX = 60_000;
 /** Rows encoded per turn: about 5 ms, during which heartbeats wait. */
 const ENCODED_PER_TURN = 1_000;
-/** Maximum unflushed rows, about 60 MB. */
-const UNFLUSHED_ROWS_MAX = 80_000;
+/** Applying pauses at this many dirty rows beyond those that start a flush. */
+const EXCESS_ROWS_MAX = 20_000;
 /** Maximum reads waiting for the disk. If it hangs, abandoned reads also stay until it responds. */
 const WAITING_MAX = 20_000;
 
@@ -72,7 +77,11 @@ export class Flusher {
 
   /** Backpressure: applying pauses while too many rows are unflushed, which makes Raft slow down proposals. */
   get isBehind(): boolean {
-    return this.#options.state.unflushed >= UNFLUSHED_ROWS_MAX;
+    return this.#options.state.unflushed >= this.#flushRows + EXCESS_ROWS_MAX;
+  }
+
+  get #flushRows(): number {
+    return Math.min(FLUSH_ROWS_MAX, FLUSH_ROWS_MIN + FLUSH_ROWS_PER_JOB * this.#options.state.meta.jobs);
   }
 
   /** Replies once this index is on disk. */
@@ -96,7 +105,7 @@ export class Flusher {
     const index = state.meta.appliedIndex;
     if (this.#isFlushing || index === this.#storedIndex) return;
     const nowMs = clock.monotonic();
-    const isHurried = this.#isHurried || this.#waiting.length > 0 || state.unflushed >= FLUSH_ROWS;
+    const isHurried = this.#isHurried || this.#waiting.length > 0 || state.unflushed >= this.#flushRows;
     const fromMs = this.#flushedMs + (state.unflushed >= BURST_ROWS ? BURST_FLUSH_MS : FLUSH_EVERY_MS);
     if (!isHurried && nowMs < fromMs) {
       if (!this.#isFlushAsked) flushAfter(fromMs - nowMs);
