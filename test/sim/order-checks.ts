@@ -49,7 +49,9 @@ export class OrderChecks {
       const isRival = partsOfRun(other.run)[0] === uid && priorityOf(other.run) === priorityOf(wait.run);
       const isKnown = Math.max(other.cameMs, other.fromMs) <= loggedMs - KNOWN_MS;
       const hasPriority = wait.priority !== undefined || other.priority !== undefined;
-      if (!isRival || !isKnown || !hasPriority || isChanged(state, row, other.run)) continue;
+      // A run may have passed its key's turn on, and undelivered runs return to the front of their lane in any order.
+      const isOutOfOrder = other.isBehind === true || wait.attempt > 1 || other.attempt > 1;
+      if (isOutOfOrder || !isRival || !isKnown || !hasPriority || isChanged(state, row, other.run)) continue;
       check(
         rankOf(row, wait) <= rankOf(row, other),
         () => `${wait.run} begins before ${other.run}, whose priority is higher`,

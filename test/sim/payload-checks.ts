@@ -27,6 +27,12 @@ export class PayloadChecks {
   readonly #runs = new Map<string, TrackedRun>();
   /** Each payload with the run that an entry answered it with. A repeated request changes nothing. */
   readonly #accepted = new Set<string>();
+  readonly #receipts = new Map<string, number>();
+
+  /** How many attempts have started with the payload. */
+  receiptsOf(payload: string): number {
+    return this.#receipts.get(payload) ?? 0;
+  }
 
   /** Called with each run in the answer of a committed entry. */
   accepted({ change, terms }: Requested, { run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): void {
@@ -56,6 +62,7 @@ export class PayloadChecks {
 
   /** An executor or a worker's handler starts an attempt. */
   received(run: string, payload: string): void {
+    this.#receipts.set(payload, this.receiptsOf(payload) + 1);
     const tracked = this.#runs.get(run);
     if (tracked === undefined) return;
     check(payload === tracked.payload, () => `${run} starts with '${payload}' instead of '${tracked.payload}'`);

@@ -13,6 +13,8 @@ export const CALENDAR = 'maintenance';
 export const FAR = { zone: 'far' } as const;
 /** Longer than the ten minutes after which servers forget a request, and check a waiting run again. */
 export const LONG_MS = 11 * 60_000;
+/** Longer than any trial. */
+const KEPT_MS = 14 * 86_400_000;
 
 export function drawQueue(random: Random, name: string, level: number): Job {
   const delayMs = pick(random, [0, 1_000, 5_000, LONG_MS]);
@@ -40,6 +42,7 @@ export function withQueueFields(random: Random, job: Job): Job {
     leaseMs: pick(random, [null, 15_000, 30_000]),
     keyConcurrency: pick(random, [1, 1, 2]),
     keyRate: chance(random, 0.2) ? { count: 1, perMs: 2_000 } : null,
+    keepFailuresForMs: chance(random, 0.6) ? KEPT_MS : null,
     onPause: pick(random, ['run', 'hold'] as const),
     releaseLimits: pick(random, ['after-run', 'after-attempt'] as const),
   };

@@ -29,6 +29,12 @@ const WITHOUT_BUDGET: readonly Omit<Mistake, 'seedsMax'>[] = [
     replace: 'node, targets, latestPauseMs',
   },
   {
+    name: 'a backoff ends a minute late',
+    file: 'scheduler/state/queue/job-queue.js',
+    find: 'return fromMs;',
+    replace: 'return fromMs + 60_000;',
+  },
+  {
     name: 'blocked_by confuses a pause with a disabled job',
     file: 'scheduler/state/queue/blocker.js',
     find: "? 'disabled' : 'paused'",

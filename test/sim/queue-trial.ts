@@ -5,14 +5,18 @@
  */
 import { RunExplainer } from '../../src/api/runs/run-explainer.ts';
 import { type Random, randomInteger } from '../../src/base/random.ts';
+import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { jobNamed } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkBacklogCap } from './backlog-checks.ts';
 import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
+import { payloadIn } from './event-checks.ts';
 import { bringUp } from './outage.ts';
 import { QUIET } from './plan.ts';
 import { disturb } from './programs.ts';
@@ -31,6 +35,7 @@ const STEPS = 12;
 const STEP_MS_MAX = 600;
 const CALM_MS = START_MS_MAX + 3_000;
 const CLAIMS_PER_ROUND = 6;
+const RETRIED_MAX = 2;
 const WRITE_MS = 5_000;
 const BACK_MS = 30_000;
 /** Each is followed by a leap. A concurrency key's runs may each wait for two long backoffs in turn. */
@@ -58,6 +63,8 @@ class QueueTrial {
   readonly #starts: StartChecks;
   /** Attempts that were assigned to a worker since a server last went down. */
   readonly #undisturbed = new Set<string>();
+  /** Failed runs whose jobs keep them for longer than the trial. */
+  readonly #keptFailures: string[] = [];
 
   constructor(world: World, random: Random) {
     this.#world = world;
@@ -92,12 +99,19 @@ class QueueTrial {
       await checkAllRows(world);
     }
     await this.#drain();
+    await this.#retryFailures();
     world.invariants.payloads.judge(new Set());
     await checkAllRows(world);
   }
 
   #record(state: State, event: StateEvent): void {
     this.#starts.record(state, event);
+    if (
+      event.type === 'run-ended' &&
+      event.state === 'failed' &&
+      jobNamed(state, event.job)?.job.keepFailuresForMs != null
+    )
+      this.#keptFailures.push(event.run);
     if (event.type === 'assigned') this.#undisturbed.add(event.execution);
     // After a server is lost, nobody can know what its responses carried.
     if (event.type !== 'finished' || event.outcome !== 'lost' || !this.#undisturbed.has(event.execution)) return;
@@ -120,10 +134,12 @@ class QueueTrial {
     const living = this.#starts.workers.filter(({ isOver, isLeaving }) => !isOver && !isLeaving);
     const draw = random();
     if (draw < 0.25) this.#startWorker(name, randomInteger(random, 1, 3), chance(random, 0.3) ? FAR : {});
-    else if (draw < 0.4 && living.length > 0) disturb(pick(random, living), random);
-    else if (draw < 0.6) await this.#operate(name);
+    else if (draw < 0.45) await this.#operate(name);
     const submission = this.#workload.makeWithPayloads(drawEnqueue(random), stateOf(world.steadyLeader));
     this.#workload.submit(pick(random, world.servers), submission);
+    // Often while the new run is on its way to that worker.
+    await world.runFor(between(random, 0, 2 * world.plan.delayMsMax));
+    if (draw > 0.75 && living.length > 0) disturb(pick(random, living), random);
     await world.runFor(between(random, 0, STEP_MS_MAX));
   }
 
@@ -235,11 +251,35 @@ class QueueTrial {
       await this.#submit({ type: 'toggle-job', name, disabled: false });
       this.#startWorker(name, 8, FAR);
     }
+    await this.#untilAllEnd();
+  }
+
+  async #untilAllEnd(): Promise<void> {
+    const world = this.#world;
     for (let round = 1; this.#starts.activeRuns > 0; round += 1) {
       check(round <= DRAIN_ROUNDS_MAX, () => `${this.#starts.activeRuns} runs do not end: ${this.#starts.waitingRuns}`);
       world.leap(LONG_MS);
       const untilMs = world.clock.monotonic() + DRAIN_ROUND_MS;
       await world.run(() => this.#starts.activeRuns === 0 || world.clock.monotonic() > untilMs);
+    }
+  }
+
+  /** Whatever `keep_runs` says, the failures are still there, and a retry delivers the same payload. */
+  async #retryFailures(): Promise<void> {
+    const world = this.#world;
+    const { payloads } = world.invariants;
+    const rows = this.#keptFailures.map((run) => {
+      const row = stateOf(world.steadyLeader).get<RunRow>(keys.run(...partsOfRun(run)));
+      check(row !== undefined, () => `${run} has failed with a payload, and is not kept`);
+      return row;
+    });
+    for (const { id, job, change } of rows.slice(0, RETRIED_MAX)) {
+      const payload = payloadIn(change?.executorConfig);
+      const [before, failures] = [payloads.receiptsOf(payload), this.#keptFailures.length];
+      await this.#submit({ type: 'settle-failures', name: job, action: 'retry', runs: [id] });
+      await this.#untilAllEnd();
+      const isLost = this.#keptFailures.length > failures;
+      check(payloads.receiptsOf(payload) > before || isLost, () => `the retry of ${id} does not deliver ${payload}`);
     }
   }
 
