@@ -16,6 +16,7 @@ import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { type Command, decodeCommand } from '../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Result } from '../../src/scheduler/state/model/intent.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
@@ -193,7 +194,11 @@ export class Invariants {
     for (const event of events) this.#record(state, event);
     this.#after.settle(state);
     if (command !== undefined) this.#checkRequestedRuns(state, command, events);
-    for (const event of events) this.payloads.record(event);
+    for (const event of events) {
+      this.payloads.record(event);
+      const isByItself = event.type === 'job-deleted' && command?.type !== 'delete-job';
+      if (isByItself && isAtLevel(state, 10)) this.payloads.deletedItself(event.uid);
+    }
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones')
       for (const { closing } of command.jobs) this.ledger.planAnew(state, closing.uid);

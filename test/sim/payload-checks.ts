@@ -84,6 +84,12 @@ export class PayloadChecks {
     check(tracked.isReceived || hasReason, () => `${run} is ${state}, and no executor has received ${tracked.payload}`);
   }
 
+  /** An ephemeral job deletes itself only after its accepted runs have ended. */
+  deletedItself(uid: string): void {
+    for (const [run, { payload, hasEnded }] of this.#runs)
+      check(hasEnded || partsOfRun(run)[0] !== uid, () => `${run} is deleted with its ephemeral job and ${payload}`);
+  }
+
   /** Once the cluster has come to rest, every run has ended, or was deleted with its job. */
   judge(deletedJobs: ReadonlySet<string>): void {
     for (const [run, { payload, hasEnded }] of this.#runs)
