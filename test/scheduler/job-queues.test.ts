@@ -227,6 +227,19 @@ test('max_backlog counts waiting and delayed runs, and sheds scheduled times', (
   assert.match(server.machine.ledger(uid).join(), /^missed:shed 1/);
 });
 
+test('max_backlog holds for runs that have a free slot, but wait because of queue-all', () => {
+  const server = setup({ slots: 10 });
+  const uid = put(server, { name: 'mail', concurrency: 'queue-all', maxBacklog: 2 });
+
+  const results = ['a', 'b', 'c', 'd'].map((concurrencyKey) => {
+    const [answer] = server.submit({ type: 'run-job', name: 'mail', terms: { concurrencyKey } });
+    return answer?.type === 'done' && answer.result.type === 'refused' ? answer.result.code : 'accepted';
+  });
+
+  assert.deepEqual(results, ['accepted', 'accepted', 'accepted', 'overloaded']);
+  assert.deepEqual(runCounts(server.machine.status(uid)), { waiting: 2, delayed: 0, retrying: 0, running: 1 });
+});
+
 test('runs with ever new tags are refused before their lanes fill the leader, and other jobs go on', () => {
   const server = setup();
   server.submit({ type: 'set-settings', settings: { pendingRunsMax: 10 } });

@@ -1,7 +1,8 @@
 /** Enqueues requested runs: manual runs, event runs and backfills. */
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import type { Job } from '../../../jobs/job.ts';
+import { type Job, queuesAllRuns } from '../../../jobs/job.ts';
+import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { CAUSE, isFinished, type RunOverrides } from '../../../jobs/run.ts';
 import { type EnqueueOptions, withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
@@ -29,6 +30,7 @@ import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
 import { isKeyBusy } from '../queue/key-turns.ts';
+import { isAnyRunning } from '../queue/long-waits.ts';
 import { activePauses } from '../queue/pauses.ts';
 import { activePurge } from '../queue/purged-runs.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
@@ -150,8 +152,7 @@ export function submitRun(applying: ApplyContext, row: JobRow, requested: RunReq
 
   const { concurrencyKey: line = queueKeyOfJob(row.job) } = terms;
   const isDelayed = beginsMs > loggedMs || (line !== undefined && isKeyBusy(applying, row, line));
-  const mustWait =
-    targets.length === 0 || (row.job.onPause === 'hold' && activePauses(state, row.uid, loggedMs).length > 0);
+  const mustWait = targets.length === 0 || isJobBlocked(applying, row, targets.length);
   const full = backlogRefusal(state, row, { isDelayed, mustWait, reservesKey: terms.keyForMs !== undefined, change });
   if (full !== undefined) return full;
   const checksOverlap = isEvent && !isDelayed;
@@ -168,6 +169,13 @@ export function unpurgedRunWithKey(applying: ApplyContext, uid: string, key: str
   const known = runWithKey(applying, uid, key);
   if (known === undefined || !('type' in known) || activePurge(applying.state, known.id) === undefined) return known;
   return settleWithPurge(applying, known) ? undefined : runRow(applying.state, known.id);
+}
+
+/** Whether a new run must wait although the leader has chosen nodes for it. It then counts against the backlog cap. */
+function isJobBlocked({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, attempts: number): boolean {
+  if (!isAtLevel(state, 10)) return false;
+  if (job.onPause === 'hold' && activePauses(state, uid, loggedMs).length > 0) return true;
+  return !hasUnits(state.limits, job.limits, loggedMs, attempts) || (queuesAllRuns(job) && isAnyRunning(state, uid));
 }
 
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
