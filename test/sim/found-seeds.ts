@@ -288,4 +288,10 @@ export const FOUND_SEEDS: readonly FoundSeed[] = [
     what: 'a gathered run bypassed its queue after its job had changed from queue to replace',
     commit: 'when all job fields were first drawn',
   },
+  {
+    seed: 55,
+    hasAllFields: true,
+    what: 'an attempt failed without starting when its job changed executor after the assignment',
+    commit: 'when payloads were first checked',
+  },
 ];

@@ -106,12 +106,7 @@ class QueueTrial {
 
   #record(state: State, event: StateEvent): void {
     this.#starts.record(state, event);
-    if (
-      event.type === 'run-ended' &&
-      event.state === 'failed' &&
-      jobNamed(state, event.job)?.job.keepFailuresForMs != null
-    )
-      this.#keptFailures.push(event.run);
+    if (event.type === 'run-ended' && isKeptFailure(state, event)) this.#keptFailures.push(event.run);
     if (event.type === 'assigned') this.#undisturbed.add(event.execution);
     // After a server is lost, nobody can know what its responses carried.
     if (event.type !== 'finished' || event.outcome !== 'lost' || !this.#undisturbed.has(event.execution)) return;
@@ -300,4 +295,10 @@ function outcomesIn(events: readonly StateEvent[]): readonly RunOutcome[] {
     if (result.type === 'runs') return result.runs;
     return result.type === 'run' || result.type === 'refused' ? [result] : [];
   });
+}
+
+/** A cancelled run also ends as failed if its attempt is lost, but nobody wants it retried. */
+function isKeptFailure(state: State, event: Extract<StateEvent, { readonly type: 'run-ended' }>): boolean {
+  const isStopped = state.get<RunRow>(keys.run(...partsOfRun(event.run)))?.isStopped === true;
+  return event.state === 'failed' && !isStopped && jobNamed(state, event.job)?.job.keepFailuresForMs != null;
 }
