@@ -102,6 +102,7 @@ const PREVIEW_LENGTH = 200;
 export function writeListedRun(
   { run, nodes, startedMs, tookMs, nextTryMs, telling }: ListedRun,
   explanation: Readonly<Record<string, JsonOut>>,
+  redact: (payload: string) => string,
 ): JsonOut {
   const line = isFinished(run.state) ? lastLine(telling?.outputTail ?? '') : '';
   const payload = run.change && payloadJson(run.change);
@@ -113,7 +114,7 @@ export function writeListedRun(
     took_ms: tookMs,
     ...(nextTryMs === undefined ? {} : { next_try_at: writeInstant(nextTryMs) }),
     ...(line === '' ? {} : { last_line: line }),
-    ...(payload === undefined ? {} : { payload_preview: shorten(payload, PREVIEW_LENGTH) }),
+    ...(payload === undefined ? {} : { payload_preview: shorten(redact(payload), PREVIEW_LENGTH) }),
   };
 }
 

@@ -165,3 +165,29 @@ test('until all servers are upgraded, creating a queue is refused', async () => 
 
   assert.deepEqual([status, at(json, 'reason')], [409, 'upgrade-pending']);
 });
+
+test('a viewer sees the secrets in a payload neither in the run nor in its preview', async () => {
+  const { call, put, token } = await world();
+  await put();
+  const viewer = await token({ role: 'viewer' });
+  const payload = { password: 'hunter2', text: 'x'.repeat(300) };
+  const started = await call('POST', '/v1/jobs/mail/run?wait=false', { payload });
+
+  const shown = await call('GET', `/v1/runs/${at(started.json, 'run.id')}`, undefined, viewer);
+  const [listed, whole] = [await call('GET', '/v1/runs', undefined, viewer), await call('GET', '/v1/runs')];
+
+  assert.equal(at(shown.json, 'payload.password'), '***');
+  assert.match(String(at(listed.json, 'items.0.payload_preview')), /^\{"password":"\*\*\*","text":"x/);
+  assert.match(String(at(whole.json, 'items.0.payload_preview')), /hunter2/);
+});
+
+test('a runner cannot read a stored password in a validation error', async () => {
+  const { put, token } = await world();
+  await put({ command: "send --password hunter2 # Ann's" });
+  const runner = await token({ role: 'runner' });
+
+  const { status, text } = await put({ executor_config: { shell: 'false' } }, runner);
+
+  assert.doesNotMatch(text, /hunter2/);
+  assert.equal(status, 403);
+});

@@ -10,7 +10,7 @@ import { CodedError } from '../../base/errors.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isAtLeast, type Role } from '../../jobs/role.ts';
 import { withoutPlainSecrets } from '../../jobs/secrets/plain-secrets.ts';
-import { isJsonObject, type JsonOut, parseJson, RawJson } from '../json.ts';
+import { isJsonObject, type JsonOut, parseJson, RawJson, writeJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
 import { plain } from '../query-parsers.ts';
@@ -196,8 +196,17 @@ function unauthorized({ clock }: Checking, token: Token): CodedError {
 
 /** Redacts plaintext secrets in jobs for clients below the operator role. */
 export function redactSecrets(rights: Pick<CallerPermissions, 'role'> | undefined, answer: ApiResponse): ApiResponse {
-  if (rights === undefined || isAtLeast(rights.role, 'operator') || answer.body === undefined) return answer;
+  if (maySeeSecrets(rights) || answer.body === undefined) return answer;
   return { ...answer, body: redactIn(answer.body) };
+}
+
+/** Redacts a payload's JSON text before it is cut for a preview, after which `redactSecrets` could not parse it. */
+export function redactPayload(rights: Pick<CallerPermissions, 'role'> | undefined, json: string): string {
+  return maySeeSecrets(rights) ? json : writeJson(redactRaw('payload', new RawJson(json)));
+}
+
+function maySeeSecrets(rights: Pick<CallerPermissions, 'role'> | undefined): boolean {
+  return rights === undefined || isAtLeast(rights.role, 'operator');
 }
 
 /** Job fields that can contain secrets, at any depth of a response. */

@@ -8,6 +8,7 @@ import { fullJob, type Job } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
+import type { CallerPermissions } from '../access/authenticate.ts';
 import { insufficientRole } from '../access/authorize.ts';
 import { plannedChanges, writeDocument } from '../jobs/job-diff.ts';
 import { readPreparedJob, warningsOf } from '../jobs/prepare-job.ts';
@@ -77,17 +78,23 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   const before = stored && fullJob(stored.job);
   if (before !== undefined && Object.keys(given).length === 0) return unchanged(before);
   const body = writeJson({ ...merged(before === undefined ? QUEUE_DEFAULTS : writeDocument(before), given), name });
-  const prepared = await readPreparedJob(context, { ...request, query: {}, body: Buffer.from(body) });
   const mayEdit = rights === undefined || isAtLeast(rights.role, 'operator');
+  const prepared = await readPreparedJob(context, { ...request, query: {}, body: Buffer.from(body) }).catch(
+    (error: unknown) => {
+      // A validation error quotes values, which may be stored secrets.
+      const isInvalid = error instanceof CodedError && error.code === 'invalid';
+      throw isInvalid && !mayEdit && before !== undefined
+        ? denial(context, request, rights, `changing queue ${name}`)
+        : error;
+    },
+  );
   // As in `plan`, a caller who cannot see secrets must not be able to confirm a guess.
   const changes = plannedChanges(before, prepared.full).filter(({ secret }) => mayEdit || secret !== true);
   const changed = before === undefined ? [] : changes.map(({ field }) => field);
   if (before !== undefined && changed.length === 0) return unchanged(before);
   if (!mayEdit) {
     const what = before === undefined ? `creating queue ${name}` : `changing ${changed.join(', ')} of queue ${name}`;
-    if (rights.hasToken === true && request.by !== undefined)
-      context.refused({ by: request.by, operation: 'queue-put', about: name });
-    throw insufficientRole(rights, what, 'operator');
+    throw denial(context, request, rights, what);
   }
   // Repeating this operation is harmless. Under the caller's request ID, a second try would get the first one's refusal.
   const own = { ...request, requestId: undefined };
@@ -95,6 +102,11 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   // Workers connect only after this request.
   const warnings = warningsOf(prepared, job).filter((warning) => !warning.startsWith(NO_WORKER_WARNING));
   return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warnings);
+}
+
+function denial(context: ApiContext, { by, name }: ApiRequest, rights: CallerPermissions, what: string): CodedError {
+  if (rights.hasToken === true && by !== undefined) context.refused({ by, operation: 'queue-put', about: name });
+  return insufficientRole(rights, what, 'operator');
 }
 
 /** Merges maps such as `retry` and `tags` entry by entry. Null resets a field or removes an entry. */

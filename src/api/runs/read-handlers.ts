@@ -6,6 +6,7 @@ import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import { redactPayload } from '../access/authorize.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -73,7 +74,10 @@ async function listAllRuns(context: ApiContext, request: ApiRequest): Promise<Ap
       : [];
   const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
   const words = new RunExplainer(context);
-  const items = await Promise.all(page.items.map(async (item) => writeListedRun(item, await words.fields(item))));
+  const redact = (payload: string): string => redactPayload(request.rights, payload);
+  const items = await Promise.all(
+    page.items.map(async (item) => writeListedRun(item, await words.fields(item), redact)),
+  );
   return { status: 200, headers, body: { items, next } };
 }
 
