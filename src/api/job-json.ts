@@ -53,6 +53,7 @@ export const READ_ONLY_FIELDS: readonly string[] = [
   'waiting_since',
   'webhook',
   'cancelled_runs',
+  'deleted_failures',
 ];
 
 const FIELDS = Object.entries(JOB_FIELDS) as [keyof typeof JOB_FIELDS, Field<unknown>][];
@@ -80,6 +81,7 @@ for (const name of [
   'arrived',
   'webhook',
   'cancelled_runs',
+  'deleted_failures',
 ])
   NAMES.delete(name);
 const BLANK = JSON.parse(`{${[...NAMES].map((name) => `"${name}":null`).join()}}`) as JobJson;

@@ -68,6 +68,9 @@ const OWN_FIELDS = {
       'only in the response to a deletion: the runs that were cancelled with the job, if any',
     ),
   ),
+  deleted_failures: optional(
+    integer('only in the response to a deletion: the kept failures that were deleted with the job, if any'),
+  ),
   waiting_since: optional(
     orNull(time('when its oldest active run started waiting for a slot; absent in responses to writes')),
   ),

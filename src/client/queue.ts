@@ -91,6 +91,14 @@ export class Queue {
     return this.#connection.discardFailures(this.name, filter);
   }
 
+  /**
+   * Cancels the waiting, delayed and retrying runs, or `only` one kind. None of them starts after this returns; the
+   * cluster records them as cancelled in the background.
+   */
+  purge(query: CallOf<'queue-purge'>['query'] = {}): Promise<AnswerOf<'queue-purge'>> {
+    return this.#connection.call('queue-purge', { name: this.name, query });
+  }
+
   /** Running attempts finish. New runs are accepted, and wait until `resume` or `until`. */
   async pause(options: { readonly reason?: string; readonly until?: string } = {}): Promise<void> {
     await this.#connection.call('pause', { name: this.name, query: options });

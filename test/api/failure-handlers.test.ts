@@ -164,3 +164,14 @@ test('failures expire on an idle job, and an expired run is told apart from an u
     [404, 'not-found', undefined],
   ]);
 });
+
+test('deleting a job reports its kept failures', async () => {
+  const { call, fail } = await setup();
+  await fail(payloads(3));
+
+  const { json, headers } = await call('DELETE', '/v1/jobs/mail');
+
+  assert.equal(at(json, 'deleted_failures'), 3);
+  assert.equal(headers['carillon-warning'], 'deleting job mail has discarded 3 failed runs');
+  assert.match((await call('GET', '/v1/audit')).text, /"failed"/);
+});

@@ -52,3 +52,17 @@ test('if a later request fails, the error still has the IDs of the earlier ones'
   assert.ok(error instanceof RefusedRunsError);
   assert.deepEqual([error.code, ...error.ids.slice(-2)], ['not-found', 'r9999', null]);
 });
+
+test('a purge passes on its filter', async () => {
+  const calls: ClientCall[] = [];
+  const call = async (one: ClientCall) => {
+    calls.push(one);
+    return { status: 202, header: () => undefined, text: '{"runs":3}' };
+  };
+  const queue = await new Connection({ call } as unknown as Client).queue('mail');
+
+  const { runs } = await queue.purge({ only: 'delayed' });
+
+  const { operation, name, query } = calls.at(-1) as ClientCall;
+  assert.deepEqual([runs, operation, name, query], [3, 'queue-purge', 'mail', { only: 'delayed' }]);
+});

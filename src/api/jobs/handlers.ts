@@ -1,6 +1,7 @@
 /** Handlers that read, list, delete, enable, disable, pause, acknowledge and unquarantine jobs. */
 
 import { nearestName } from '../../base/text/nearest-name.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
 import { hasPauseEnded, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
 import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
@@ -46,9 +47,17 @@ function deleteJob(context: ApiContext, request: ApiRequest): Promise<ApiRespons
     const expected = await readExpected(context, request, name);
     const intent = { type: 'delete-job', name, ...expected } as const;
     const { job } = expectResult(await submit(context, request, intent, { body: bodyOf(expected) }), 'job');
-    const { cancelledRuns: runs } = job;
-    const body = { ...writeJob(job, context.clock.now()), ...(runs === undefined ? {} : { cancelled_runs: runs }) };
-    const warnings = runs === undefined ? [] : [`deleting job ${name} has cancelled ${describeBacklog(runs)}`];
+    const { cancelledRuns: runs, deletedFailures: failures } = job;
+    const body = {
+      ...writeJob(job, context.clock.now()),
+      ...(runs === undefined ? {} : { cancelled_runs: runs }),
+      ...(failures === undefined ? {} : { deleted_failures: failures }),
+    };
+    const losses = [
+      ...(runs === undefined ? [] : [`cancelled ${describeBacklog(runs)}`]),
+      ...(failures === undefined ? [] : [`discarded ${pluralize(failures, 'failed run')}`]),
+    ];
+    const warnings = losses.length === 0 ? [] : [`deleting job ${name} has ${losses.join(', and ')}`];
     return withWarnings({ status: 200, headers: {}, body, isPlain: isPlainJob(job) }, warnings);
   });
 }

@@ -1,8 +1,8 @@
 /** Confirmations before a command destroys work. */
 import { createInterface } from 'node:readline/promises';
+import type { Queue } from '../../../api/queues/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { parseReply } from '../../../client/client.ts';
-import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
 import type { Session } from './session.ts';
 
 export function isInteractive(): boolean {
@@ -20,9 +20,9 @@ export async function confirm(question: string, undone: string): Promise<void> {
 }
 
 /** Returns undefined if the job does not exist, or the server is too old to count its runs. */
-export async function readBacklog({ ask }: Pick<Session, 'ask'>, name: string): Promise<Backlog | undefined> {
+export async function readBacklog({ ask }: Pick<Session, 'ask'>, name: string): Promise<Queue | undefined> {
   try {
-    return parseReply(await ask({ operation: 'queue', name, query: { consistent: 'true' } })) as unknown as Backlog;
+    return parseReply(await ask({ operation: 'queue', name, query: { consistent: 'true' } })) as Queue;
   } catch (error) {
     if (error instanceof CodedError) return undefined;
     throw error;

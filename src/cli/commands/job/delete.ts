@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems } from '../../../client/client.ts';
 import { describeBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
@@ -15,7 +16,8 @@ export function addDelete(job: Command): void {
       const { ask, isJson, print, warn } = session;
       const backlog = yes || !isInteractive() ? undefined : await readBacklog(session, name);
       const runs = backlog === undefined ? '' : describeBacklog(backlog);
-      if (runs !== '') await confirm(`Delete job ${name} and cancel ${runs}?`, `job ${name} was not deleted`);
+      const failed = backlog?.failed ? `, with its ${pluralize(backlog.failed, 'failed run')},` : '';
+      if (runs !== '') await confirm(`Delete job ${name}${failed} and cancel ${runs}?`, `job ${name} was not deleted`);
       // Look up running executions first, because no list shows them afterwards. On failure, skip the warning.
       const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
       const nodes = busy === undefined ? [] : busyNodes(parseItems(busy), name);

@@ -33,9 +33,10 @@ export function changesOf(
   command: ClientCommand,
   { before, result }: { readonly before: Before; readonly result: Result },
 ): readonly AuditRecord[] {
-  if (command.type === 'delete-job' && result.type === 'job' && result.job.cancelledRuns !== undefined) {
-    const cancelled = Object.entries(result.job.cancelledRuns).filter(([, runs]) => runs > 0);
-    return [{ operation: 'delete', about: command.name, before: Object.fromEntries(cancelled) }];
+  if (command.type === 'delete-job' && result.type === 'job') {
+    const { cancelledRuns, deletedFailures: failed = 0 } = result.job;
+    const lost = Object.entries({ ...cancelledRuns, failed }).filter(([, runs]) => runs > 0);
+    if (lost.length > 0) return [{ operation: 'delete', about: command.name, before: Object.fromEntries(lost) }];
   }
   if (command.type === 'purge-queue' && result.type === 'job') {
     const after = { only: command.only, runs: result.job.purge?.runs ?? 0 };

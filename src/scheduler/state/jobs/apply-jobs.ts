@@ -208,9 +208,14 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
       `job '${command.name}' is the parent of '${child?.job.name}': delete its children first`,
     );
   }
-  const { running: _running, ...cancelledRuns } = runCounts(statusRow(state, name.uid));
+  const status = statusRow(state, name.uid);
+  const { running: _running, ...cancelledRuns } = runCounts(status);
   const hasBacklog = isAtLevel(state, 10) && sizeOfBacklog(cancelledRuns) > 0;
-  const view = { ...deletedView(jobView(state, row)), ...(hasBacklog ? { cancelledRuns } : {}) };
+  const view = {
+    ...deletedView(jobView(state, row)),
+    ...(hasBacklog ? { cancelledRuns } : {}),
+    ...(status.failedRuns > 0 ? { deletedFailures: status.failedRuns } : {}),
+  };
   keepDeleted(applying, row);
   removeJob(applying, row);
   return {

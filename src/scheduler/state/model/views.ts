@@ -47,6 +47,8 @@ export interface JobView extends Attributed {
   readonly purge?: QueuePurge;
   /** For a deleted job: the backlog that was cancelled with it, if any. Since feature level 10. */
   readonly cancelledRuns?: Backlog;
+  /** For a deleted job: the number of kept failures that were deleted with it, if any. Since feature level 10. */
+  readonly deletedFailures?: number;
   /** For a child: the outcome of its latest triggers, if any are recorded. */
   readonly triggered?: TriggerView;
   /** When its oldest active run started waiting for a slot, or null. Absent in the response to a change. */
