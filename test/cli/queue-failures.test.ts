@@ -8,12 +8,14 @@ import { carillon } from './cli.ts';
 const AT = '2026-12-21T03:00:00Z';
 
 /** A server that gives these responses in turn. */
-async function answering(...answers: Readonly<Record<string, unknown>>[]) {
+async function answering(...answers: object[]) {
   const urls: string[] = [];
   const server = createServer((request, response) => {
     urls.push(request.url ?? '');
     const answer = answers.shift() ?? { status: 400 };
-    response.writeHead(Number(answer['status'] ?? 200), { Connection: 'close' }).end(JSON.stringify(answer));
+    response
+      .writeHead('status' in answer ? Number(answer.status) : 200, { Connection: 'close' })
+      .end(JSON.stringify(answer));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   after(() => server.close());
@@ -67,19 +69,40 @@ test('queue failures shows the groups, the newest runs and what was dropped', as
   assert.match(error, /dropped by keep_failures or keep_runs so far: 5 failed runs/);
 });
 
-test('run again exits with status 1 if failures were dropped, or remain beyond its default limit', async () => {
+test('run again exits with status 1 if failures were dropped, but not if it stops at its limit', async () => {
   const items = Array.from({ length: 100 }, () => ({ of: 'r0', job: 'mail', id: 'r1' }));
   const { cli } = await answering(
     { items: [], next: null, dropped: [{ job: 'mail', count: 4_800, until: AT }] },
-    ...[{ id: 'r2' }, { id: 'r2', retried_as: 'r3' }].flatMap((older) => [
-      { items, next: 'more' },
-      { items: [older], next: null },
-    ]),
+    { items, next: 'more' },
   );
 
-  const [dropped, remaining, whole] = [await cli('run', 'again'), await cli('run', 'again'), await cli('run', 'again')];
+  const [dropped, remaining] = [await cli('run', 'again'), await cli('run', 'again')];
 
-  assert.deepEqual([dropped.code, remaining.code, whole.code, whole.error], [1, 1, 0, '']);
+  assert.deepEqual([dropped.code, remaining.code], [1, 0]);
   assert.match(dropped.error, /job mail has dropped 4.?800 failed runs/);
-  assert.match(remaining.error, /more failed runs: .* carillon queue retry JOB --all/);
+  assert.match(remaining.error, /there may be more: .* carillon queue retry JOB --all/);
+});
+
+test('job stop reaches the active runs beyond a cut list', async () => {
+  const cancelled = (id: string) => ({ run: { id, state: 'cancelled' } });
+  const { cli } = await answering(
+    { waiting: 1, max_backlog: null },
+    Array.from({ length: 10_000 }, () => ({ id: 'r1', state: 'pending' })),
+    cancelled('r1'),
+    [{ id: 'r0', state: 'running' }, cancelled('r1').run],
+    cancelled('r0'),
+    { items: [], next: null },
+  );
+
+  const { code, out } = await cli('job', 'stop', 'mail');
+
+  assert.deepEqual([code, out], [0, 'run r1: cancelled\nrun r0: cancelled\n']);
+});
+
+test('job stop does not purge the runs behind a concurrency key of a job without max_backlog', async () => {
+  const { cli, urls } = await answering({ waiting: 150_000, max_backlog: null }, [], { items: [], next: null });
+
+  const { code } = await cli('job', 'stop', 'mail');
+
+  assert.deepEqual([code, urls.filter((url) => url.includes('purge'))], [0, []]);
 });

@@ -35,3 +35,9 @@ test('a run is shown with its payload', () => {
 
   assert.equal(text, 'run 0-2a-h1 of load: pending\npayload {"customer":7}\n');
 });
+
+test('a payload cannot send control characters to the terminal', () => {
+  const text = shown({ state: 'pending', payload: 'a\u009b2Jb' });
+
+  assert.equal(text, 'run 0-2a-h1 of load: pending\npayload "ab"\n');
+});

@@ -182,6 +182,11 @@ export function noteMore({ isJson, note }: Session, text: string, limit: string 
   if (!isJson || limit === undefined) note(text);
 }
 
+/** Like `session.ask`, for a command that reports the subject of the server's warning itself. */
+export function withoutWarnings({ client, where }: Session): SendRequest {
+  return async (call) => throwIfError(await client.call(call), client, where);
+}
+
 export function definedFields(fields: Readonly<Record<string, string | undefined>>): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(fields).filter((field): field is [string, string] => field[1] !== undefined),

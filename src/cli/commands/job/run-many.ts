@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { parseReply, throwIfError } from '../../../client/client.ts';
+import { parseReply } from '../../../client/client.ts';
 import { describeRefusals, type RunProblem } from '../../../jobs/runs/describe-refusals.ts';
-import { type ClientFlags, readText, type Session, sessionAction } from '../common/session.ts';
+import { type ClientFlags, readText, type Session, sessionAction, withoutWarnings } from '../common/session.ts';
 import { waitForBatch } from '../run/wait.ts';
 
 interface ManyFlags extends ClientFlags {
@@ -37,10 +37,8 @@ async function runMany(
   const text = readText(file, 'the list of runs in').trim();
   const lines = text.split(/\r?\n/).filter((line) => line.trim() !== '');
   const runs = text.startsWith('[') ? text : `[${lines.join(',')}]`;
-  const { client, where } = session;
   // `session.ask` would print the server's summary of the refusals first, where a long list hides it.
-  const answer = await client.call({ operation: 'run-many', name, body: `{"runs":${runs}}`, requestId });
-  const reply = throwIfError(answer, client, where);
+  const reply = await withoutWarnings(session)({ operation: 'run-many', name, body: `{"runs":${runs}}`, requestId });
   if (session.isJson && !wait) session.print(`${reply.text}\n`);
   const { batch, runs: made } = parseReply(reply) as unknown as {
     readonly batch: string;

@@ -6,7 +6,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { type ClientCall, parseReply } from '../../../client/client.ts';
 import { settleFailures } from '../../../client/failures.ts';
 import { retrying } from '../../../client/retry.ts';
-import { pastTime, relativeTime, table } from '../common/output.ts';
+import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
 import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
 
 interface FailureFlags extends ClientFlags {
@@ -42,7 +42,7 @@ export function addQueueFailures(queue: Command): void {
     const total = await settle(session, selection('queue-retry', name, flags), describe);
     const { run, retried, skipped, skipped_because: why } = total;
     if (run !== undefined && !session.isJson) session.print(`${retried === 0 ? 'already ' : ''}retried as ${run}\n`);
-    if (skipped > 0) session.warn(`skipped ${pluralize(skipped, 'failed run')}; for example, ${why}`);
+    if (skipped > 0) session.warn(`skipped ${pluralize(skipped, 'failed run')}; for example, ${oneLine(why ?? '')}`);
     return skipped > 0 || total.next !== null ? 1 : 0;
   });
 

@@ -6,7 +6,7 @@ import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
 import { metadataQuery } from '../common/name-values.ts';
-import { duration, pastTime, relativeTime, table } from '../common/output.ts';
+import { duration, oneLine, pastTime, relativeTime, table } from '../common/output.ts';
 import {
   type ClientFlags,
   cellText,
@@ -141,7 +141,7 @@ export function runText(run: WholeRun, nowMs: number): string {
   const results = executions.flatMap(({ result }) => (result === null ? [] : [resultLine(result)]));
   const attempts = rows.length === 0 ? '' : `\n${table(['NODE', 'ATTEMPT', 'STARTED', 'STATE'], rows, '')}`;
   const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
-  const payload = run.payload === undefined ? '' : `payload ${writeJson(run.payload as JsonOut)}\n`;
+  const payload = run.payload === undefined ? '' : `payload ${oneLine(writeJson(run.payload as JsonOut))}\n`;
   return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${updated}${payload}${attempts}${results.join('')}`;
 }
 

@@ -2,14 +2,11 @@ import type { Command } from 'commander';
 import type { RepeatedRuns } from '../../../api/runs/schemas.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply, type SendRequest } from '../../../client/client.ts';
-import { everyItem, fetchPages } from '../../../client/pagination.ts';
-import { collect, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+import { fetchPages } from '../../../client/pagination.ts';
+import { collect, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
 import { type ListFlags, listQuery } from './list.ts';
 
 const LIMIT = '100';
-/** Older runs that are searched for one that still needs a retry. */
-const SEARCHED_MAX = 10_000;
-const FAILED = 'failed,partially-failed,missed';
 
 export function addRunRetry(run: Command): void {
   const again = run
@@ -29,8 +26,8 @@ export function addRunRetry(run: Command): void {
     .addHelpText(
       'after',
       `
-Exits with status 1 if a run was refused, if retention has dropped failed runs of the period, or if the default
-limit leaves some. carillon queue retry has no limit.
+Exits with status 1 if a run was refused, or if retention has dropped failed runs of the period.
+carillon queue retry has no limit.
 
 Example:
   carillon run again --job remind --since 1h`,
@@ -59,24 +56,11 @@ Example:
       const lost = `job ${job} has dropped ${pluralize(count, 'failed run')}, the last from ${until}`;
       session.warn(`${lost}, which cannot be retried; see its keep_failures and keep_runs`);
     }
-    const hasMore = next !== null && (await hasUnretried(session, query, next));
     const all = `carillon queue retry ${flags.job ?? 'JOB'} --all${session.where}`;
-    if (hasMore) session.note(`there may be more failed runs: repeat the command with a higher --limit, or use ${all}`);
-    const isIncomplete = dropped.size > 0 || (hasMore && flags.limit === undefined);
-    return isIncomplete || runs.some(({ id }) => id === undefined) ? 1 : 0;
+    if (next !== null)
+      noteMore(session, `there may be more: repeat the command with a higher --limit, or use ${all}`, flags.limit);
+    return dropped.size > 0 || runs.some(({ id }) => id === undefined) ? 1 : 0;
   });
-}
-
-/** Whether a run after `cursor` still needs a retry. True if the search ends without an answer. */
-async function hasUnretried(
-  session: Session,
-  query: Readonly<Record<string, string>>,
-  cursor: string,
-): Promise<boolean> {
-  let searched = 0;
-  for await (const run of everyItem(session, { operation: 'run-list', query: { ...query, state: FAILED, cursor } }))
-    if ((run['retried_as'] === undefined && run['discarded'] !== true) || ++searched > SEARCHED_MAX) return true;
-  return false;
 }
 
 type Dropped = NonNullable<RepeatedRuns['dropped']>[number];

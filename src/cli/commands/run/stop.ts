@@ -14,11 +14,16 @@ import {
   forEachItem,
   type Session,
   sessionAction,
+  withoutWarnings,
 } from '../common/session.ts';
 import { awaitPurge, purgeText, startPurge } from '../queues/purge.ts';
 import { STOP_WAIT } from './wait.ts';
 
 const STOPS_MAX = 1_000;
+/** Where servers cut the list of a job's runs. */
+const LISTED_MAX = 10_000;
+/** Ends `job stop` on a backlog that it cannot purge, or that grows as fast as it is cancelled. */
+const STOPPED_MAX = 200_000;
 
 interface StopFlags extends ClientFlags {
   readonly key?: string;
@@ -70,15 +75,28 @@ export function addJobStop(job: Command): void {
     .option('--delayed', 'also cancel delayed runs');
   sessionAction<JobStopFlags>(stop, async (session, { delayed = false }, ...names) => {
     let exitCode = 0;
+    const quiet = { ...session, ask: withoutWarnings(session) };
     const ofNames = await forEachItem(session, names, async (name) => {
       const isPurged = !session.isJson && (await purgeLargeBacklog(session, name, delayed));
-      const runs = parseItems(await fetchList(session, { operation: 'runs', name }, {}));
-      const open = runs.filter(({ state }) => state === 'pending' || state === 'running');
+      const stopped = new Set<string>();
+      const stopAll = async (runs: readonly Document[]): Promise<number> => {
+        const ids = [...new Set(runs.map(({ id }) => cellText(id)))].filter((id) => !stopped.has(id));
+        for (const id of ids) stopped.add(id);
+        for (let from = 0; from < ids.length; from += STOPS_MAX)
+          exitCode = Math.max(exitCode, await stopRuns(session, ids.slice(from, from + STOPS_MAX)));
+        return ids.length;
+      };
+      // Active runs come first, so only a list that is full of them can hide more.
+      for (let mayHaveMore = true; mayHaveMore; ) {
+        if (stopped.size >= STOPPED_MAX)
+          throw new CodedError('too-large', `job ${name} may have more active runs: use carillon queue purge ${name}`);
+        const runs = parseItems(await fetchList(quiet, { operation: 'runs', name }, {}));
+        const open = runs.filter(({ state }) => state === 'pending' || state === 'running');
+        mayHaveMore = (await stopAll(open)) > 0 && open.length >= LISTED_MAX;
+      }
       const later = await delayedRuns(session, name, delayed ? Number.POSITIVE_INFINITY : STOPS_MAX);
-      const ids = [...open, ...(delayed ? later : [])].map(({ id }) => cellText(id));
-      if (ids.length === 0 && !isPurged && !session.isJson) session.print(`job ${name} has no run to stop\n`);
-      for (let from = 0; from < ids.length; from += STOPS_MAX)
-        exitCode = Math.max(exitCode, await stopRuns(session, ids.slice(from, from + STOPS_MAX)));
+      if (delayed) await stopAll(later);
+      if (stopped.size === 0 && !isPurged && !session.isJson) session.print(`job ${name} has no run to stop\n`);
       if (delayed || later.length === 0) return;
       const count = `${later.length === STOPS_MAX ? 'at least ' : ''}${pluralize(later.length, 'delayed run')}`;
       const hint = `carillon job stop ${name} --delayed${session.where}`;
@@ -99,6 +117,8 @@ async function purgeLargeBacklog(session: Session, name: string, withDelayed: bo
   const only = withDelayed ? null : 'waiting';
   const backlog = await readBacklog(session, name);
   if (backlog === undefined || sizeOfBacklog(backlog, only) <= PURGED_ABOVE[only ?? 'all']) return false;
+  // Without `max_backlog`, so many runs can only be waiting behind their keys, and these count as delayed here.
+  if (!withDelayed && backlog.max_backlog === null) return false;
   const started = await startPurge(session, name, only).catch((error: unknown) => {
     if (error instanceof CodedError && ['forbidden', 'conflict'].includes(error.code)) return undefined;
     throw error;
