@@ -275,6 +275,22 @@ test('an ephemeral job stays while a failure of an accepted run is kept', () => 
   assert.equal(machine.uid('job'), undefined);
 });
 
+test('an ephemeral job is deleted when its last kept failure expires, or its history is deleted', () => {
+  for (const isExpired of [true, false]) {
+    const { machine, uid, one, start, end, finish } = setup({ ephemeral: true, keepFailuresForMs: MINUTE_MS });
+    const [first, second] = [one(), one()];
+    end(start(first), 'succeeded');
+    end(start(second), 'failed');
+
+    machine.nowMs += 2 * MINUTE_MS;
+    if (isExpired) machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [`${uid}-r`] });
+    else machine.submit({ type: 'forget-runs', name: 'job' });
+
+    finish();
+    assert.equal(machine.uid('job'), undefined);
+  }
+});
+
 test('an ephemeral job that is saved again while it waits follows its schedule again', () => {
   const job = { ephemeral: true, schedule: '@every 10s' };
   const { machine, uid, one, start, end } = setup(job);

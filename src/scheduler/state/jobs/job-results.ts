@@ -18,6 +18,7 @@ import type { ImportedResults, JobResult } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { PurgeRow } from '../model/rows.ts';
+import { scheduleRemoval } from '../runs/ephemeral-jobs.ts';
 import { purge } from '../runs/purge.ts';
 import { setRetentionTimer } from '../runs/retention-timer.ts';
 
@@ -72,6 +73,7 @@ export function forgetRuns(applying: ApplyContext, name: string): Applied {
   });
   setRetentionTimer(applying, row.uid, null);
   purge(applying, row.uid);
+  scheduleRemoval(state, row);
   return appliedToJob(state, row);
 }
 

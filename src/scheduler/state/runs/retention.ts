@@ -24,6 +24,7 @@ import { ATTEMPTS_PER_ENTRY_MAX, isLarge } from '../history/large-run.ts';
 import { keys } from '../model/row-keys.ts';
 import { type FinishedRow, type JobRow, NEVER_MS, type RunRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
+import { scheduleRemoval } from './ephemeral-jobs.ts';
 import { deferToPurge, dropListedRun, dropRun } from './purge.ts';
 import { setRetentionTimer } from './retention-timer.ts';
 
@@ -225,4 +226,5 @@ export function onRetentionTimer(applying: ApplyContext, id: string): void {
   if (row === undefined || atMs === null || atMs > loggedMs) return void events.push({ type: 'later', id, atMs });
   setRetentionTimer(applying, uid, null);
   trim(applying, row, Number.POSITIVE_INFINITY);
+  scheduleRemoval(state, row);
 }
