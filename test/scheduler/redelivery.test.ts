@@ -75,6 +75,21 @@ test('a run that workers keep refusing backs off', () => {
   assert.deepEqual(phases, ['ready', 'ready', 'ready', 'ready', 'ready', 'backoff']);
 });
 
+test('a run that backs off after refusals is purged as retrying, which is how it is counted', () => {
+  const { machine, uid, run, assign, finish } = assigned();
+  for (const attempt of [1, 2, 3, 4, 5, 6]) {
+    finish(attempt, 'refused', UNDELIVERED);
+    assign();
+  }
+
+  machine.submit({ type: 'purge-queue', name: 'job', only: 'waiting' });
+  assert.equal(runCounts(machine.status(uid)).retrying, 1);
+  machine.submit({ type: 'purge-queue', name: 'job', only: 'retrying' });
+
+  assert.equal(machine.run(run)?.state, 'cancelled');
+  checkState(machine);
+});
+
 test('a run that has started stays running when its retry is undelivered', () => {
   const { machine, run, assign, finish } = assigned(AT_LEAST_ONCE);
   finish(1, 'failed');

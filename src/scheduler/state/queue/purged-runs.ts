@@ -53,10 +53,10 @@ function mayBePurged({ index, lastGroup }: QueuePurge, { group, sparedBy }: RunR
 function kindOfRun(source: Source, run: RunRow): PurgedKind | null {
   if (isFinished(run.state) || run.targets > 1) return null;
   if (run.state === 'delayed') return isBehindKey(run) ? 'waiting' : 'delayed';
-  if (run.state === 'pending') return 'waiting';
-  const wait = source.get<WaitRow>(keys.wait(run.id, 0));
-  if (wait === undefined) return null;
-  return wait.phase === 'backoff' ? 'retrying' : 'waiting';
+  const isPending = run.state === 'pending';
+  const wait = source.get<WaitRow>(keys.wait(run.id, isPending ? null : 0));
+  if (wait === undefined && !isPending) return null;
+  return wait?.phase === 'backoff' ? 'retrying' : 'waiting';
 }
 
 /** Makes the leader propose `continue-purge` for the job. Returns false if the list is full. */
