@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readBlocker } from '../../src/api/reads/run-blocker.ts';
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
+import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { RunOutcome } from '../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
 import { checkState } from './invariants.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
@@ -126,7 +128,7 @@ for (const level of [9, KNOWN_LEVEL]) {
     failOver(server);
 
     server.advance(19 * SECOND_MS, ['n1']);
-    assert.deepEqual(started(server), [run]);
+    assert.deepEqual([started(server), blocker(server, run)], [[run], 'backoff']);
     server.advance(SECOND_MS, ['n1']);
 
     assert.deepEqual(started(server), [run, run]);
@@ -299,6 +301,33 @@ test('runs from feature level 9 keep their order and their backoffs, and are cou
   checkState(server.machine);
   finish(server, 450);
   assert.deepEqual(started(server), [...old, ...added, old[0]]);
+});
+
+test('runs that were behind a concurrency key at feature level 9 count as waiting once the level is raised', () => {
+  const server = setup({ level: 9 });
+  const uid = put(server, { name: 'mail' });
+  const keyed = enqueue(server, 'mail', Array(450).fill({ terms: { concurrencyKey: 'a' } }));
+  enqueue(server, 'mail', [{ terms: { delayMs: 10 * MINUTE_MS } }]);
+
+  raise(server, KNOWN_LEVEL);
+  server.advance(6 * SECOND_MS, ['n1']);
+
+  assert.deepEqual(runCounts(server.machine.status(uid)), { waiting: 449, delayed: 1, retrying: 0, running: 1 });
+  checkState(server.machine);
+  finish(server, 2);
+  assert.deepEqual(started(server), keyed.slice(0, 3));
+});
+
+test('the leader passes over a wait whose run is gone, which colliding run ids could cause', () => {
+  const server = setup({ level: 9 });
+  put(server, { name: 'mail' });
+  put(server, { name: 'other' });
+  const [first, gone = '', next] = ['mail', 'other', 'mail'].flatMap((name) => enqueue(server, name, 1));
+  server.machine.state.delete(keys.run(...partsOfRun(gone)));
+
+  finish(server);
+
+  assert.deepEqual(started(server), [first, next]);
 });
 
 test('blocked_by names what each run waits for', () => {

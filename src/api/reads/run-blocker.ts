@@ -29,8 +29,10 @@ export function readBlocker(
   if (row === undefined || run === undefined || job === undefined || run.targets > 1) return null;
   const wait = source.get<WaitRow>(keys.wait(id, run.state === 'running' ? 0 : null));
   if (wait === undefined) return blockerOf(source, run, wait, { nowMs });
+  // A wait from below feature level 10 has no phase, so its time alone shows whether it is in a backoff.
+  const phased: WaitRow = { phase: 'backoff', ...wait };
   const lack = (nodes === null ? run.lack : shortageAmong(nodes, job)) ?? { matching: 1, full: 1, drained: 0 };
-  const blocker = blockerOf(source, run, wait, { nowMs, isBlackout: schedules.isBlackout(row, nowMs), lack });
+  const blocker = blockerOf(source, run, phased, { nowMs, isBlackout: schedules.isBlackout(row, nowMs), lack });
   // Only the leader knows which free units it has reserved for older runs.
   return blocker === 'slot' && run.reason === 'limit' && job.limits !== null && needsUnits(wait) ? 'limit' : blocker;
 }

@@ -177,7 +177,8 @@ export class WaitQueue {
   #advance(lane: Lane, job: Job | undefined, rest: Iterator<WaitRow, undefined>): OpenLane[] {
     if (job === undefined) return [];
     for (let wait = rest.next().value; wait !== undefined; wait = rest.next().value)
-      if (!this.#isReserved(wait))
+      // A run id collision below feature level 10 can leave a wait without a run.
+      if (!this.#isReserved(wait) && this.#state.has(keys.run(...partsOfRun(wait.run))))
         return [{ lane, wait, rest, rank: rankOf(job, priorityOfLane(lane.id), wait.fromMs) }];
     return [];
   }

@@ -7,7 +7,7 @@ import { contain, containUnlessSuspended } from '../core/quarantine.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import { type JobRow, NEVER_MS, type RunRow } from '../model/rows.ts';
 import { isBatch, onBatchTimer } from '../queue/batches.ts';
 import { isTurnTimer, joinKey, onTurnTimer } from '../queue/key-turns.ts';
 import { isKey, onKeyTimer } from '../queue/run-keys.ts';
@@ -48,6 +48,8 @@ function releaseDelayed(applying: ApplyContext, id: string): void {
   const job = jobRow(state, uid);
   const found = state.get<RunRow>(keys.run(uid, key));
   const atMs = found?.state === 'delayed' && job !== undefined ? (found.beginsMs ?? null) : null;
+  // The leader proposes this once for each run that was behind its key below feature level 10.
+  if (found !== undefined && atMs === NEVER_MS && isAtLevel(state, 10)) return holdBehindKey(applying, found);
   if (job === undefined || found === undefined || atMs === null || atMs > loggedMs)
     return void events.push({ type: 'later', id, atMs });
   if (settleWithPurge(applying, found)) return;
