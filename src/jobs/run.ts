@@ -94,12 +94,12 @@ export function isFinished(state: RunState): boolean {
 
 /** Whether the run has started, and failed on at least one node. */
 export function hasFailed(state: RunState): boolean {
-  return RUN_STATES[state].hasFailed;
+  return RUN_STATES[state]?.hasFailed ?? false;
 }
 
 /** Whether the run has failed or was missed, so that its work is not done although nobody cancelled it. */
 export function isProblem(state: RunState): boolean {
-  return RUN_STATES[state].isProblem;
+  return RUN_STATES[state]?.isProblem ?? false;
 }
 
 /** Derives a run's final state from the last attempt on each of its targets. */

@@ -38,41 +38,24 @@ export function labelOfFire(fire: PastFire): string {
   return kind === 'late' || !fire.state ? STATUS_LABELS[kind] : labelOfRun(fire.state);
 }
 
+const RUN_STATES: Readonly<Record<RunState, { readonly status: Status; readonly label: string }>> = {
+  delayed: { status: 'next', label: 'delayed' },
+  pending: { status: 'run', label: 'queued' },
+  running: { status: 'run', label: 'running' },
+  succeeded: { status: 'ok', label: 'succeeded' },
+  'partially-failed': { status: 'bad', label: 'partially failed' },
+  failed: { status: 'bad', label: 'failed' },
+  cancelled: { status: 'skip', label: 'cancelled' },
+  missed: { status: 'missed', label: 'missed' },
+};
+
+/** A newer server may report a state that is unknown here. */
 export function statusOfRun(state: RunState): Status {
-  switch (state) {
-    case 'delayed':
-      return 'next';
-    case 'pending':
-    case 'running':
-      return 'run';
-    case 'succeeded':
-      return 'ok';
-    case 'cancelled':
-      return 'skip';
-    case 'missed':
-      return 'missed';
-    default:
-      return 'bad';
-  }
+  return RUN_STATES[state]?.status ?? 'bad';
 }
 
 export function labelOfRun(state: RunState): string {
-  switch (state) {
-    case 'delayed':
-      return 'delayed';
-    case 'pending':
-      return 'queued';
-    case 'running':
-      return 'running';
-    case 'succeeded':
-      return 'succeeded';
-    case 'partially-failed':
-      return 'partially failed';
-    case 'cancelled':
-      return 'cancelled';
-    default:
-      return state;
-  }
+  return RUN_STATES[state]?.label ?? state;
 }
 
 /** Labels for what triggered a run. */

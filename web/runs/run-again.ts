@@ -2,6 +2,7 @@
 import { type UseMutationResult, useMutation } from '@tanstack/react-query';
 import type { RetriedFailures } from '../../src/api/failures/schemas.ts';
 import type { Run, WholeRun } from '../../src/api/runs/schemas.ts';
+import { isProblem } from '../../src/jobs/run.ts';
 import { ApiError, encodeSegment, fetchJson, query } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { client, type Started } from '../api/queries.ts';
@@ -13,7 +14,7 @@ interface Original {
 }
 
 export function isFailure({ state }: Pick<Run, 'state'>): boolean {
-  return state === 'failed' || state === 'partially-failed' || state === 'missed';
+  return isProblem(state);
 }
 
 /** Whether a plain run of the job would differ from this run, which therefore has to be retried. */

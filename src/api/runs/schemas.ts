@@ -15,20 +15,11 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
-import { CAUSE_NAMES, type RunState } from '../../jobs/run.ts';
+import { CAUSE_NAMES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 
-export const RUN_STATES = [
-  'delayed',
-  'pending',
-  'running',
-  'succeeded',
-  'partially-failed',
-  'failed',
-  'cancelled',
-  'missed',
-] as const satisfies readonly RunState[];
+export const RUN_STATES: readonly RunState[] = RUN_STATE_NAMES;
 
 export const ARRIVAL = object(
   {

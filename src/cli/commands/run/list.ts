@@ -4,6 +4,7 @@ import type { Execution, WholeRun } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';
+import { isProblem, RUN_STATE_NAMES } from '../../../jobs/run.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, oneLine, pastTime, relativeTime, table } from '../common/output.ts';
@@ -36,7 +37,7 @@ export interface ListFlags extends ClientFlags {
 
 const ACTIVE = ['pending', 'running'];
 const DELAYED = ['delayed'];
-const FAILED = ['failed', 'partially-failed', 'missed'];
+const FAILED = RUN_STATE_NAMES.filter(isProblem);
 const LIMIT = '20';
 
 export function addRunList(run: Command): void {

@@ -4,6 +4,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import { isFinished, RUN_STATE_NAMES } from '../../../jobs/run.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { readBacklog } from '../common/confirm.ts';
 import {
@@ -61,7 +62,7 @@ async function stopKeyed(session: Session, which: Readonly<Record<string, string
   );
 }
 
-const OPEN = ['delayed', 'pending', 'running'];
+const OPEN = RUN_STATE_NAMES.filter((state) => !isFinished(state));
 
 interface JobStopFlags extends ClientFlags {
   readonly delayed?: boolean;

@@ -13,6 +13,11 @@ const ID_PREFIX = 'm';
 const MEMBER_PREFIX = 'j';
 /** Per log entry. Any number of batches can wait for one run, so a timer counts it in the rest. */
 const MEMBERS_MAX = 200;
+/** An unfinished run is counted when it is deleted with its job. */
+const COUNTERS: Readonly<Record<RunState, 'succeeded' | 'failed' | 'cancelled' | 'missed'>> = {
+  ...{ delayed: 'cancelled', pending: 'cancelled', running: 'cancelled', cancelled: 'cancelled' },
+  ...{ succeeded: 'succeeded', 'partially-failed': 'failed', failed: 'failed', missed: 'missed' },
+};
 
 /** Creates a batch. Its id comes from the entry's index, so an entry can create only one. */
 export function newBatch({ state, index, loggedMs }: ApplyContext, { job }: JobRow): string {
@@ -86,8 +91,7 @@ function onMemberTimer(applying: ApplyContext, id: string): void {
 function countEnd(applying: ApplyContext, batch: string, end: RunState): void {
   const row = applying.state.get<BatchRow>(keys.batch(batch));
   if (row === undefined) return;
-  const field = end === 'partially-failed' ? 'failed' : end;
-  const counted = field === 'succeeded' || field === 'failed' || field === 'missed' ? field : 'cancelled';
+  const counted = COUNTERS[end];
   storeBatch(applying, batch, { ...row, [counted]: row[counted] + 1 });
 }
 

@@ -1,5 +1,5 @@
 /** Run retention below feature level 10: a job keeps its newest `keep_runs` runs plus as many older failures. */
-import type { RunState } from '../../../jobs/run.ts';
+import { isProblem } from '../../../jobs/run.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { ATTEMPTS_PER_ENTRY_MAX } from '../history/large-run.ts';
 import { isAtLevel } from '../model/feature-level.ts';
@@ -10,7 +10,6 @@ import { deferToPurge, dropListedRun } from './purge.ts';
 
 /** Maximum runs dropped from each list per ended run, to bound an entry's work. */
 const TRIMMED_PER_RUN = 3;
-const FAILURES: ReadonlySet<RunState | undefined> = new Set<RunState>(['failed', 'partially-failed', 'missed']);
 
 type Kept = Pick<StatusRow, 'finishedFirst' | 'finishedNext' | 'failedFirst' | 'failedNext' | 'failuresSinceMs'>;
 
@@ -41,7 +40,7 @@ export function trimRunsBelowLevel10(applying: ApplyContext, { uid, job }: JobRo
     if (!isExcess && keepRunsForMs === null) break;
     const run = runAt(key);
     if (!isExcess && !isOld(run)) break;
-    const isFailure = keepsFailures && run !== undefined && FAILURES.has(run.state);
+    const isFailure = keepsFailures && run !== undefined && isProblem(run.state);
     // Runs dropped below feature level 7 may have been failures.
     if (keepsFailures) failuresSinceMs ??= finishedFirst === 0 ? 0 : (run?.finishedMs ?? loggedMs);
     if (isFailure && !isOld(run)) {

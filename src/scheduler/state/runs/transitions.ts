@@ -1,15 +1,17 @@
 /**
  * The lifecycle of a run. Only this module changes a run's `state`, and with it the job's lists, counters and indexes.
  *
- *   insertRun ──► delayed ──endDelay──► pending ──markRunning──► running ──markEnded──► succeeded
- *       │                                ▲   │                     ▲                    partially-failed
- *       ├────────────────────────────────┘   └──markEnded──► missed · cancelled         failed
- *       └──────────────────────────────────────────────────────────┘                    cancelled · missed
+ *   insertRun ─┬───────► delayed ◄──► postponeRun (until a time) · holdBehindKey (until a turn of its key)
+ *              │          │   ▲
+ *              │ endDelay │   │ delayAgain (a request has postponed it)
+ *              │          ▼   │
+ *              └───────► pending ──markEnded──► cancelled · missed
+ *                         │   ▲
+ *             markRunning │   │ markPending (no worker has received it)
+ *                         ▼   │
+ *                        running ──markEnded──► succeeded · partially-failed · failed · cancelled · missed
  *
- *   `markPending` takes a run from running back to pending if no worker has received it.
- *
- *   A delayed run waits either for its time or, after `holdBehindKey`, for a turn of its concurrency key. Then it counts
- *   as waiting. `delayAgain` takes a run from pending back to delayed if a request postpones it.
+ * A run stays running between attempts. `removeRun` deletes an ended run, or any run of a deleted job.
  *
  *   state              list                         index
  *   delayed            `delayedHead`, newest first  `later/` until its time, `behind/` until its turn
@@ -55,7 +57,7 @@ const LISTS = {
 } as const;
 type List = keyof typeof LISTS;
 
-/** Stores a new run, which is delayed, pending or running. `later` are fields that follow the links in its row. */
+/** Stores a new run, which is delayed or pending. `later` are fields that follow the links in its row. */
 export function insertRun(
   applying: ApplyContext,
   run: Omit<RunRow, 'newer' | 'older'>,
