@@ -47,6 +47,12 @@ export function isSame(one: unknown, other: unknown): boolean {
   return JSON.stringify(one) === JSON.stringify(other);
 }
 
+/** A field's value for `PUT /v1/queues/NAME`, which merges maps, so a removed entry has to be sent as null. */
+export function patchOf(before: unknown, after: unknown): unknown {
+  if (!isDocument(before) || !isDocument(after)) return after ?? null;
+  return { ...Object.fromEntries(Object.keys(before).map((name) => [name, null])), ...after };
+}
+
 const DEFAULTS: Document = Object.fromEntries(
   DOCUMENT_FIELDS.map(({ json, kind, standard }) => [json, standard === null ? null : kind.write(standard)]),
 );

@@ -13,7 +13,7 @@ import { FormContext } from '../editor/fields.tsx';
 import { defaultTextOf } from '../editor/form-fields.ts';
 import { JobField } from '../editor/job-field.tsx';
 import { labelOf } from '../editor/sections.ts';
-import { type Document, definitionOf, isSame, withValue } from '../format/job-document.ts';
+import { type Document, definitionOf, isSame, patchOf, withValue } from '../format/job-document.ts';
 import { figure } from './queue-text.ts';
 
 const OWN_LIMITS = DOCUMENT_FIELDS.filter(({ json }) => ['max_backlog', 'key_concurrency', 'key_rate'].includes(json));
@@ -93,7 +93,7 @@ function OwnLimitsDialog(props: {
     setDocument((draft) => withValue(draft, path, value));
   };
   const save = (): void => {
-    const body = Object.fromEntries(changed.map((json) => [json, document[json] ?? null]));
+    const body = Object.fromEntries(changed.map((json) => [json, patchOf(before[json], document[json])]));
     writes.mutate([{ method: 'PUT', path: `/v1/queues/${encodeSegment(name)}`, body }], {
       onSuccess: () => {
         showToast(`The limits of ${name} were saved.`);
