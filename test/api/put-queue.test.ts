@@ -33,6 +33,7 @@ test('a new queue is an ordinary job with at-least-once delivery, backoff, stric
     ...{ schedule: '@manually', executor: 'worker', targets: 1, retries: 10, on_lost: 'retry', lease: '30s' },
     retry: { delay: '5s', factor: 2, max_delay: '1h0m0s', on: ['failed', 'timed-out'], node: 'any' },
     ...{ priority_order: 'strict', on_pause: 'hold', release_limits: 'after-attempt', max_backlog: 10_000_000 },
+    keep_failures: 10_000_000,
   };
   assert.deepEqual(Object.fromEntries(Object.keys(expected).map((field) => [field, stored[field]])), expected);
 });

@@ -36,6 +36,8 @@ export const QUEUE_DEFAULTS: Fields = {
   on_pause: 'hold',
   release_limits: 'after-attempt',
   max_backlog: 10_000_000,
+  // An outage or a restore can turn the whole backlog into failures.
+  keep_failures: 10_000_000,
 };
 
 /** How often to start over if another request changes the job first. */
