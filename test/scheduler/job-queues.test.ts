@@ -148,6 +148,34 @@ for (const level of [9, KNOWN_LEVEL]) {
   });
 }
 
+test('the runs of one request start in their order, although they are in different lanes', () => {
+  const server = setup();
+  put(server, { name: 'mail' });
+  const withPayload = { change: { executor: 'shell', executorConfig: { payload: 'YQ==' } } };
+  const runs = enqueue(server, 'mail', [{}, withPayload, {}, withPayload, withPayload, {}]);
+
+  finish(server, 5);
+
+  assert.deepEqual(started(server), runs);
+});
+
+test('after a change of executor, a run that must keep the old one does not hold up those that follow the job', () => {
+  const server = setup();
+  put(server, { name: 'mail' });
+  const withOptions = (executorConfig: Record<string, string>) => ({ change: { executor: 'shell', executorConfig } });
+  const [first, , following] = enqueue(server, 'mail', [
+    {},
+    withOptions({ env: 'A=1' }),
+    withOptions({ payload: 'YQ==' }),
+  ]);
+
+  put(server, { name: 'mail', executor: 'worker', executorConfig: null });
+  server.hello('w1', { executors: ['worker mail'] });
+  server.advance(SECOND_MS, ['n1', 'w1']);
+
+  assert.deepEqual(started(server), [first, following]);
+});
+
 test('with strict priority, no amount of waiting beats a higher priority', () => {
   const server = setup();
   put(server, { name: 'mail', priorityOrder: 'strict' });

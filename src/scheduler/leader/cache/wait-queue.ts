@@ -217,7 +217,12 @@ export class WaitQueue {
 }
 
 function indexOfFirst(lanes: readonly OpenLane[]): number {
-  return lanes.reduce((best, { rank }, index) => (rank < (lanes[best] as OpenLane).rank ? index : best), 0);
+  return lanes.reduce((best, lane, index) => (isBefore(lane, lanes[best] as OpenLane) ? index : best), 0);
+}
+
+/** The runs of one request begin to wait in the same ms, and their ids sort by arrival. */
+function isBefore(left: OpenLane, right: OpenLane): boolean {
+  return left.rank === right.rank ? left.wait.run < right.wait.run : left.rank < right.rank;
 }
 
 /** A lane's id starts with the cause of its runs. */

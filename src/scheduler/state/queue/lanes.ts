@@ -20,10 +20,10 @@ import { purgeTrait } from './purged-runs.ts';
 export function laneOf(state: State, wait: WaitRow): string {
   const run = runRow(state, wait.run);
   const { executor, executorConfig, node, tags, targets } = run.change ?? {};
-  // A run with its own command keeps its executor when the job's changes.
-  const hasCommand = executorConfig?.['command'] === undefined ? undefined : true;
+  // A run's options decide whether it follows a change of the job's executor (`follow-executor.ts`).
+  const options = executorConfig && Object.keys(executorConfig).sort();
   const own = wait.ordinal === null ? run.leftOut && 'free nodes' : retryTraits(state, run, wait);
-  const traits = [executor, hasCommand, node, tags, targets, latestPauseMs(state, run), own, purgeTrait(state, run)];
+  const traits = [executor, options, node, tags, targets, latestPauseMs(state, run), own, purgeTrait(state, run)];
   const hash = traits.every((trait) => trait === undefined) ? '' : `-${hashKey(JSON.stringify(traits))}`;
   return `${run.cause}${run.priority ?? 0}${hash}`;
 }

@@ -57,17 +57,18 @@ const GONE: SettleOutcome = { type: 'gone' };
 
 function settle(applying: ApplyContext, row: JobRow, run: RunRow, action: FailureAction): SettleOutcome {
   const { state } = applying;
-  const number =
-    keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) === undefined ? undefined : run.failure;
-  if (action === 'replay' ? !isFinished(run.state) : number === undefined) return GONE;
+  const number = run.failure;
+  const isKept = () => keptFailure(state, row.uid, statusRow(state, row.uid), number) !== undefined;
+  if (action === 'replay' ? !isFinished(run.state) : !isKept()) return GONE;
   const outcome: SettleOutcome = action === 'discard' ? { type: 'discarded' } : retry(applying, row, run);
-  if (outcome.type === 'refused') return outcome;
+  // A retry can cancel a purged run that holds its key, and retention may then drop this run or its failure.
+  if (outcome.type === 'refused' || !state.has(keys.run(...partsOfRun(run.id)))) return outcome;
   patchRun(
     state,
     ...partsOfRun(run.id),
     outcome.type === 'retried' ? { retriedAs: outcome.run } : { isDiscarded: true },
   );
-  if (number !== undefined) releaseFailure(applying, row.uid, number);
+  if (number !== undefined && isKept()) releaseFailure(applying, row.uid, number);
   return outcome;
 }
 
