@@ -1,7 +1,9 @@
 /** The handle that `Connection.queue` returns. It holds no state besides the name, so there is nothing to close. */
 
+import { OPERATIONS } from '../api/operation-table.ts';
 import type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 import { CodedError } from '../base/errors.ts';
+import { withNearestName } from '../base/text/nearest-name.ts';
 import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
 import type { BatchRun, Connection, EndedRun } from './connection.ts';
 import type { FailureFilter } from './failures.ts';
@@ -23,6 +25,21 @@ const BYTES_MAX = 900_000;
 
 const NOT_SENT: RunProblem = { code: 'stopped', detail: 'not sent, because an earlier run was refused' };
 
+const RUN_OPTIONS = Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload');
+const WORK_OPTIONS: readonly (keyof WorkOptions)[] = ['slots', 'tags', 'name'];
+
+/** Advice for options that other queue libraries have. */
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['jobId', 'use key'],
+  ['singletonKey', 'use key'],
+  ['startAfter', 'use delay or at'],
+  ['concurrency', 'use slots'],
+  ['attempts', 'set retries on the queue'],
+  ['backoff', 'set retry on the queue'],
+  ['retries', 'set it on the queue'],
+  ['timeout', 'set it on the queue'],
+]);
+
 export class Queue {
   readonly name: string;
   readonly #connection: Connection;
@@ -33,7 +50,8 @@ export class Queue {
   }
 
   /** Enqueues a run and returns its ID. If an active run has the same `key`, returns the ID of that run. */
-  enqueue(payload?: unknown, options: EnqueueOptions = {}): Promise<string> {
+  async enqueue(payload?: unknown, options: EnqueueOptions = {}): Promise<string> {
+    checkOptions('enqueue(payload, options)', options, RUN_OPTIONS);
     return this.#connection.start(this.name, { ...options, payload });
   }
 
@@ -60,13 +78,16 @@ export class Queue {
     return outcomes.flatMap(({ id }) => id ?? []);
   }
 
-  /** Enqueues a run and waits until it has finished, including its retries. */
-  run(payload?: unknown, options: EnqueueOptions = {}): Promise<EndedRun> {
+  /** Enqueues a run and waits until it has finished, including its retries. The result is in its last execution. */
+  async run(payload?: unknown, options: EnqueueOptions = {}): Promise<EndedRun> {
+    checkOptions('run(payload, options)', options, RUN_OPTIONS);
     return this.#connection.run(this.name, { ...options, payload });
   }
 
   /** Starts a worker that calls `work` with the payload of each run; see `Connection.work`. */
   work(work: Work, options: WorkOptions = {}): Worker {
+    if (typeof work !== 'function') throw new TypeError('work(handler, options): the handler must be a function');
+    checkOptions('work(handler, options)', options, WORK_OPTIONS);
     return this.#connection.work(this.name, work, options);
   }
 
@@ -107,6 +128,14 @@ export class Queue {
   async resume(): Promise<void> {
     await this.#connection.call('resume', { name: this.name });
   }
+}
+
+/** A server only warns about unknown fields, so BullMQ's `add(name, data)` would enqueue the name and lose the data. */
+function checkOptions(method: string, options: object, known: readonly string[]): void {
+  const [name] = Object.entries(options).find(([key, value]) => value !== undefined && !known.includes(key)) ?? [];
+  if (name === undefined) return;
+  const described = ADVICE.has(name) ? `${name} (${ADVICE.get(name)})` : withNearestName(name, known);
+  throw new TypeError(`${method}: unknown option ${described}; allowed: ${known.join(', ')}`);
 }
 
 function* partsOf(runs: readonly BatchRun[]): Iterable<readonly BatchRun[]> {

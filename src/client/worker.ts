@@ -336,7 +336,9 @@ function failureOf(error: unknown, run: Run): Partial<RunReport> {
   }
   print(run, `${error instanceof Error ? stackOf(error) : format(error)}\n`);
   if (run.hasExpired) return handBack('lease-expired');
-  return { error: messageOf(error).slice(0, REASON_CHARACTERS_MAX) || 'error' };
+  // A thrown object would be `[object Object]`, which would put all such failures into one error group.
+  const message = error instanceof Error ? messageOf(error) : format(error).replaceAll(/\s*\n\s*/g, ' ');
+  return { error: message.slice(0, REASON_CHARACTERS_MAX) || 'error' };
 }
 
 interface RunUpdate {

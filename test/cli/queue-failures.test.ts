@@ -106,3 +106,12 @@ test('job stop does not purge the runs behind a concurrency key of a job without
 
   assert.deepEqual([code, urls.filter((url) => url.includes('purge'))], [0, []]);
 });
+
+test('run list shows a run behind its concurrency key as waiting, as queues count it', async () => {
+  const run = { id: 'r1', job: 'mail', state: 'delayed', reason: 'overlap', nodes: [], created_at: AT };
+  const { cli } = await answering({ items: [{ ...run, blocked_by: 'concurrency_key' }], next: null });
+
+  const { out } = await cli('run', 'list', '--delayed');
+
+  assert.match(out, /^r1 +mail +waiting: concurrency_key /m);
+});

@@ -66,3 +66,16 @@ test('a purge passes on its filter', async () => {
   const { operation, name, query } = calls.at(-1) as ClientCall;
   assert.deepEqual([runs, operation, name, query], [3, 'queue-purge', 'mail', { only: 'delayed' }]);
 });
+
+test('options of other queue libraries are refused instead of dropped', async () => {
+  const { queue } = await world();
+
+  await assert.rejects(
+    queue.enqueue('welcome', { to: 'ann' } as never),
+    /enqueue\(payload, options\): unknown option to;/,
+  );
+  await assert.rejects(queue.enqueue(1, { jobId: 'a' } as never), /jobId \(use key\)/);
+  await assert.rejects(queue.run(1, { dellay: '1s' } as never), /did you mean delay/);
+  assert.throws(() => queue.work(() => {}, { concurrency: 4 } as never), /concurrency \(use slots\)/);
+  assert.throws(() => queue.work('welcome' as never), /the handler must be a function/);
+});

@@ -46,6 +46,12 @@ test('work whose result has no JSON form is done all the same, and says so', asy
   assert.match(output, /^carillon: the result is left out: .*BigInt/);
 });
 
+test('a thrown object is reported with its contents', async () => {
+  const ends = await told(1, () => Promise.reject({ status: 503 }));
+
+  assert.equal(ends.get('e0')?.error, '{ status: 503 }');
+});
+
 test('however much runs print and return, no call is larger than a server takes', async () => {
   const ends = await told(30, (_input, { log, execution }) => {
     for (let line = 0; line < 100; line += 1) log('\u0007é'.repeat(1_000));

@@ -4,15 +4,26 @@ import { parseReply } from '../../../client/client.ts';
 import { type ClientFlags, requestAction } from '../common/session.ts';
 import { addJobOptions, fieldsOf, type JobFlags, REMOVED } from '../job/put-options.ts';
 
+/** The flags that the help lists. All other job fields are accepted too. */
+const LISTED_FLAGS: ReadonlySet<string> = new Set([
+  ...['command', 'executor', 'executor-config', 'tag', 'notify'],
+  ...['retries', 'retry', 'on-lost', 'timeout', 'lease'],
+  ...['limit', 'release-limits', 'key-concurrency', 'key-rate', 'max-backlog', 'priority-order', 'on-pause'],
+  ...['keep-failures-for', 'keep-failures', 'keep-results-for', 'keep-results'],
+]);
+
 export function addQueueCreate(queue: Command): void {
   const create = queue
     .command('create')
     .description('create a job with queue defaults; if it exists, change only the fields that are given')
     .argument('<name>', 'queue name');
   addJobOptions(create);
+  for (const option of create.options) if (!LISTED_FLAGS.has(option.name())) option.hideHelp();
   create.addHelpText(
     'after',
     `
+The other job fields are accepted too: see carillon job put --help.
+
 Examples:
   carillon queue create mail
   carillon queue create thumbnails --command ./resize.sh --retries 3`,

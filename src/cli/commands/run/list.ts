@@ -105,6 +105,9 @@ function runTable(runs: readonly Document[], nowMs: number): string {
 }
 
 function stateText(run: Document, nowMs: number): string {
+  // A run behind its concurrency key is stored as `delayed: overlap`, but queues count it as waiting.
+  if (run['state'] === 'delayed' && ['concurrency_key', 'rate'].includes(cellText(run['blocked_by'])))
+    return `waiting: ${run['blocked_by']}`;
   const [state, reason] = [cellText(run['state']), cellText(run['reason'])];
   return nextTryText(run, nowMs) ?? (reason === '-' ? state : `${state}: ${reason}`);
 }
