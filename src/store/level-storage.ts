@@ -1,8 +1,9 @@
 /** Implements the `Storage` interface, an ordered key-value store, on LevelDB. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ClassicLevel, type Snapshot } from 'classic-level';
+import { ClassicLevel } from 'classic-level';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { mayStartNativeWork, trackNativeWork } from '../base/process/system-native-work.ts';
+import { type Entry, Pager } from './level-pager.ts';
 import { codeOf, openError } from './open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
 import { GroupCommit } from './system-group-commit.ts';
@@ -44,23 +45,29 @@ class LevelStorage extends GroupCommit implements Storage {
   }
 
   scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void {
-    this.#scan(range, undefined, done);
+    const { from, to, limit, reverse = false } = range;
+    const options = { gte: from, lt: to, limit, reverse, highWaterMarkBytes: SCAN_BYTES };
+    this.#read(() => this.#level.iterator(options).all(), done);
   }
 
   snapshot(): StorageSnapshot {
     const refusal = this.refusal();
     if (refusal !== undefined) throw refusal;
     const snapshot = this.#level.snapshot();
+    const pager = new Pager((options) =>
+      this.#level.iterator({ ...options, snapshot, highWaterMarkBytes: SCAN_BYTES }),
+    );
     let isOpen = true;
     return {
       scan: (range, done) => {
-        if (isOpen) this.#scan(range, snapshot, done);
+        if (isOpen) this.#read(() => pager.page(range), done);
         else setImmediate(done, this.closedError('a snapshot of'), []);
       },
       close: () => {
         if (!isOpen) return;
         isOpen = false;
         // This waits for running scans and then only drops a reference, so it cannot fail.
+        pager.close();
         void snapshot.close();
       },
     };
@@ -89,24 +96,17 @@ class LevelStorage extends GroupCommit implements Storage {
     return super.refusal() ?? (mayStartNativeWork() ? undefined : this.closedError());
   }
 
-  #scan(
-    range: ScanRange,
-    snapshot: Snapshot | undefined,
-    done: (error: Error | null, rows: readonly Row[]) => void,
-  ): void {
+  #read(entries: () => Promise<readonly Entry[]>, done: (error: Error | null, rows: readonly Row[]) => void): void {
     const refusal = this.refusal();
     if (refusal !== undefined) {
       setImmediate(done, refusal, []);
       return;
     }
-    const { from, to, limit, reverse = false } = range;
-    const options = { gte: from, lt: to, limit, reverse, highWaterMarkBytes: SCAN_BYTES };
-    const iterator = this.#level.iterator(snapshot === undefined ? options : { ...options, snapshot });
-    trackNativeWork(iterator.all()).then(
-      (entries) =>
+    trackNativeWork(entries()).then(
+      (found) =>
         done(
           null,
-          entries.map(([key, value]) => ({ key, value })),
+          found.map(([key, value]) => ({ key, value })),
         ),
       (error: unknown) => done(this.refusal() ?? this.fail('read', error), []),
     );

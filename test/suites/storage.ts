@@ -409,6 +409,22 @@ function snapshotSuite(name: string, check: (title: string, body: (storage: Stor
       snapshot.close();
     });
 
+    check('pages of a snapshot continue each other, also if other scans come between them', async (storage) => {
+      await write(storage, ...['a', 'b', 'c', 'd', 'e'].map((key) => put(key, '1')));
+      const snapshot = storage.snapshot();
+      const page = (from: string, to = ALL.to) => scan(snapshot, { from, to, limit: 2 });
+
+      assert.deepEqual(await page(''), ['a=1', 'b=1']);
+      assert.deepEqual(await page('b\0', 'd'), ['c=1']);
+      assert.deepEqual(await Promise.all([page('b\0'), page('b\0')]), [
+        ['c=1', 'd=1'],
+        ['c=1', 'd=1'],
+      ]);
+      assert.deepEqual(await page('d\0'), ['e=1']);
+      assert.deepEqual(await page('a'), ['a=1', 'b=1']);
+      snapshot.close();
+    });
+
     check('two snapshots each keep their own moment', async (storage) => {
       await write(storage, put('a', '1'));
       const first = storage.snapshot();

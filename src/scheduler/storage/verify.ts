@@ -5,7 +5,7 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Disk } from '../../store/disk.ts';
 import { isCorruptionError } from '../../store/open-error.ts';
-import type { Storage } from '../../store/storage.ts';
+import type { Storage, StorageSnapshot } from '../../store/storage.ts';
 import { HASH_KEY, hashRow, readMeta, readRowHash } from '../state/core/state.ts';
 import { keys } from '../state/model/row-keys.ts';
 
@@ -25,7 +25,9 @@ export async function findCorruption(disk: Disk, name: string, storage: Storage)
     const rowHash = readRowHash(storage);
     // The hash does not cover the meta row, which holds the applied index. Without it the state seems to be at entry 0.
     if (type !== 'meta' || (appliedIndex === 0 && rowHash !== 0)) return 'its meta row is lost';
-    return (await sumRows(storage)) === rowHash ? null : `its rows do not add up to the hash of entry ${appliedIndex}`;
+    const snapshot = storage.snapshot();
+    const sum = await sumRows(snapshot).finally(() => snapshot.close());
+    return sum === rowHash ? null : `its rows do not add up to the hash of entry ${appliedIndex}`;
   } catch (error) {
     // Syntax and type errors come from a meta row that is torn or holds another row's content.
     if (isCorruptionError(error) || error instanceof SyntaxError || error instanceof TypeError) return messageOf(error);
@@ -42,10 +44,10 @@ function cleanStopRecord(name: string, storage: Storage): string {
   return `${name} ${readMeta(storage).appliedIndex} ${readRowHash(storage)}`;
 }
 
-async function sumRows(storage: Storage): Promise<number> {
+async function sumRows(snapshot: StorageSnapshot): Promise<number> {
   let sum = 0;
   for (let from = ''; ; ) {
-    const rows = await page(storage, from);
+    const rows = await page(snapshot, from);
     for (const { key, value } of rows) {
       if (key !== keys.meta && key !== HASH_KEY) sum = (sum + hashRow(key, value)) >>> 0;
     }
@@ -56,11 +58,11 @@ async function sumRows(storage: Storage): Promise<number> {
 }
 
 function page(
-  storage: Storage,
+  snapshot: StorageSnapshot,
   from: string,
 ): Promise<readonly { readonly key: string; readonly value: Uint8Array }[]> {
   return new Promise((resolve, reject) => {
-    storage.scan({ from, to: '\x7f', limit: ROWS_PER_PAGE }, (error, rows) => {
+    snapshot.scan({ from, to: '\x7f', limit: ROWS_PER_PAGE }, (error, rows) => {
       if (error === null) resolve(rows);
       else reject(error);
     });
