@@ -18,7 +18,7 @@ export function waitText(
 ): string {
   // Older servers send only the reason code.
   const words = typeof why === 'string' ? why : `waits ${describeWait(String(reason), UNKNOWN)}`;
-  const cause = typeof why === 'string' ? (blocker as Blocker | undefined) : OLD_REASONS[String(reason)];
+  const cause = typeof why === 'string' ? (blocker as Blocker | undefined) : (OLD_REASONS[String(reason)] ?? 'slot');
   const command = cause && COMMANDS[cause];
   return command === undefined ? words : `${words}; see: ${command}${where}`;
 }
@@ -33,7 +33,7 @@ const COMMANDS: Readonly<Partial<Record<Blocker, string>>> = {
   slot: 'carillon cluster members',
 };
 
-const OLD_REASONS: Readonly<Record<string, Blocker>> = { '': 'slot', limit: 'limit' };
+const OLD_REASONS: Readonly<Record<string, Blocker>> = { overlap: 'overlap', limit: 'limit' };
 const UNKNOWN: WaitContext = { lack: undefined, tags: null, nodes: null };
 
 export function nextTryText({ next_try_at: next }: Document, nowMs: number): string | undefined {
