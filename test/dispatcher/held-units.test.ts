@@ -1,15 +1,14 @@
 /** Units of shared limits that a run holds whose job is gone: the leader sees to it that they come back. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { MINUTE_MS, makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
 
-/** An ephemeral job has succeeded on n2, and its other run goes on on n1. */
+/** An ephemeral job has succeeded on n2, and its other run goes on on n1. Since feature level 10 the job would wait for it. */
 function setup() {
   const server = new Server();
   server.lead();
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  server.machine.apply({ type: 'raise-level', nowMs: server.machine.nowMs, level: 9, version: '' });
   server.hello('n1');
   server.hello('n2');
   server.advance(2 * SECOND_MS, ['n1', 'n2']);
