@@ -30,7 +30,8 @@ export function followExecutor(job: Destination, change: SuppliedOverrides): Sup
   const moved = moveOptions(job, { executor: from, executorConfig: config, ...(supplied && { supplied }) });
   if (moved === undefined) return change;
   const options = isLiteral ? withoutReferences(moved) : moved;
-  if (secretNames(job.executor, options).toSorted().join() !== secrets.toSorted().join()) return change;
+  const kept = secretNames(job.executor, options);
+  if (kept.some((name) => !secrets.includes(name)) || secrets.some((name) => !kept.includes(name))) return change;
   return { ...placement, executor: job.executor, executorConfig: options };
 }
 

@@ -21,7 +21,7 @@ export function laneOf(state: State, wait: WaitRow): string {
   const run = runRow(state, wait.run);
   const { executor, executorConfig, node, tags, targets } = run.change ?? {};
   // A run's options decide whether it follows a change of the job's executor (`follow-executor.ts`).
-  const options = executorConfig && Object.keys(executorConfig).sort();
+  const options = executorConfig && Object.keys(executorConfig);
   const own = wait.ordinal === null ? run.leftOut && 'free nodes' : retryTraits(state, run, wait);
   const traits = [executor, options, node, tags, targets, latestPauseMs(state, run), own, purgeTrait(state, run)];
   const hash = traits.every((trait) => trait === undefined) ? '' : `-${hashKey(JSON.stringify(traits))}`;
