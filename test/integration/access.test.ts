@@ -29,6 +29,7 @@ test('a token for some jobs shows nothing of others on any server, and ends ever
   const token = made.out.trim();
   const headers = { Authorization: `Bearer ${token}` };
   const run = (await one.call('GET', '/v1/jobs/mine/runs')).items[0]?.['id'];
+  assert.equal((await one.call('POST', '/v1/queues/mine/purge', { headers })).status, 202);
   const many = await one.call('POST', '/v1/jobs/mine/runs', { body: { runs: [{}] } });
   const execution = (await one.call('GET', '/v1/jobs/mine/executions')).items[0]?.['id'];
 

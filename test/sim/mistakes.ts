@@ -201,7 +201,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a state that has lost rows in a crash is used as it is',
     file: 'scheduler/storage/verify.js',
-    find: '(await sumRows(storage)) === rowHash',
+    find: 'sum === rowHash',
     replace: 'true',
     seedsMax: 60,
   },
