@@ -8,7 +8,7 @@ import { jobOfRun } from '../../scheduler/state/core/apply-context.ts';
 import type { StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
-import { blockerOf, needsUnits } from '../../scheduler/state/queue/blocker.ts';
+import { blockerOf } from '../../scheduler/state/queue/blocker.ts';
 
 export interface Surroundings {
   readonly schedules: Pick<Schedules, 'isBlackout'>;
@@ -32,7 +32,5 @@ export function readBlocker(
   // A wait from below feature level 10 has no phase, so its time alone shows whether it is in a backoff.
   const phased: WaitRow = { phase: 'backoff', ...wait };
   const lack = (nodes === null ? run.lack : shortageAmong(nodes, job)) ?? { matching: 1, full: 1, drained: 0 };
-  const blocker = blockerOf(source, run, phased, { nowMs, isBlackout: schedules.isBlackout(row, nowMs), lack });
-  // Only the leader knows which free units it has reserved for older runs.
-  return blocker === 'slot' && run.reason === 'limit' && job.limits !== null && needsUnits(wait) ? 'limit' : blocker;
+  return blockerOf(source, run, phased, { nowMs, isBlackout: schedules.isBlackout(row, nowMs), lack });
 }
