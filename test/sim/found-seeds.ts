@@ -294,4 +294,18 @@ export const FOUND_SEEDS: readonly FoundSeed[] = [
     what: 'an attempt failed without starting when its job changed executor after the assignment',
     commit: 'when payloads were first checked',
   },
+  {
+    seed: 2021,
+    events: 8_000,
+    hasAllFields: true,
+    what: 'blocked_by named a limit that the run had lacked only when it began to wait',
+    commit: 'when blocked_by was first checked',
+  },
+  {
+    seed: 2033,
+    events: 8_000,
+    hasAllFields: true,
+    what: 'a run that had passed on the turn of its key lost its age when it got the turn back',
+    commit: 'when lanes were first simulated',
+  },
 ];

@@ -289,6 +289,8 @@ export interface WaitRow {
   readonly needsUnits?: true;
   /** See `job-queue.ts`. */
   readonly phase?: 'backoff' | 'ready' | 'passed';
+  /** It has been `passed`, and keeps its age in a lane of its own. */
+  readonly wasPassed?: true;
   /** While it is ready: its lane, and its neighbours there. */
   readonly lane?: string;
   readonly ahead?: string;

@@ -115,13 +115,19 @@ function reindex(applying: ApplyContext, before: WaitRow, changed: WaitRow): Wai
   const { lane, ahead, behind } = before;
   if (lane === undefined || phaseOf(applying, changed) !== 'ready' || laneOf(state, changed) !== lane) {
     unindex(applying, before);
-    return index(applying, changed, 'last');
+    return index(applying, inLaneOrder(applying, before, changed), 'last');
   }
   const links = { ...(ahead === undefined ? {} : { ahead }), ...(behind === undefined ? {} : { behind }) };
   const wait: WaitRow = { ...changed, phase: 'ready', lane, ...links };
   track(state, before, -1);
   track(state, wait, 1);
   return wait;
+}
+
+/** A lane must stay ordered by `fromMs`, because its first wait stands for the age of all. */
+function inLaneOrder({ loggedMs }: ApplyContext, before: WaitRow, changed: WaitRow): WaitRow {
+  if (before.phase === 'passed') return { ...changed, wasPassed: true };
+  return before.phase === 'ready' && changed.isBehind !== true ? { ...changed, fromMs: loggedMs } : changed;
 }
 
 function phaseOf({ loggedMs }: ApplyContext, { fromMs, isBehind }: WaitRow): NonNullable<WaitRow['phase']> {

@@ -22,7 +22,7 @@ export function laneOf(state: State, wait: WaitRow): string {
   const { executor, executorConfig, node, tags, targets } = run.change ?? {};
   // A run's options decide whether it follows a change of the job's executor (`follow-executor.ts`).
   const options = executorConfig && Object.keys(executorConfig);
-  const own = wait.ordinal === null ? run.leftOut && 'free nodes' : retryTraits(state, run, wait);
+  const own = wait.ordinal === null ? runTraits(run, wait) : retryTraits(state, run, wait);
   const traits = [executor, options, node, tags, targets, latestPauseMs(state, run), own, purgeTrait(state, run)];
   const hash = traits.every((trait) => trait === undefined) ? '' : `-${hashKey(JSON.stringify(traits))}`;
   return `${run.cause}${run.priority ?? 0}${hash}`;
@@ -31,6 +31,10 @@ export function laneOf(state: State, wait: WaitRow): string {
 /** Returns the priority of a lane's runs. */
 export function priorityOfLane(lane: string): number {
   return Number(lane[1]);
+}
+
+function runTraits({ id, leftOut }: RunRow, { wasPassed }: WaitRow): string | undefined {
+  return wasPassed === true ? id : leftOut && 'free nodes';
 }
 
 /** A retry that depends on the run's other targets, or on the job's other runs, gets a lane of its own. */
