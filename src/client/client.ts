@@ -1,4 +1,5 @@
 /** The client interface that both transports implement, and helpers that turn responses into values and errors. */
+import type { Agent } from 'node:http';
 import type { OperationName } from '../api/operation-table.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
 import { CodedError, type ErrorCode, type ErrorReason, messageOf, type ValidationError } from '../base/errors.ts';
@@ -83,7 +84,24 @@ export interface Client extends Target {
   events(call: ClientCall): AsyncGenerator<ClientEvent>;
   /** Throws on an error response. Iterating over the bytes throws if the file is truncated. */
   download(call: ClientCall): Promise<ClientFile>;
+  /** For a worker, which opens its own stream. HTTP only. */
+  readonly endpoints?: {
+    current(): HttpEndpoint;
+    /** Moves to the next address, if this one is still current. */
+    failed(endpoint: HttpEndpoint): void;
+    /** Starts a search for the leader. */
+    notLeader(endpoint: HttpEndpoint): void;
+  };
   close(): Promise<void>;
+}
+
+export interface HttpEndpoint {
+  /** The origin and path prefix, without `/v1` or a trailing slash. */
+  readonly url: string;
+  /** The headers of every request, such as `Authorization`. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly agent: Agent;
+  readonly ca?: readonly string[];
 }
 
 export interface ClientFile extends Pick<ClientReply, 'header'> {
@@ -178,6 +196,11 @@ const REQUEST_ERRORS: ReadonlySet<ErrorCode> = new Set([
 
 export function isRequestError({ code }: CodedError): boolean {
   return REQUEST_ERRORS.has(code);
+}
+
+/** Whether NATS reported that no server subscribes to the request's subject. `cause` may be a `CodedError`'s cause. */
+export function isNoResponders(cause: unknown): boolean {
+  return cause instanceof Error && /NoResponders|no responders/i.test(`${cause.name} ${cause.message}`);
 }
 
 function readProblem(text: string): Problem {

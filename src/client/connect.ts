@@ -35,7 +35,7 @@ export type { CloseOptions, Work, WorkContext, Worker, WorkOptions } from './wor
 export { CodedError, type Connection, RefusedRunsError };
 
 export interface ConnectOptions {
-  /** The API token. */
+  /** The API token. Default: `CARILLON_TOKEN`. Pass an empty string to send none. */
   readonly token?: string | undefined;
   /** For nats://, the cluster name. Default: `dev`; reading and running jobs also work on a sole other cluster. */
   readonly cluster?: string | undefined;
@@ -48,15 +48,25 @@ export interface ConnectOptions {
 }
 
 /**
- * Connects to `url`: http://host:8080, https://… or nats://host:4222. Rejects if no server responds. Once connected,
- * requests are retried for up to 30 seconds while the server is unavailable.
+ * Connects to `url`: http://host:8080, https://… or nats://host:4222. Given several addresses, as an array or separated
+ * by commas, the client prefers the leader and fails over to the others. Rejects if no server responds. Once connected,
+ * requests are retried for up to 30 seconds while no server is available.
+ *
+ * The default address is `CARILLON_URL`, or else http://127.0.0.1:8080.
  */
-export async function connect(url: string | URL, options: ConnectOptions = {}): Promise<Connection> {
+export async function connect(
+  url?: string | URL | readonly (string | URL)[],
+  options: ConnectOptions = {},
+): Promise<Connection> {
+  const { CARILLON_URL, CARILLON_TOKEN } = process.env;
   const client = await openClient({
     ...options,
     // A token read from a file usually ends with a newline.
-    token: options.token?.trim() || undefined,
-    url: String(url).trim(),
+    token: (options.token ?? CARILLON_TOKEN)?.trim() || undefined,
+    url: [url ?? (CARILLON_URL || 'http://127.0.0.1:8080')]
+      .flat()
+      .map((one) => String(one).trim())
+      .join(','),
     names: NAMES,
     onStale: staleWarner(options.note ?? emitWarning),
     userAgent: 'carillon-client',

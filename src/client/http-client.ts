@@ -1,8 +1,7 @@
 import type { IncomingMessage } from 'node:http';
-import { CALLER_HEADER, EVENTS_TYPE } from '../api/http-constants.ts';
+import { EVENTS_TYPE } from '../api/http-constants.ts';
 import { CodedError } from '../base/errors.ts';
-import { http, https } from '../base/net/system-http.ts';
-import { CONNECT_ATTEMPT_MS, KEEP_ALIVE_PROBE_MS, trustedCas } from '../base/net/system-outgoing.ts';
+import { Addresses } from './addresses.ts';
 import {
   CALL_TIMEOUT_MS,
   type Client,
@@ -16,142 +15,152 @@ import {
   reportStaleness,
   throwIfError,
   unanswered,
-  unreachable,
 } from './client.ts';
+import { type HttpRequest, HttpTarget, headerOf, readReply } from './http-target.ts';
 import { ROUTES } from './routes.ts';
 
-/** The HTTP transport. It avoids `fetch`, whose five-minute response timeout is too short for a run. */
+const IS_LEADER: HttpRequest = { method: 'GET', path: '/v1/isleader', headers: {} };
+/** The first request waits at most this long for the leader to be found. */
+const PROBE_MS = 1_000;
+
+type Head = Pick<ClientReply, 'status' | 'header'>;
+
+/**
+ * The HTTP transport, for one address or a comma-separated list. It avoids `fetch`, whose five-minute response timeout
+ * is too short for a run.
+ */
 export function openHttpClient(options: ClientOptions): Client {
-  const base = parseUrl(options.url);
-  // Accept addresses that end in /v1, as Dkron clients are configured.
-  const prefix = base.pathname.replace(/(\/v1)?\/*$/, '');
-  const isHttps = base.protocol === 'https:';
-  const agentOptions = { keepAlive: true, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS };
-  const agent = isHttps
-    ? new (https().Agent)({ ...agentOptions, ca: trustedCas().certificates })
-    : new http.Agent(agentOptions);
-  const open = (call: ClientCall, expected: ResponseOptions): Promise<IncomingMessage> =>
-    new Promise((resolve, reject) => {
-      const { method, path } = routeOf(call);
-      const url = new URL(`${prefix}${path}${queryText(call)}`, base);
-      const headers: Record<string, string> = { Accept: expected.accept };
-      if (options.token !== undefined) headers['Authorization'] = `Bearer ${options.token}`;
-      if (options.userAgent !== undefined) headers['User-Agent'] = options.userAgent;
-      // Node.js sends headers as Latin-1, so pass the UTF-8 bytes that way.
-      if (options.caller !== undefined) headers[CALLER_HEADER] = Buffer.from(options.caller).toString('latin1');
-      if (method !== 'GET') headers['Idempotency-Key'] = call.requestId ?? crypto.randomUUID();
-      if (call.ifMatch) headers['If-Match'] = call.ifMatch;
-      if (call.body !== undefined) {
-        headers['Content-Type'] = 'application/json';
-        headers['Content-Length'] = String(Buffer.byteLength(call.body));
+  // A password may contain a comma.
+  const targets = options.url
+    .split(/\s*,\s*(?=[a-z]+:\/\/|$)/i)
+    .flatMap((url) => (url === '' ? [] : new HttpTarget(url, options)));
+  const addresses = new Addresses(targets, async (one) => (await one.call(IS_LEADER, PROBE_MS)).status === 200);
+  const hasSeveral = targets.length > 1;
+  const firstSearch = addresses.findLeader();
+  let closes = 0;
+
+  const observe = (target: HttpTarget, { status, header }: Head): void => {
+    if (status === 502 || status === 503 || status === 504) addresses.failOver(target);
+    else if (hasSeveral && header('Carillon-Leader') === 'false') void addresses.findLeader();
+  };
+
+  /** Tries each address at most once, for as long as the request has certainly had no effect. */
+  const atAnyAddress = async <Reply extends Head>(send: (target: HttpTarget) => Promise<Reply>): Promise<Reply> => {
+    const closesBefore = closes;
+    if (hasSeveral) await firstSearch;
+    const first = targets.indexOf(addresses.current);
+    const failures: CodedError[] = [];
+    let unavailable: Reply | undefined;
+    for (let tried = 0; tried < targets.length && closes === closesBefore; tried += 1) {
+      const target = targets[(first + tried) % targets.length] as HttpTarget;
+      try {
+        const reply = await send(target);
+        observe(target, reply);
+        reportStaleness(options, reply.header);
+        if (reply.status !== 503) return reply;
+        unavailable = reply;
+      } catch (error) {
+        addresses.failOver(target);
+        if (!hasSeveral || !(error instanceof CodedError) || error.code !== 'no-leader') throw error;
+        failures.push(error);
       }
-      // The agent determines whether TLS is used.
-      const request = http.request(url, { method, headers, agent, ...expected.options }, (response) => {
-        reportStaleness(options, headerOf(response));
-        resolve(response);
-      });
-      request.setSocketKeepAlive(true, KEEP_ALIVE_PROBE_MS);
-      let isSent = false;
-      request.on('finish', () => {
-        isSent = true;
-      });
-      // Nothing is sent before the TLS handshake completes.
-      let isOpen = !isHttps;
-      request.on('socket', (socket) => {
-        if (request.reusedSocket) isOpen = true;
-        else
-          socket.once('secureConnect', () => {
-            isOpen = true;
-          });
-      });
-      const failure = () => (isSent && isOpen ? unanswered : unreachable);
-      request.on('timeout', () => request.destroy(new DOMException('', 'TimeoutError')));
-      request.on('error', (cause) => reject(failure()(options, cause, expected.ms)));
-      request.end(call.body);
+    }
+    if (unavailable !== undefined) return unavailable;
+    const text = failures.map(({ message }) => message).join('\n') || 'the connection was closed';
+    throw new CodedError('no-leader', text, { cause: failures[0]?.cause });
+  };
+
+  /** Returns a response with status 200 unread, and throws for an error response. */
+  const open = async (call: ClientCall, accept: string, idleMs: number) => {
+    const request = requestOf(call, accept);
+    const reply = await atAnyAddress(async (target) => {
+      const response = await target.open(request, idleMs);
+      const failure = (cause: unknown): CodedError => {
+        addresses.failOver(target);
+        return unanswered(target, cause, idleMs);
+      };
+      if (response.statusCode === 200) return { status: 200, header: headerOf(response), text: '', response, failure };
+      const refusal = await readReply(response).catch((cause: unknown) => Promise.reject(failure(cause)));
+      return { ...refusal, response, failure };
     });
+    throwIfError(reply, options);
+    return reply;
+  };
+
   return {
     url: options.url,
     names: options.names,
     async call(call) {
-      const ms = call.timeoutMs ?? CALL_TIMEOUT_MS;
-      const response = await open(call, {
-        ms,
-        accept: 'application/json',
-        options: { signal: AbortSignal.timeout(ms) },
-      });
-      return readReply(response).catch((cause: unknown) => {
-        throw unanswered(options, cause, ms);
-      });
+      const request = requestOf(call, 'application/json');
+      const timeoutMs = call.timeoutMs ?? CALL_TIMEOUT_MS;
+      return atAnyAddress((target) => target.call(request, timeoutMs));
     },
     async *events(call) {
-      const ms = EVENTS_IDLE_MS;
-      const response = await open(call, { ms, accept: EVENTS_TYPE, options: { timeout: ms } });
+      const { response, failure } = await open(call, EVENTS_TYPE, EVENTS_IDLE_MS);
       try {
-        if (response.statusCode !== 200) throwIfError(await readReply(response), options);
         yield* readEvents(response);
       } catch (cause) {
-        throw cause instanceof CodedError ? cause : unanswered(options, cause, ms);
+        throw failure(cause);
       } finally {
         response.destroy();
       }
     },
     async download(call) {
-      const ms = DOWNLOAD_IDLE_MS;
-      const response = await open(call, { ms, accept: '*/*', options: { timeout: ms } });
-      if (response.statusCode !== 200) throwIfError(await readReply(response), options);
-      return { header: headerOf(response), bytes: readFile(response, (cause) => unanswered(options, cause, ms)) };
+      const { header, response, failure } = await open(call, '*/*', DOWNLOAD_IDLE_MS);
+      return { header, bytes: readFile(response, failure) };
     },
-    close: async () => agent.destroy(),
+    endpoints: {
+      current: () => addresses.current.endpoint,
+      failed: (endpoint) => {
+        if (addresses.current.endpoint === endpoint) addresses.failOver(addresses.current);
+      },
+      notLeader: () => void addresses.findLeader(),
+    },
+    async close() {
+      closes += 1;
+      for (const target of targets) target.close();
+    },
   };
 }
 
-/** The accepted content type, and a timeout for the whole response (`signal`) or between chunks (`timeout`). */
-interface ResponseOptions {
-  readonly accept: string;
-  readonly ms: number;
-  readonly options: { readonly signal: AbortSignal } | { readonly timeout: number };
+function requestOf(call: ClientCall, accept: string): HttpRequest {
+  const { method, path } = routeOf(call);
+  const { body } = call;
+  const headers: Record<string, string> = { Accept: accept };
+  if (method !== 'GET') headers['Idempotency-Key'] = call.requestId ?? crypto.randomUUID();
+  if (call.ifMatch) headers['If-Match'] = call.ifMatch;
+  if (body !== undefined) {
+    headers['Content-Type'] = 'application/json';
+    headers['Content-Length'] = String(Buffer.byteLength(body));
+  }
+  return { method, path: path + queryText(call), headers, body };
 }
 
 /** Returns the operation's first route for which the request has all path parameters. */
 function routeOf({ operation, name, id }: ClientCall): { readonly method: string; readonly path: string } {
   if (operation === 'ready') return { method: 'GET', path: '/readyz?verbose' };
   for (const route of ROUTES[operation]) {
-    const [method = '', path = ''] = route.split(' ');
-    const parts = path.split('/').map((part) => (part.startsWith(':') ? (part === ':id' ? id : name) : part));
-    const wrong = parts.find((part, index) => index > 0 && (part === '' || part === '.' || part === '..'));
-    if (wrong !== undefined)
-      throw new CodedError('invalid', `'${wrong}' is not a valid name: specify a job, run or node`);
-    if (!parts.includes(undefined))
-      return { method, path: parts.map((part) => encodeURIComponent(part ?? '')).join('/') };
+    const space = route.indexOf(' ');
+    let isComplete = true;
+    const path = route.slice(space + 1).replace(/:\w+/g, (parameter) => {
+      const value = parameter === ':id' ? id : name;
+      if (value === '' || value === '.' || value === '..')
+        throw new CodedError('invalid', `'${value}' is not a valid name: specify a job, run or node`);
+      isComplete &&= value !== undefined;
+      return encodeURIComponent(value ?? '');
+    });
+    if (isComplete) return { method: route.slice(0, space), path };
   }
   throw new CodedError('invalid', `'${operation}' requires a name: specify a job, run or node`);
 }
 
-function queryText({ operation, query = {} }: ClientCall): string {
+function queryText({ operation, query }: ClientCall): string {
+  if (query === undefined) return '';
   const fields = new URLSearchParams(query);
   // Without an explicit timeout the server sends keep-alives, which stop proxies from closing the connection.
   if (operation === 'run' && query['timeout'] === RUN_TIMEOUT) fields.delete('timeout');
   const text = fields.toString();
   return text === '' ? '' : `?${text}`;
-}
-
-async function readReply(response: IncomingMessage): Promise<ClientReply> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of response) chunks.push(chunk as Buffer);
-  const sent = Buffer.concat(chunks).toString('utf8');
-  const text = sent.trimStart();
-  return {
-    status: text.length < sent.length ? statusFromBody(text) : (response.statusCode ?? 0),
-    header: headerOf(response),
-    text,
-  };
-}
-
-function headerOf({ headers }: IncomingMessage): ClientReply['header'] {
-  return (name) => {
-    const value = headers[name.toLowerCase()];
-    return Array.isArray(value) ? value.join(', ') : value;
-  };
 }
 
 async function* readFile(
@@ -167,12 +176,6 @@ async function* readFile(
   }
 }
 
-/** After keep-alives, status 200 has already been sent, so an error carries its real status in the body. */
-function statusFromBody(text: string): number {
-  const { status } = JSON.parse(text) as { readonly status?: unknown };
-  return typeof status === 'number' ? status : 200;
-}
-
 async function* readEvents(response: IncomingMessage): AsyncGenerator<ClientEvent> {
   let rest = '';
   for await (const text of response.setEncoding('utf8')) {
@@ -185,9 +188,4 @@ async function* readEvents(response: IncomingMessage): AsyncGenerator<ClientEven
       if (data !== undefined) yield { id: fieldOf('id') ?? '', text: data };
     }
   }
-}
-
-function parseUrl(text: string): URL {
-  if (!URL.canParse(text)) throw new CodedError('invalid', `'${text}' is not an address: write http://host:8080`);
-  return new URL(text);
 }

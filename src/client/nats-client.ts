@@ -28,6 +28,7 @@ import {
   type ClientOptions,
   type ClientReply,
   EVENTS_IDLE_MS,
+  isNoResponders,
   redactUrl,
   reportStaleness,
   throwIfError,
@@ -215,8 +216,7 @@ function rawMembers(text: string): Readonly<Record<string, JsonOut>> {
 
 function failure(options: ClientOptions, cause: unknown, elapsedMs: number): CodedError {
   if (cause instanceof CodedError) return cause;
-  const name = cause instanceof Error ? `${cause.name} ${cause.message}` : '';
-  if (/NoResponders|no responders/i.test(name)) {
+  if (isNoResponders(cause)) {
     const { url, cluster, names } = options;
     const where = cluster === undefined ? '' : `, cluster ${cluster}`;
     const advice = cluster === undefined ? '' : ` Set ${names.cluster}`;

@@ -4,8 +4,8 @@ import { CodedError } from '../base/errors.ts';
 import { type Client, type ClientCall, type ClientEvent, isRequestError, type SendRequest } from './client.ts';
 
 /** How long to keep retrying: enough for a server to restart. */
-const OUTAGE_MS_MAX = 30_000;
-const RETRY_MS = 500;
+export const OUTAGE_MS_MAX = 30_000;
+export const RETRY_MS = 500;
 
 export interface RetryPolicyOptions {
   readonly note?: ((text: string) => void) | undefined;
@@ -54,7 +54,7 @@ export class RetryPolicy {
   }
 }
 
-function isPermanent(failure: unknown): boolean {
+export function isPermanent(failure: unknown): boolean {
   return !(failure instanceof CodedError) || isRequestError(failure) || failure.code === 'unauthorized';
 }
 

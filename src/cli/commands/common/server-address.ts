@@ -22,8 +22,9 @@ export function connectionFlags({ url, cluster, natsCreds, tokenFile }: Address)
   return flags.map(([flag, value]) => (value === undefined ? '' : ` ${flag} ${value}`)).join('');
 }
 
-/** Adds a scheme to a bare `host:port`: `nats` for port 4222, otherwise `http`. */
+/** Adds a scheme to each bare `host:port` in a comma-separated list: `nats` for port 4222, otherwise `http`. */
 export function withScheme(url: string): string {
+  if (url.includes(',') && !url.includes('@')) return url.split(',').map(withScheme).join(',');
   const port = /^(?:[a-z0-9.-]+|\[[0-9a-f:]+\]):([0-9]{1,5})\/?$/i.exec(url)?.[1];
   return port === undefined ? url : `${port === '4222' ? 'nats' : 'http'}://${url}`;
 }

@@ -38,7 +38,10 @@ export function clientGroup(name: string, description: string): Command {
 
 export function withClientFlags(command: Command): Command {
   return command
-    .option('--url <url>', `http:// or nats:// address of a server (CARILLON_URL; default ${URL_DEFAULT})`)
+    .option(
+      '--url <url>',
+      `http:// or nats:// address of a server, or several separated by commas (CARILLON_URL; default ${URL_DEFAULT})`,
+    )
     .option(
       '--cluster <name>',
       'cluster name, for nats:// (CARILLON_CLUSTER; default: dev, but commands that only read or run jobs use the only cluster on NATS if there is just one)',
