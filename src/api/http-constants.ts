@@ -3,4 +3,6 @@
 /** The caller's self-reported identity. */
 export const CALLER_HEADER = 'Carillon-Caller';
 export const UNTIL_HEADER = 'Carillon-Until';
+/** `true` if the responding server is the leader, which clients with several addresses prefer. */
+export const LEADER_HEADER = 'Carillon-Leader';
 export const EVENTS_TYPE = 'text/event-stream';

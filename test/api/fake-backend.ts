@@ -220,6 +220,14 @@ export class FakeBackend implements Backend {
     return (await this.job(name))?.job;
   }
 
+  cachedJob(): ReturnType<Backend['cachedJob']> {
+    return undefined;
+  }
+
+  isLeading(): boolean {
+    return this.isLeader;
+  }
+
   async jobs(filter: JobFilter): ReturnType<Backend['jobs']> {
     this.filter = filter;
     const items = [...this.stored.values()].filter(({ job }) => filter.fits?.(job) !== false);

@@ -275,7 +275,7 @@ export class RequestDraws {
   }
 
   #runMany(name: string, count: number): ApiRequest {
-    return post(`/v1/jobs/${name}/runs`, { runs: this.#many(count, () => this.#terms()) });
+    return post(`/v1/${this.#one('jobs', 'queues')}/${name}/runs`, { runs: this.#many(count, () => this.#terms()) });
   }
 
   #run(): object {

@@ -52,7 +52,7 @@ function store(backend: FakeBackend, job: ShortJob): void {
 /** Of others by its name, its labels, and the nodes that it runs on. */
 const FOREIGN = ['report', 'backup-web', 'backup-all'];
 
-const MANY = 'POST /v1/jobs/:job/runs';
+const LISTS = ['POST /v1/jobs/:job/runs', 'POST /v1/queues/:job/runs'];
 
 test('each operation on one job or run refuses those that the token is not for, and changes nothing', async () => {
   const { ask, backend } = limited(OF_DB);
@@ -64,7 +64,7 @@ test('each operation on one job or run refuses those that the token is not for, 
     const [method = '', path = ''] = route.split(' ');
     for (const name of FOREIGN) {
       const url = path.replace(':job', name).replace(':id', `${name}-r`);
-      const body = method === 'PUT' ? { ...OWN, name } : route === MANY ? { runs: [{}] } : undefined;
+      const body = method === 'PUT' ? { ...OWN, name } : LISTS.includes(route) ? { runs: [{}] } : undefined;
       const reply = await ask(method, url, body);
       assert.equal(reply.status, 403, `${route} ${name}: ${reply.text}`);
       assert.match(

@@ -47,6 +47,16 @@ export const LARGEST: Entries = {
     }));
     return completed(machine, { type: 'run-jobs', name: 'job', runs, isLast: true });
   },
+  gathered: (machine) => {
+    machine.put({ name: 'job' });
+    const commands = many(50, (request) => {
+      const runs = many(COMMAND_ITEMS_MAX / 50, (place) => ({
+        terms: { key: `${request} ${place}`, keyForMs: MINUTE_MS, concurrencyKey: 'x', delayMs: MINUTE_MS },
+      }));
+      return completed(machine, { type: 'run-jobs', name: 'job', runs, isLast: true, isUnbatched: true });
+    });
+    return { type: 'gathered', nowMs: machine.nowMs, commands };
+  },
   'stop-run': (machine) => {
     const [run] = everywhere(machine, 1);
     return completed(machine, { type: 'stop-run', run: run as string });

@@ -7,10 +7,17 @@ import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../src/jobs/runs/enqueue-options.ts';
 import { PURGED_KINDS } from '../../src/jobs/runs/queue-purge.ts';
+import { jobNamed } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { FailureRow } from '../../src/scheduler/state/model/failure-rows.ts';
 import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
-import type { ImportedResults, Intent, PauseChange, VersionCondition } from '../../src/scheduler/state/model/intent.ts';
+import type {
+  CheckedVersion,
+  ImportedResults,
+  Intent,
+  PauseChange,
+  VersionCondition,
+} from '../../src/scheduler/state/model/intent.ts';
 import type { RecordChange, RecordKind, Records } from '../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { FinishedRow, JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
@@ -84,9 +91,11 @@ const INTENTS: IntentDraws = {
       const pastMs = Math.floor((nowMs - randomInteger(random, 0, PAST_MS_MAX)) / 1_000) * 1_000;
       const isEvent = !isBackfill && isAtLevel(state, 9) && chance(random, 0.3);
       const hasTerms = !isBackfill && !isEvent && isAtLevel(state, 9) && chance(random, 0.4);
+      const name = drawName(random);
       return {
         type: 'run-job',
-        name: drawName(random),
+        name,
+        ...drawVersion(drawing, name),
         ...change,
         ...(isBackfill ? { scheduledAtMs: pastMs } : {}),
         ...(isEvent ? { isEvent } : {}),
@@ -109,7 +118,9 @@ const INTENTS: IntentDraws = {
         return { type: 'run-jobs', name: drawName(random), runs: [], isLast: true, events };
       }
       const runs = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({ terms: drawTerms(drawing) }));
-      return { type: 'run-jobs', name: drawName(random), runs, isLast: chance(random, 0.9) };
+      const name = drawName(random);
+      const kind = isAtLevel(state, 10) && chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
+      return { type: 'run-jobs', name, runs, isLast: chance(random, 0.9), ...kind, ...drawVersion(drawing, name) };
     },
   },
   /** The newest run of some job, as a server sees it: it may have ended by then, or not have begun. */
@@ -351,4 +362,10 @@ function drawAnyOf<Table extends Readonly<Record<string, (random: Random) => unk
   table: Table,
 ): ReturnType<Table[keyof Table]> {
   return pick(random, Object.values(table))(random) as ReturnType<Table[keyof Table]>;
+}
+
+/** The version that a server has cached, which may be outdated by the time that the request is applied. */
+function drawVersion({ random, state }: Drawing, name: string): CheckedVersion {
+  const row = isAtLevel(state, 10) && chance(random, 0.5) ? jobNamed(state, name) : undefined;
+  return row === undefined ? {} : { checkedIndex: row.modifiedIndex };
 }

@@ -26,6 +26,7 @@ import { AfterChecks } from './after-checks.ts';
 import { checkNoted } from './audit-checks.ts';
 import { CounterChecks } from './counter-checks.ts';
 import { DelayChecks } from './delay-checks.ts';
+import { commandsOf } from './entry-commands.ts';
 import { EventChecks } from './event-checks.ts';
 import { Ledger } from './ledger.ts';
 import { OrderChecks } from './order-checks.ts';
@@ -190,10 +191,11 @@ export class Invariants {
     this.#ids = ids;
     this.voters.applied(entry);
     const command = entry.kind === 'command' ? decodeCommand(entry.data) : undefined;
-    if (command !== undefined) this.#count(state, command, events);
+    const commands = command === undefined ? [] : commandsOf(command, events);
+    for (const [one, own] of commands) this.#count(state, one, own);
     for (const event of events) this.#record(state, event);
     this.#after.settle(state);
-    if (command !== undefined) this.#checkRequestedRuns(state, command, events);
+    for (const [one, own] of commands) this.#checkRequestedRuns(state, one, own);
     for (const event of events) {
       this.payloads.record(event);
       const isByItself = event.type === 'job-deleted' && command?.type !== 'delete-job';

@@ -16,6 +16,7 @@ import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkBacklogCap } from './backlog-checks.ts';
 import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
+import { commandsOf } from './entry-commands.ts';
 import { payloadIn } from './event-checks.ts';
 import { bringUp } from './outage.ts';
 import { QUIET } from './plan.ts';
@@ -72,8 +73,8 @@ class QueueTrial {
     this.#workload = new Workload(world);
     this.#starts = new StartChecks(world);
     world.onCommitted = (state, command, events) => {
-      if (command?.type === 'run-job' || command?.type === 'run-jobs')
-        checkBacklogCap(state, command.uid, outcomesIn(events));
+      for (const [one, own] of command === undefined ? [] : commandsOf(command, events))
+        if (one.type === 'run-job' || one.type === 'run-jobs') checkBacklogCap(state, one.uid, outcomesIn(own));
       for (const event of events) this.#record(state, event);
       this.#starts.judge(state);
     };

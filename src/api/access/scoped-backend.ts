@@ -12,7 +12,7 @@ import type { Backend, Failed, Submitted } from '../backend/backend.ts';
 import type { ChangeListener } from '../reads/change-feed.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
 import { coversJob, coversSecret, matchesGlob } from './scope.ts';
-import { authorizeIntent, authorizeJobList } from './scoped-writes.ts';
+import { authorizeIntent, authorizeJobList, checkedJob } from './scoped-writes.ts';
 
 export function scopedBackend(
   unscoped: Backend,
@@ -62,6 +62,11 @@ export function scopedBackend(
       if (found !== undefined) requireInScope(found.job);
       return found;
     },
+    cachedJob(name) {
+      const found = unscoped.cachedJob(name);
+      return found !== undefined && own.fits(found.job) ? found : undefined;
+    },
+    isLeading: () => unscoped.isLeading(),
     async jobs(filter) {
       const page = await unscoped.jobs({ ...filter, ...own });
       return { ...page, items: await Promise.all(page.items.map(view)) };
@@ -105,7 +110,7 @@ export function scopedBackend(
     async submit(submission, waitMs) {
       const { intent } = submission;
       // This server's copy of the job may be stale.
-      await unscoped.catchUp();
+      if (checkedJob(backend, intent) === undefined) await unscoped.catchUp();
       if (intent.type === 'put-jobs') return submitted(await putOwn(submission, intent.jobs));
       const allowed = await authorizeIntent({ backend, limits, refuse }, intent);
       return submitted(await unscoped.submit({ ...submission, intent: allowed }, waitMs));

@@ -13,7 +13,7 @@ import { readVariables } from '../../jobs/values/variables.ts';
 import type { DesiredJob, Intent, JobResult } from '../../scheduler/state/model/intent.ts';
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, JobToRun } from '../backend/backend.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
 import { coversJob, coversLabel, coversNode, coversSecret, mayRunAs } from './scope.ts';
 
@@ -37,7 +37,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       return stored === undefined ? intent : { expectedIndex: stored.modifiedIndex, ...intent };
     }
     case 'run-job': {
-      const stored = await ownJob(check, intent.name);
+      const stored = checkedJob(backend, intent) ?? (await ownJob(check, intent.name));
       const change: SuppliedOverrides | undefined = intent.change;
       if (stored === undefined) return intent;
       authorizeRun(check, stored.job, change);
@@ -48,7 +48,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       return { ...intent, change: { ...change, supplied: { ...change.supplied, scope } } };
     }
     case 'run-jobs': {
-      const stored = await ownJob(check, intent.name);
+      const stored = checkedJob(backend, intent) ?? (await ownJob(check, intent.name));
       if (stored !== undefined) for (const { change } of intent.runs) authorizeRun(check, stored.job, change);
       return intent;
     }
@@ -94,6 +94,13 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     default:
       return unreachable(intent);
   }
+}
+
+/** Returns the version of the job that the intent requires, if it is cached and in scope. It need not be the newest. */
+export function checkedJob(scoped: Backend, intent: Intent): JobToRun | undefined {
+  if (intent.type !== 'run-job' && intent.type !== 'run-jobs') return undefined;
+  const cached = scoped.cachedJob(intent.name);
+  return cached?.modifiedIndex === intent.checkedIndex ? cached : undefined;
 }
 
 /** Only the overrides need checking: without them, the job runs as its owners defined it. */

@@ -89,6 +89,8 @@ export interface FoundRun extends FinishedRun, Indexed {
   readonly nextTryMs?: number | null;
 }
 
+export type JobToRun = Pick<JobView, 'job' | 'zone' | 'modifiedIndex'>;
+
 export interface Backend {
   readonly schedules: Schedules;
   /**
@@ -99,7 +101,11 @@ export interface Backend {
   // Each read first waits until every log entry applied before its arrival has been written to disk.
   job(name: string): Promise<{ readonly job: JobView; readonly index: number } | undefined>;
   /** Fast path for starting runs, which waits for no flush. `isNewest` makes the read linearizable. */
-  jobToRun(name: string, isNewest: boolean): Promise<Pick<JobView, 'job' | 'zone'> | undefined>;
+  jobToRun(name: string, isNewest: boolean): Promise<JobToRun | undefined>;
+  /** The job as `jobToRun` last returned it. It may be outdated, so submit its version as `checkedIndex`. */
+  cachedJob(name: string): JobToRun | undefined;
+  /** Whether this server is the leader, as far as it knows. */
+  isLeading(): boolean;
   jobs(filter: JobFilter): Promise<Page<JobView> & Indexed>;
   queues(filter: QueueFilter): Promise<Page<QueueView> & Indexed>;
   /** Any job, seen as a queue. */

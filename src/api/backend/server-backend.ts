@@ -2,9 +2,8 @@
 
 import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
-import type { BackupItem } from '../../backup/backup-format.ts';
-import { type BackupScope, refusePartial, stateItems } from '../../backup/state-items.ts';
-import { CodedError } from '../../base/errors.ts';
+import { type BackupScope, refusePartial } from '../../backup/state-items.ts';
+import { lruSet } from '../../base/lru-map.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer, WaitAnswer } from '../../calls/calls-message.ts';
 import type { MembershipAnswer, MembershipRequest } from '../../calls/membership-requests.ts';
 import type { OutputPart, OutputRange } from '../../executors/executor.ts';
@@ -44,11 +43,13 @@ import type {
   Failed,
   HealthView,
   Indexed,
+  JobToRun,
   KnownServer,
   KnownServers,
   OutputSearch,
   Submitted,
 } from './backend.ts';
+import { BackupStreams } from './backup-streams.ts';
 import { ClusterInfoCache } from './cluster-info.ts';
 import { Freshness } from './freshness.ts';
 import { ReadableState, type ReadableStateOptions } from './readable-state.ts';
@@ -83,7 +84,7 @@ const MEMBERSHIP_MS = 15_000;
 /** Grace period on top of an actor's own timeout, in case it never responds. */
 const LATE_MS = 200;
 const PART_LATE_MS = 3_000;
-const BACKUPS_MAX = 2;
+const CACHED_JOBS_MAX = 1_000;
 /** Do not wait: a finished execution's output is stored by now, or never will be. */
 const BACKUP_SEARCH = { forMs: 1_000, waitMs: 0 };
 
@@ -93,10 +94,12 @@ export class ServerBackend implements Backend {
   readonly #state: ReadableState;
   readonly #freshness: Freshness;
   readonly #marks = new SparseNameIndex();
+  readonly #cachedJobs = new Map<string, JobToRun>();
   readonly #jobIndex: JobIndex;
   readonly #facts: ClusterInfoCache;
   readonly #waiting: WaitingRuns;
   readonly #queues: QueueReader;
+  readonly #backups: BackupStreams;
 
   constructor(options: ServerBackendOptions) {
     this.#options = options;
@@ -116,6 +119,11 @@ export class ServerBackend implements Backend {
     });
     this.#waiting = new WaitingRuns(reader, clock);
     this.#queues = new QueueReader(reader, clock);
+    this.#backups = new BackupStreams({
+      ...{ uuid: options.clusterUuid, version: options.version, clock },
+      takeSnapshot: () => reader.snapshot(),
+      readOutput: (execution) => this.output(execution, Number.POSITIVE_INFINITY, BACKUP_SEARCH),
+    });
     this.#facts = new ClusterInfoCache(reader, cluster);
     this.#jobIndex = new JobIndex({ reader, changes, notifiedIndex: () => progressNow().storedIndex });
   }
@@ -155,7 +163,19 @@ export class ServerBackend implements Backend {
 
   async jobToRun(name: string, isNewest: boolean): ReturnType<Backend['jobToRun']> {
     this.#state.mustBeMember();
-    return readJob(this.#options.state, name, isNewest);
+    const row = await readJob(this.#options.state, name, isNewest);
+    if (row === undefined) this.#cachedJobs.delete(name);
+    else lruSet(this.#cachedJobs, name, row, CACHED_JOBS_MAX);
+    return row;
+  }
+
+  cachedJob(name: string): JobToRun | undefined {
+    return this.#cachedJobs.get(name);
+  }
+
+  isLeading(): boolean {
+    const { role, isReady } = this.#options.progressNow();
+    return role === 'leader' && isReady;
   }
 
   async jobs(filter: JobFilter): ReturnType<Backend['jobs']> {
@@ -405,25 +425,7 @@ export class ServerBackend implements Backend {
   async backup(wanted: BackupScope): ReturnType<Backend['backup']> {
     await this.#stored();
     refusePartial(this.#reader.get<MetaRow>(keys.meta) ?? {});
-    if (this.#backups >= BACKUPS_MAX)
-      throw new CodedError('overloaded', `this server is already running ${BACKUPS_MAX} backups: try another server`);
-    return this.#takeBackup(wanted);
-  }
-
-  #backups = 0;
-
-  async *#takeBackup(wanted: BackupScope): AsyncGenerator<readonly BackupItem[]> {
-    const { clusterUuid: uuid, version, clock } = this.#options;
-    this.#backups += 1;
-    try {
-      yield* stateItems({
-        ...{ ...wanted, uuid, version, clock },
-        takeSnapshot: () => this.#reader.snapshot(),
-        readOutput: (execution) => this.output(execution, Number.POSITIVE_INFINITY, BACKUP_SEARCH),
-      });
-    } finally {
-      this.#backups -= 1;
-    }
+    return this.#backups.take(wanted);
   }
 
   listen(listener: ChangeListener): () => void {
@@ -432,10 +434,10 @@ export class ServerBackend implements Backend {
   }
 
   health(): Promise<HealthView> {
-    const { leader, term, appliedIndex, commitIndex, role, isReady } = this.#options.progressNow();
+    const { leader, term, appliedIndex, commitIndex } = this.#options.progressNow();
     const row = leader === null ? undefined : this.#reader.get<NodeRow>(keys.node(leader));
     return Promise.resolve({
-      isLeader: role === 'leader' && isReady,
+      isLeader: this.isLeading(),
       leader: leader === null ? null : { node: leader, name: row?.name ?? leader },
       term,
       appliedIndex,

@@ -1,4 +1,4 @@
-/** Handlers that enqueue a batch of runs and report its progress. */
+/** Handlers that enqueue a list of runs and report the progress of a batch. */
 
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -9,21 +9,24 @@ import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, type Json } from '../../jobs/job.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
-import type { ManyRuns, RunOutcome } from '../../scheduler/state/model/intent.ts';
+import type { CheckedVersion, ManyRuns, RunOutcome } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
+import type { JobToRun } from '../backend/backend.ts';
+import { LEADER_HEADER } from '../http-constants.ts';
 import { checkJson, type JsonOut, parseBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
-import { invalid, problem, unknownJob } from '../problem.ts';
+import { invalid, problem } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { RUN_OPERATIONS } from './definitions.ts';
+import { mayBeOutdated, withJobToRun } from './job-to-run.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
-import { batchResponse, countRefusedRuns } from './refused-runs.ts';
+import { countRefusedRuns, listResponse } from './refused-runs.ts';
 import { forbidSecretReferences } from './start-handlers.ts';
 
-export const BULK_RUN_HANDLERS = { 'run-many': runMany, batch: getBatch };
+export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue, batch: getBatch };
 
 const RUNS_MAX = 10_000;
 /** Maximum size of a part: the runs of a request that go into one Raft log entry. It leaves some headroom. */
@@ -34,6 +37,22 @@ const POLL_MS = 250;
 
 type Run = ManyRuns['runs'][number];
 
+type ListKind = Pick<ManyRuns, 'isUnbatched'>;
+
+interface RunList {
+  readonly given: readonly Json[];
+  /** The original JSON text of each run. */
+  readonly written: readonly string[];
+  readonly kind: ListKind;
+  readonly found: JobToRun;
+  readonly version: CheckedVersion;
+}
+
+interface SubmittedList {
+  readonly batch: string;
+  readonly runs: readonly JsonOut[];
+}
+
 export interface Part {
   readonly runs: Run[];
   /** The position of each run in the request. */
@@ -42,13 +61,28 @@ export interface Part {
 }
 
 async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { backend } = context;
-  const { name } = request;
+  const { batch, runs } = await submitList(context, request, {});
+  return listResponse(context.metrics, runs, { batch });
+}
+
+async function enqueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { runs } = await submitList(context, request, { isUnbatched: true });
+  const response = listResponse(context.metrics, runs, {});
+  return { ...response, headers: { ...response.headers, [LEADER_HEADER]: String(context.backend.isLeading()) } };
+}
+
+function submitList(context: ApiContext, request: ApiRequest, kind: ListKind): Promise<SubmittedList> {
   const given = readRuns(request);
   const written = textsOfRuns(request);
-  const found = await backend.jobToRun(name, true);
-  if (found === undefined) throw unknownJob(name);
-  const view = { ...found, job: fullJob(found.job) };
+  return withJobToRun(context, request.name, (found, version) =>
+    submitParts(context, request, { given, written, kind, found, version }),
+  );
+}
+
+async function submitParts(context: ApiContext, request: ApiRequest, list: RunList): Promise<SubmittedList> {
+  const { name } = request;
+  const { given, written, kind, found, version } = list;
+  const view = { zone: found.zone, job: fullJob(found.job) };
   const answers: JsonOut[] = given.map(() => null);
   const parts: Part[] = [{ runs: [], places: [], bytes: 0 }];
   for (const [index, one] of given.entries()) {
@@ -60,10 +94,12 @@ async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiRes
     }
   }
   const requestId = requestIdOf(context, request);
-  let batch: string | undefined;
+  let batch = '';
   for (const [number, { runs, places }] of parts.entries()) {
     const isLast = number === parts.length - 1;
-    const intent = { type: 'run-jobs', name, runs, isLast, ...(batch === undefined ? {} : { batch }) } as const;
+    // The first part confirms the job's version for the whole request.
+    const position = number === 0 ? version : batch === '' ? {} : { batch };
+    const intent = { type: 'run-jobs', name, runs, isLast, ...kind, ...position } as const;
     const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
     // Hash the runs as written: a time of day would resolve differently on a retry.
     const body = JSON.stringify(places.map((index) => given[index]));
@@ -71,13 +107,18 @@ async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiRes
       .then((submitted) => expectResult(submitted, 'runs'))
       .catch((error: unknown) => {
         const left = parts.slice(number).reduce((sum, part) => sum + part.runs.length, 0);
-        if (error instanceof CodedError) countRefusedRuns(context.metrics, error.code, left);
+        const isRetried = number === 0 && version.checkedIndex !== undefined && mayBeOutdated(error);
+        if (error instanceof CodedError && !isRetried) countRefusedRuns(context.metrics, error.code, left);
         throw error;
       });
     batch = result.batch;
-    for (const [order, outcome] of result.runs.entries()) answers[places[order] as number] = writeOutcome(outcome);
+    for (const [order, outcome] of result.runs.entries()) {
+      // The call that a client repeats has succeeded, even if its run is gone by now.
+      const id = outcome.type === 'refused' && kind.isUnbatched === true ? outcome.removedRun : undefined;
+      answers[places[order] as number] = id === undefined ? writeOutcome(outcome) : { id };
+    }
   }
-  return batchResponse(context.metrics, batch ?? '', answers);
+  return { batch, runs: answers };
 }
 
 function readRuns({ body }: ApiRequest): readonly Json[] {

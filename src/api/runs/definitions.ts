@@ -30,6 +30,7 @@ import {
   FAILURES,
   LISTED_RUN,
   LOG_EVENT,
+  ENQUEUED_RUNS,
   MANY_RUNS,
   REPEATED_RUNS,
   RUN,
@@ -53,6 +54,13 @@ const RUN_FILTERS = {
   metadata: LABELS,
   limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
   cursor: param(runCursor, 'the `next` of the previous page'),
+};
+
+const RUN_LIST_FIELDS = {
+  runs: param(
+    plain,
+    `a list of at most 10,000 objects, each with these fields as for one run: \`${Object.keys(BATCH_RUN_PARAMS).join('`, `')}\``,
+  ),
 };
 
 export const RUN_OPERATIONS = {
@@ -137,16 +145,22 @@ export const RUN_OPERATIONS = {
     role: 'runner',
     http: ['POST /v1/jobs/:job/runs'],
     nats: 'job.run-many',
-    fields: {
-      runs: param(
-        plain,
-        `a list of at most 10,000 objects, each with these fields as for one run: \`${Object.keys(BATCH_RUN_PARAMS).join('`, `')}\``,
-      ),
-    },
+    fields: RUN_LIST_FIELDS,
     answer: MANY_RUNS,
     status: 202,
     changes: 'runs',
     level: 9,
+  },
+  enqueue: {
+    does: 'enqueues independent runs of a job without forming a batch; client libraries send concurrent calls this way',
+    role: 'runner',
+    http: ['POST /v1/queues/:job/runs'],
+    nats: 'queue.enqueue',
+    fields: RUN_LIST_FIELDS,
+    answer: ENQUEUED_RUNS,
+    status: 202,
+    changes: 'runs',
+    level: 10,
   },
   batch: {
     does: 'shows the progress of a batch, until a week after its last run finishes',

@@ -36,7 +36,7 @@ import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { invalidField, readFields, readFutureTime } from '../query.ts';
 import { type ApiContext, type ApiRequest, requireFeatureLevel } from '../request.ts';
 
-type RequestFields = Readonly<Record<string, Json>>;
+export type RequestFields = Readonly<Record<string, Json>>;
 
 /** Whether the body is not a JSON object. Dkron clients may send anything with a run request, so it is ignored. */
 export function hasForeignBody({ body }: Pick<ApiRequest, 'body'>): boolean {

@@ -18,9 +18,13 @@ export function countRefusedRuns(metrics: Metrics, code: string | undefined, run
 }
 
 /** The status is 202 even if runs were refused, so a warning, which clients print by default, reports them. */
-export function batchResponse(metrics: Metrics, batch: string, runs: readonly JsonOut[]): ApiResponse {
+export function listResponse(
+  metrics: Metrics,
+  runs: readonly JsonOut[],
+  fields: { readonly batch?: string },
+): ApiResponse {
   const problems = runs.flatMap((run) => (run as { readonly problem?: RunProblem }).problem ?? []);
   for (const { code } of problems) countRefusedRuns(metrics, code, 1);
   const warnings = problems.length === 0 ? [] : [describeRefusals(problems, runs.length)];
-  return withWarnings({ status: 202, headers: {}, body: { batch, runs, refused: problems.length } }, warnings);
+  return withWarnings({ status: 202, headers: {}, body: { ...fields, runs, refused: problems.length } }, warnings);
 }

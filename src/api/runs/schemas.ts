@@ -161,14 +161,14 @@ const ENQUEUED_RUN = {
   problem: optional(anything('why no run was created')),
 };
 
-export const MANY_RUNS = object(
-  {
-    batch: text('the batch ID of the new runs'),
-    runs: listOf(object(ENQUEUED_RUN), 'in request order'),
-    refused: optional(integer('how many of them have a `problem` and will not run')),
-  },
-  'ManyRuns',
-);
+const OUTCOMES = {
+  runs: listOf(object(ENQUEUED_RUN), 'in request order'),
+  refused: optional(integer('how many of them have a `problem` and will not run')),
+};
+
+export const ENQUEUED_RUNS = object(OUTCOMES, 'EnqueuedRuns');
+
+export const MANY_RUNS = object({ batch: text('the batch ID of the new runs'), ...OUTCOMES }, 'ManyRuns');
 
 const REPEATED_RUN = object(
   { of: text('the original run'), job: text('the name of its job'), ...ENQUEUED_RUN },

@@ -7,11 +7,11 @@ import { isAtLeast } from '../../jobs/role.ts';
 import { type RunOverrides, withoutSupplied } from '../../jobs/run.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { secretsOfCaller } from '../../jobs/secrets/referenced-secrets.ts';
-import type { Intent } from '../../scheduler/state/model/intent.ts';
+import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
 import { insufficientRole } from '../access/authorize.ts';
-import type { Submitted } from '../backend/backend.ts';
+import type { JobToRun, Submitted } from '../backend/backend.ts';
 import { jobPath, writeJob } from '../job-json.ts';
-import { invalid, problem, unknownJob } from '../problem.ts';
+import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
 import {
   type ApiContext,
@@ -22,10 +22,12 @@ import {
   whileWaiting,
 } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { withJobToRun } from './job-to-run.ts';
 import {
   hasForeignBody,
   parseOverrides,
   payloadText,
+  type RequestFields,
   rawEnqueueOptions,
   readBackfillTime,
   readEnqueueOptions,
@@ -41,13 +43,21 @@ export const RUN_START_HANDLERS = {
 };
 
 async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { backend } = context;
-  const { name } = request;
   const wanted = hasForeignBody(request) ? null : readRequestedOverrides(request);
   if (wanted === null) return runWithoutOverrides(context, request);
   await requireFeatureLevel(context, 'per-run overrides', 4);
-  const view = await backend.jobToRun(name, true);
-  if (view === undefined) throw unknownJob(name);
+  return withJobToRun(context, request.name, (view, version) =>
+    runWithOverrides(context, request, wanted, { view, version }),
+  );
+}
+
+async function runWithOverrides(
+  context: ApiContext,
+  request: ApiRequest,
+  wanted: RequestFields,
+  { view, version }: { readonly view: JobToRun; readonly version: CheckedVersion },
+): Promise<ApiResponse> {
+  const { name } = request;
   const { scheduled_at: scheduledAt, ...given } = wanted;
   const clock = wallClockIn(context, view.zone);
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
@@ -69,7 +79,7 @@ async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResp
   return awaitRun(
     context,
     request,
-    { type: 'run-job', name, ...(isChanged ? { change } : {}), ...time, ...terms },
+    { type: 'run-job', name, ...(isChanged ? { change } : {}), ...time, ...terms, ...version },
     written,
   );
 }

@@ -9,12 +9,14 @@ import { DEFAULT_LIMITS } from '../../raft/core/state.ts';
 import type { RaftAnswer } from '../../raft/model/raft-protocol.ts';
 import { failedRequest, isFatal } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
-import type { ClientCommand } from '../state/model/command.ts';
+import type { ClientCommand, RunCommand } from '../state/model/command.ts';
+import { isAtLevel } from '../state/model/feature-level.ts';
 import type { CompleteAnswer, Intent, WriteCall } from '../state/model/intent.ts';
 import type { Reservations } from './cache/reservations.ts';
 import type { Roster } from './cache/roster.ts';
 import { type Completed, type CompletionContext, complete } from './complete.ts';
 import type { Schedules } from './planning/schedules.ts';
+import type { Proposals } from './proposals.ts';
 
 export interface ClientRequestsOptions {
   readonly state: State;
@@ -25,12 +27,7 @@ export interface ClientRequestsOptions {
   readonly random: Random;
   /** Returns the current cluster time, or null until that time and the cluster settings are known. */
   readonly moment: () => Pick<CompletionContext, 'nowMs' | 'isSettled'> | null;
-  /** `isQuiet`: no client is waiting for the commit itself. */
-  readonly propose: (
-    command: ClientCommand,
-    isQuiet: boolean,
-    settled: (outcome: AskOutcome<RaftAnswer>) => void,
-  ) => void;
+  readonly proposals: Pick<Proposals, 'gather' | 'proposeForClient'>;
   /** Called when building a request's command throws. */
   readonly onError: (error: unknown, intent: Intent) => void;
 }
@@ -47,7 +44,7 @@ export class ClientRequests {
   }
 
   take(call: WriteCall, reply: Reply<CompleteAnswer>): void {
-    const { state, reservations, clock, moment, propose } = this.#options;
+    const { state, reservations, clock, moment, proposals } = this.#options;
     const now = moment();
     if (now === null) return reply({ type: 'later' });
     if (this.#turns.mustWait({ call, reply })) return;
@@ -61,7 +58,9 @@ export class ClientRequests {
     reservations.hold(scope, targets, nowMs);
     this.#turns.begin(call);
     const isQuiet = call.awaitsEnd === true && command.type === 'run-job';
-    propose(command, isQuiet, (outcome) => this.#settle(scope, reply, outcome));
+    const settled = (outcome: AskOutcome<RaftAnswer>): void => this.#settle(scope, reply, outcome);
+    if (mayShareEntry(command) && isAtLevel(state, 10)) proposals.gather(command, isQuiet, settled);
+    else proposals.proposeForClient(command, isQuiet, settled);
   }
 
   /** An uncaught exception would stop this leader, and the retried request would then stop the next one. */
@@ -104,6 +103,12 @@ export class ClientRequests {
     const message = `the job is too large: with all its fields it may have ${most}, as any entry of the log`;
     return { type: 'result', result: { type: 'refused', code, message }, index: this.#options.state.meta.appliedIndex };
   }
+}
+
+/** A batch needs an entry of its own, because its ID is the entry's index. */
+function mayShareEntry(command: ClientCommand): command is RunCommand {
+  if (command.type === 'run-jobs') return command.isUnbatched === true || command.events !== undefined;
+  return command.type === 'run-job';
 }
 
 export function isAppended(outcome: AskOutcome<RaftAnswer>): boolean {

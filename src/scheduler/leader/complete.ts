@@ -31,6 +31,7 @@ import type {
 import { jobView } from '../state/model/reader.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Roster } from './cache/roster.ts';
+import { placeFirstRuns } from './place-first-runs.ts';
 import { backfillPositionOf, closeChain, openChain, reopenChain, withRecentTime } from './planning/chain.ts';
 import type { Schedules } from './planning/schedules.ts';
 
@@ -81,9 +82,11 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'run-job':
       return withJob(completing, request, intent.name, (row) => completeRun(completing, call, row, intent));
     case 'run-jobs':
-      return withJob(completing, request, intent.name, ({ uid }) =>
-        command({ ...intent, nowMs, request, uid, requestId: call.requestId }),
-      );
+      return withJob(completing, request, intent.name, (row) => {
+        const targets = intent.isUnbatched === true ? placeFirstRuns(completing, row, intent.runs) : [];
+        const own = { uid: row.uid, requestId: call.requestId, ...(targets.length === 0 ? {} : { targets }) };
+        return command({ ...intent, nowMs, request, ...own }, targets.flat());
+      });
     case 'stop-run':
       return command({ type: 'stop-run', nowMs, request, run: intent.run });
     case 'drain-node':
@@ -180,13 +183,17 @@ function completeRun(
   completing: CompletionContext,
   call: WriteCall,
   row: JobRow,
-  { change, scheduledAtMs, isEvent, terms }: Extract<Intent, { type: 'run-job' }>,
+  { change, scheduledAtMs, isEvent, terms, checkedIndex }: Extract<Intent, { type: 'run-job' }>,
 ): Completed {
   const { request, requestId } = call;
   const { state, roster, random, nowMs, isSettled } = completing;
   const job = { ...row.job, ...change };
   const { name } = job;
-  const given = { ...(change === undefined ? {} : { change }), ...(terms === undefined ? {} : { terms }) };
+  const given = {
+    ...(change === undefined ? {} : { change }),
+    ...(terms === undefined ? {} : { terms }),
+    ...(checkedIndex === undefined ? {} : { checkedIndex }),
+  };
   // An event would not be resent, so its run always waits for a slot instead of being refused. So does a delayed run.
   const { atMs = 0, delayMs = 0 } = scheduledAtMs === undefined ? withEnqueueDefaults(row.job, terms) : {};
   if (isEvent === true || atMs > nowMs || delayMs > 0) {

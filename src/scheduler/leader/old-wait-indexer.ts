@@ -15,7 +15,7 @@ import { hasOldWaits, type WaitId } from '../state/queue/job-queue.ts';
 import { isAppended } from './client-requests.ts';
 import { afterRead, type Leader } from './leader.ts';
 
-/** Pause before the waits of quarantined and deleted jobs are examined again. */
+/** Pause before the waits of deleted jobs, and of jobs that indexing has quarantined, are examined again. */
 const AGAIN_MS = 5_000;
 const NEVER_TIMERS = { from: keys.later(NEVER_MS, ''), to: keys.endOf('later', NEVER_MS) };
 
@@ -79,7 +79,7 @@ export class OldWaitIndexer {
       this.#againMs = nowMs + AGAIN_MS;
       this.#left = waiting.old.oldestFirst().filter(({ run }) => {
         const [uid] = partsOfRun(run);
-        return jobRow(state, uid) !== undefined && quarantineOf(state, uid) === null;
+        return jobRow(state, uid) !== undefined && quarantineOf(state, uid)?.commands.includes('index-waits') !== true;
       });
     }
     if (this.#left.length === 0 && waiting.old.size > 0) return;

@@ -145,7 +145,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       random,
       clock,
       moment: () => this.#moment(),
-      propose: (command, isQuiet, settled) => this.#proposals.proposeForClient(command, isQuiet, settled),
+      proposals: this.#proposals,
       onError: (error, intent) => this.#report.failedRequest(error, intent.type),
     });
     this.#report = new Report({
@@ -198,6 +198,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     this.cache.restart();
     this.#firing.restart();
+    this.#proposals.restart();
     this.#calls.restart();
     this.#replanner.restart();
     this.#notifications.restart();

@@ -54,27 +54,27 @@ export function apply(
   state.meta = { ...state.meta, ...led, appliedIndex, appliedTerm, loggedMs };
   if (command === null) return [];
 
-  const { by } = 'request' in command ? command.request : {};
-  const signature = by === undefined ? {} : { by };
   const applying: ApplyContext = {
     state,
     command: command.type,
     index: idIndex(state.meta),
     loggedMs,
     events: [],
-    signature,
+    signature: {},
     work: { children: 0, dropped: 0, linedUp: 0 },
   };
   contain(applying, undefined, () => expireResponses(applying));
   if (!isRestoring(state)) contain(applying, undefined, () => dropOldAudit(applying));
   if ('request' in command) applyContainedRequest(applying, command);
+  else if (command.type === 'gathered') for (const one of command.commands) applyContainedRequest(applying, one);
   else contain(applying, undefined, () => applyInternal(applying, command));
   return applying.events;
 }
 
-function applyContainedRequest(applying: ApplyContext, command: ClientCommand): void {
-  const { state, events } = applying;
+function applyContainedRequest(entry: ApplyContext, command: ClientCommand): void {
+  const { state, events } = entry;
   const { request } = command;
+  const applying = { ...entry, command: command.type, signature: request.by === undefined ? {} : { by: request.by } };
   const uid = jobOfCommand(state, command);
   if (contain(applying, uid, () => answerRequest(applying, command))) return;
   const result = failedRequest(uid === undefined ? undefined : jobRow(state, uid)?.job.name);
@@ -189,7 +189,7 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
  * Applies one of the leader's own commands. If an item's job is quarantined, the item is skipped and an event tells the
  * leader to stop proposing it.
  */
-function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientCommand>): void {
+function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientCommand | { type: 'gathered' }>): void {
   const { state, loggedMs, events } = applying;
   switch (command.type) {
     case 'genesis':

@@ -16,6 +16,9 @@ import type { JobRow, NodeRow } from '../model/rows.ts';
 /** An audit row without its index and time. */
 export type AuditRecord = Omit<AuditRow, 'type' | 'index' | 'atMs'>;
 
+/** The operation whose records are merged if they share an entry, a job and a caller. */
+export const ENQUEUE = 'enqueue';
+
 type Jobs = ReadonlyMap<string, JobRow | undefined>;
 
 /** The affected jobs by name, or the one other affected object. Rows are immutable, so no copy is needed. */
@@ -44,6 +47,10 @@ export function changesOf(
   }
   if ('jobs' in before) return [...before.jobs].flatMap(([name, job]) => jobChange(name, job, jobNamed(state, name)));
   if (result.type === 'run') return [{ operation: operationOf(command), about: result.run.job, run: result.run.id }];
+  if (command.type === 'run-jobs' && command.isUnbatched === true && result.type === 'runs') {
+    const runs = result.runs.filter(({ type }) => type === 'run').length;
+    return runs === 0 ? [] : [{ operation: ENQUEUE, about: command.name, after: { runs } }];
+  }
   if (command.type === 'run-jobs') {
     // Like a single event that is refused, a batch of refused events leaves no row.
     const isRefused = result.type === 'runs' && result.runs.every(({ type }) => type === 'refused');

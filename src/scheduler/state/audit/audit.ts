@@ -25,7 +25,7 @@ import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { DEFAULT_KEEP_AUDIT_MS } from '../model/settings.ts';
-import { type AuditRecord, captureBefore, changesOf } from './audit-records.ts';
+import { type AuditRecord, captureBefore, changesOf, ENQUEUE } from './audit-records.ts';
 
 /** Maximum expired rows that one entry drops per list. */
 const DROPPED_PER_ENTRY = 3;
@@ -48,9 +48,22 @@ export function audited(applying: ApplyContext, command: ClientCommand, act: () 
   const applied = act();
   if (applied.result.type === 'refused') return applied;
   for (const done of changesOf(state, command, { before, result: applied.result })) {
+    if (done.operation === ENQUEUE && mergeEnqueue(applying, done)) continue;
     add(applying, RUN_COMMANDS.has(command.type) ? 'run' : 'change', done);
   }
   return applied;
+}
+
+/** Adds the runs to the newest row if this entry wrote it for the same job and caller. Returns false otherwise. */
+function mergeEnqueue({ state, index, signature }: ApplyContext, { about, after }: AuditRecord): boolean {
+  const { first = 0, next = 0 } = state.meta.audit?.run ?? {};
+  if (first === next) return false;
+  const key = keys.audit('run', next - 1);
+  const row = state.get<AuditRow>(key);
+  if (row?.index !== index || row.operation !== ENQUEUE || row.about !== about) return false;
+  if (!isSameJson(row.by ?? null, signature.by ?? null)) return false;
+  state.put(key, { ...row, after: { runs: Number(row.after?.['runs']) + Number(after?.['runs']) } });
+  return true;
 }
 
 export function addAuditNotes(applying: ApplyContext, notes: readonly AuditNote[]): Applied {

@@ -82,6 +82,7 @@ export function scopeOf({ intent, requestId }: Pick<Submission, 'intent' | 'requ
 /** Enable and disable share an intent type but are distinct operations, as are pause and resume. */
 function operationOf(intent: Intent): string {
   if (intent.type === 'set-pause') return intent.pause === null ? 'resume' : 'pause';
+  if (intent.type === 'run-jobs' && intent.isUnbatched === true) return 'enqueue';
   if (intent.type !== 'toggle-job' || intent.disabled === undefined) return intent.type;
   return intent.disabled ? 'disable-job' : 'enable-job';
 }
@@ -236,7 +237,8 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
 
 function rebuildRun(state: State, kept: { readonly run: string; readonly isRepeated?: true }): RunOutcome {
   const run = state.get<RunRow>(keys.run(...partsOfRun(kept.run)));
-  return run === undefined ? noLongerKept(kept.run) : { ...kept, type: 'run', run: runView(run) };
+  if (run === undefined) return { ...noLongerKept(kept.run), removedRun: kept.run };
+  return { ...kept, type: 'run', run: runView(run) };
 }
 
 function noLongerKept(run: string): Refusal {

@@ -13,7 +13,7 @@ import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.
 import type { Undelivered } from '../../../messages/notification.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
 import { checkVersion } from './feature-level.ts';
-import type { DirectIntent, ManyRuns, RequestKey, VersionCondition } from './intent.ts';
+import type { CheckedVersion, DirectIntent, ManyRuns, RequestKey, VersionCondition } from './intent.ts';
 import type { ClusterShortage } from './meta-fields.ts';
 import type { NodeRow } from './rows.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -106,6 +106,8 @@ export type Command = ClientCommand | (InternalChange & { readonly nowMs: number
 
 export type ClientCommand = RequestedChange & { readonly nowMs: number; readonly request: RequestKey };
 
+export type RunCommand = Extract<ClientCommand, { readonly type: 'run-job' | 'run-jobs' }>;
+
 type RequestedChange =
   | ({ readonly type: 'put-job' } & JobPut)
   /** Each put is applied independently, in order. Since feature level 3. */
@@ -119,7 +121,7 @@ type RequestedChange =
       readonly closing: Closing;
       readonly opening: Opening;
     } & VersionCondition)
-  | {
+  | ({
       readonly type: 'run-job';
       readonly name: string;
       readonly uid: string;
@@ -135,9 +137,15 @@ type RequestedChange =
       readonly isEvent?: true;
       /** Enqueue options such as delay, key and priority. Since feature level 9. */
       readonly terms?: EnqueueOptions;
-    }
+    } & CheckedVersion)
   /** One part of a batch. Since feature level 9. */
-  | ({ readonly type: 'run-jobs'; readonly uid: string; readonly requestId: string } & ManyRuns)
+  | ({
+      readonly type: 'run-jobs';
+      readonly uid: string;
+      readonly requestId: string;
+      /** The nodes of the first runs, for which slots were free. Since feature level 10. */
+      readonly targets?: readonly (readonly Target[])[];
+    } & ManyRuns)
   /** Stops or resumes assigning work to a node. Since feature level 4. */
   | { readonly type: 'drain-node'; readonly node: string; readonly isDrained: boolean }
   /** Records a refusal, so that a late copy of the request cannot succeed after the client was told that it failed. */
@@ -157,6 +165,8 @@ type NodeDescription = Pick<NodeRow, 'node' | 'boot' | 'name' | 'isServer' | 'ta
 /** What the leader proposes by itself. */
 type InternalChange =
   | { readonly type: 'genesis'; readonly cluster: string; readonly settings: ClusterSettings }
+  /** Requests for runs that arrived together. Each is applied as if it had its own entry. Since feature level 10. */
+  | { readonly type: 'gathered'; readonly commands: readonly RunCommand[] }
   | { readonly type: 'fire'; readonly items: readonly FireItem[] }
   | { readonly type: 'assign'; readonly items: readonly AssignItem[] }
   /** Fires the timers of these delayed runs, run keys or batches. Since feature level 9. */

@@ -22,6 +22,12 @@ export interface VersionCondition {
   readonly expectedIndex?: number | null;
 }
 
+/** A request for runs that a server has validated against its own copy of the job, which may be outdated. */
+export interface CheckedVersion {
+  /** The `modifiedIndex` of that copy. If the job has another, the request is refused. Since feature level 10. */
+  readonly checkedIndex?: number;
+}
+
 export interface DesiredJob extends VersionCondition {
   readonly job: ShortJob;
   readonly runOnCreate: boolean;
@@ -35,7 +41,7 @@ export type Intent =
   /** Without `disabled` the flag is flipped, which is all that leaders at feature level 1 support. */
   | ({ readonly type: 'toggle-job'; readonly name: string; readonly disabled?: boolean } & VersionCondition)
   /** `scheduledAtMs` is a time to backfill; `change` overrides job fields. Since feature level 4 (`isEvent`: 9). */
-  | {
+  | ({
       readonly type: 'run-job';
       readonly name: string;
       readonly change?: RunOverrides;
@@ -43,7 +49,7 @@ export type Intent =
       readonly isEvent?: true;
       /** Enqueue options such as delay, key and priority. Since feature level 9. */
       readonly terms?: EnqueueOptions;
-    }
+    } & CheckedVersion)
   /** Since feature level 9. */
   | ({ readonly type: 'run-jobs' } & ManyRuns)
   /** `name` is a node name or an id prefix. Since feature level 4. */
@@ -79,7 +85,7 @@ export type DirectIntent =
   | { readonly type: 'set-settings'; readonly settings: Partial<ClusterSettings> };
 
 /** Runs of one job. A request too large for one entry is sent in parts. */
-export interface ManyRuns {
+export interface ManyRuns extends CheckedVersion {
   readonly name: string;
   readonly runs: readonly {
     readonly change?: RunOverrides;
@@ -89,6 +95,8 @@ export interface ManyRuns {
   /** The batch id returned for the first part. */
   readonly batch?: string;
   readonly isLast: boolean;
+  /** The runs are independent calls that a client has gathered, and form no batch. Since feature level 10. */
+  readonly isUnbatched?: true;
   /** Runs triggered by webhooks or NATS messages. They replace `runs` and form no batch. Since feature level 10. */
   readonly events?: readonly EventRun[];
 }
@@ -181,6 +189,8 @@ export interface Refusal {
   readonly message: string;
   /** The invalid job field, unless it is `parent_job`. */
   readonly field?: 'limits' | 'calendars';
+  /** The run that an earlier request with the same ID created, and that retention has removed since. */
+  readonly removedRun?: string;
 }
 
 /** The result of a submission, remembered under its request id for ten minutes of cluster time. */

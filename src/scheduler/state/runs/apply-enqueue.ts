@@ -50,7 +50,7 @@ interface RunRequest
   extends Pick<RunJob, 'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent'> {
   /** The request's idempotency key, if the request contains only this run. */
   readonly scope?: string;
-  readonly batch?: string;
+  readonly batch?: string | undefined;
 }
 
 export function runJob(applying: ApplyContext, command: RunJob): Applied {
@@ -71,13 +71,25 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   if (command.events !== undefined) return runEvents(applying, command, command.events);
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
-  const { requestId, batch = newBatch(applying, found), isLast } = command;
+  const submit = (run: RunJobs['runs'][number], place: number, batch?: string): RunOutcome =>
+    submitRun(applying, found, {
+      ...run,
+      batch,
+      targets: command.targets?.[place] ?? [],
+      requestId: `${command.requestId} ${place}`,
+    });
+  if (command.isUnbatched === true)
+    return appliedRuns(
+      '',
+      command.runs.map((run, place) => submit(run, place)),
+    );
+  const { batch = newBatch(applying, found), isLast } = command;
   // A retried part would have got its stored response, so this part is from a longer list with the same request id.
   if (isAtLevel(applying.state, 10) && applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
     return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
   let made = 0;
   const runs = command.runs.map((run, place) => {
-    const outcome = submitRun(applying, found, { ...run, batch, targets: [], requestId: `${requestId} ${place}` });
+    const outcome = submit(run, place, batch);
     if (outcome.type !== 'run') return outcome;
     const isAwaited = !isFinished(outcome.run.state) && isAtLevel(applying.state, 10);
     if (outcome.isRepeated !== true) made += 1;
@@ -120,11 +132,16 @@ function appliedRuns(batch: string, runs: readonly RunOutcome[]): Applied {
   return { result: { type: 'runs', batch, runs }, answer: { type: 'runs', batch, runs: kept } };
 }
 
-export function jobToRun({ state }: ApplyContext, command: Pick<RunJob, 'name' | 'uid' | 'isEvent'>): JobRow | Applied {
+export function jobToRun(
+  { state }: ApplyContext,
+  command: Pick<RunJob, 'name' | 'uid' | 'isEvent' | 'checkedIndex'>,
+): JobRow | Applied {
   const name = state.get<NameRow>(keys.name(command.name));
   if (name === undefined) return refused('not-found', noSuch('job', command.name));
   if (name.uid !== command.uid) throw new StaleCommand();
   const row = jobRow(state, name.uid) as JobRow;
+  if (command.checkedIndex !== undefined && command.checkedIndex !== row.modifiedIndex)
+    return refused('conflict', `job '${command.name}' has changed since the request was validated`);
   if (!row.job.disabled || !(command.isEvent === true || triggersOf(row.job).isScheduled)) return row;
   const remedy = isAtLevel(state, 6) ? 'enable it first' : 'enable it with toggle';
   return refused('not-found', `job '${command.name}' is disabled: ${remedy}`);

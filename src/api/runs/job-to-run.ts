@@ -1,0 +1,39 @@
+/**
+ * Finds the job against which a request for runs is validated. A linearizable read would cost a round trip through the
+ * quorum, so the server uses its cached copy and sends that version along. Only a rejection makes it read the job.
+ */
+import { CodedError, type ErrorCode } from '../../base/errors.ts';
+import type { CheckedVersion } from '../../scheduler/state/model/intent.ts';
+import type { JobToRun } from '../backend/backend.ts';
+import { unknownJob } from '../problem.ts';
+import type { ApiContext } from '../request.ts';
+
+/** Errors that another version of the job may not cause. After each of them, the request has had no effect. */
+const OUTDATED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'conflict',
+  'forbidden',
+  'invalid',
+  'not-found',
+  'request-id-reused',
+]);
+
+/** `submit` validates the request and submits it with `version`. It is called again if the cached job may be outdated. */
+export async function withJobToRun<Answer>(
+  { backend }: ApiContext,
+  name: string,
+  submit: (job: JobToRun, version: CheckedVersion) => Promise<Answer>,
+): Promise<Answer> {
+  const cached = backend.facts().level >= 10 ? backend.cachedJob(name) : undefined;
+  try {
+    if (cached !== undefined) return await submit(cached, { checkedIndex: cached.modifiedIndex });
+  } catch (error) {
+    if (!mayBeOutdated(error)) throw error;
+  }
+  const newest = await backend.jobToRun(name, true);
+  if (newest === undefined) throw unknownJob(name);
+  return submit(newest, {});
+}
+
+export function mayBeOutdated(error: unknown): boolean {
+  return error instanceof CodedError && OUTDATED.has(error.code);
+}
