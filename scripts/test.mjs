@@ -173,7 +173,7 @@ function groupsOf(sorted) {
   const open = new Map();
   for (const name of sorted) {
     // A test of a broker may build its server first, and all browser tests together would exceed the time limit.
-    const isApart = isSlow(name) || /^(brokers|page)\//.test(name);
+    const isApart = isSlow(name) || /^(brokers|page|clients)\//.test(name);
     const group = isApart ? undefined : open.get(folderOf(name));
     if (group !== undefined && group.length < FILES_PER_PROCESS) {
       group.push(name);

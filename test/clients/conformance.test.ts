@@ -1,0 +1,93 @@
+/** The same faults for every client library, with real servers. See README.md. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { Cluster } from '../helpers/cluster.ts';
+import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { freePort } from '../helpers/free-port.ts';
+import { Barrier } from './barrier.ts';
+import { DRIVERS } from './driver-programs.ts';
+import { HANDLER_SCENARIOS } from './scenarios/handler.ts';
+import { NETWORK_SCENARIOS } from './scenarios/network.ts';
+import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
+import { PRODUCER_SCENARIOS } from './scenarios/producer.ts';
+import { WORKER_SCENARIOS } from './scenarios/worker.ts';
+import { type Scenarios, Scene } from './scene.ts';
+
+interface Setup<Servers> {
+  readonly servers: Servers;
+  /** Those that are up. */
+  readonly nodes: () => readonly DevNode[];
+  readonly close: () => Promise<unknown>;
+}
+
+const selected = new RegExp(process.env['CARILLON_SCENARIOS'] ?? '');
+const drivers = await Promise.all(
+  (process.env['CARILLON_DRIVERS']?.split(',') ?? Object.keys(DRIVERS)).map(async (name) => {
+    const build = DRIVERS[name];
+    assert.ok(build, `CARILLON_DRIVERS: unknown driver ${name}; allowed: ${Object.keys(DRIVERS).join(', ')}`);
+    return { name, program: await build() };
+  }),
+);
+let sceneCount = 0;
+
+describe('client libraries', { concurrency: true }, () => {
+  suite('on a faulty network', NETWORK_SCENARIOS, 4, oneNode);
+  describe('in turn', { concurrency: 1 }, () => {
+    suite('on one node', { ...PRODUCER_SCENARIOS, ...HANDLER_SCENARIOS, ...WORKER_SCENARIOS }, 2, oneNode);
+    suite('on a node that restarts', RESTART_SCENARIOS, 1, restartableNode);
+    suite('on three servers', CLUSTER_SCENARIOS, 1, threeServers);
+  });
+});
+
+function suite<Servers>(
+  title: string,
+  scenarios: Scenarios<Servers>,
+  concurrency: number,
+  start: () => Promise<Setup<Servers>>,
+): void {
+  const entries = Object.entries(scenarios).filter(([name]) => selected.test(name));
+  if (entries.length === 0) return;
+  describe(title, { concurrency }, () => {
+    let setup: Setup<Servers>;
+    before(async () => {
+      setup = await start();
+    });
+    after(() => setup.close());
+
+    for (const [name, scenario] of entries) {
+      describe(name, { concurrency: true }, () => {
+        const barrier = new Barrier(drivers.length);
+        for (const { name: driver, program } of drivers) {
+          test(`${driver}: ${name}`, async () => {
+            sceneCount += 1;
+            const queue = `${driver}-${sceneCount}`;
+            const scene = new Scene({ queue, program, servers: setup.nodes, together: (act) => barrier.arrive(act) });
+            await scene.play(() => scenario(scene, setup.servers).finally(() => barrier.leave()));
+          });
+        }
+      });
+    }
+  });
+}
+
+async function oneNode() {
+  const node = await startDevNode();
+  return { servers: node, nodes: () => [node], close: () => node.stop('SIGKILL') };
+}
+
+async function restartableNode() {
+  const options = { directory: await temporaryDirectory(), args: ['--http-addr', `127.0.0.1:${await freePort()}`] };
+  let node = await startDevNode(options);
+  const servers = {
+    stop: (signal: NodeJS.Signals) => node.stop(signal),
+    async start() {
+      node = await startDevNode(options);
+    },
+  };
+  return { servers, nodes: () => [node], close: () => node.stop('SIGKILL') };
+}
+
+async function threeServers() {
+  const cluster = await Cluster.start({});
+  return { servers: cluster, nodes: () => [...cluster.servers.values()], close: () => cluster.close() };
+}

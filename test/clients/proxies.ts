@@ -1,0 +1,127 @@
+/** Faulty networks between a driver and a server, on loopback. */
+import { once } from 'node:events';
+import { createServer as createHttpServer, request } from 'node:http';
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+
+export interface Address {
+  readonly url: string;
+  close(): void;
+}
+
+export interface Proxy extends Address {
+  /** How often the pattern occurs in what clients have sent. */
+  count(pattern: RegExp): number;
+}
+
+/** Closes a connection instead of forwarding the first data that matches. */
+export interface Cut {
+  /** `response-to` forwards the matching request, and loses the response. */
+  readonly lose: 'request' | 'response' | 'response-to';
+  readonly pattern: RegExp;
+}
+
+export interface TcpProxy extends Proxy {
+  /** Each is applied once, and then removed. */
+  readonly cuts: Cut[];
+  /** The open connections stay open but carry nothing more, as when a NAT gateway forgets them. */
+  freeze(): void;
+}
+
+export async function openTcpProxy(target: string): Promise<TcpProxy> {
+  const cuts: Cut[] = [];
+  const connections: { sent: string; isFrozen: boolean }[] = [];
+  const takeCut = (lose: Cut['lose'], data: Buffer): boolean => {
+    const index = cuts.findIndex((cut) => cut.lose === lose && cut.pattern.test(data.toString('latin1')));
+    return index !== -1 && cuts.splice(index, 1).length > 0;
+  };
+  const server = createServer({ noDelay: true }, (client) => {
+    const upstream = connect({ host: '127.0.0.1', port: Number(new URL(target).port), noDelay: true });
+    const connection = { sent: '', isFrozen: false };
+    connections.push(connection);
+    let losesResponse = false;
+    client.on('data', (data: Buffer) => {
+      if (connection.isFrozen) return;
+      if (takeCut('request', data)) return void client.destroy();
+      connection.sent += data.toString('latin1');
+      losesResponse ||= takeCut('response-to', data);
+      upstream.write(data);
+    });
+    upstream.on('data', (data: Buffer) => {
+      if (connection.isFrozen) return;
+      if (losesResponse || takeCut('response', data)) client.destroy();
+      else client.write(data);
+    });
+    client.on('close', () => upstream.destroy());
+    upstream.on('error', () => {}).on('close', () => connection.isFrozen || client.end());
+  });
+  return {
+    ...(await listen(server)),
+    cuts,
+    count: (pattern) => countIn(connections.map(({ sent }) => sent).join('\n'), pattern),
+    freeze() {
+      for (const connection of connections) connection.isFrozen = true;
+    },
+  };
+}
+
+/** Forwards a request only when it is complete, as nginx does by default. It may refuse chunked requests with 411. */
+export async function openBufferingProxy(target: string, chunked: 'buffer' | 'refuse'): Promise<Proxy> {
+  let forwarded = '';
+  const server = createHttpServer((incoming, outgoing) => {
+    const { method = '', url = '' } = incoming;
+    const { 'transfer-encoding': encoding, ...headers } = incoming.headers;
+    if (encoding !== undefined && chunked === 'refuse')
+      return void outgoing.writeHead(411, { 'Content-Type': 'text/html', Connection: 'close' }).end('Length Required');
+    const forward = (body: Buffer): void => {
+      forwarded += `${method} ${url} HTTP/1.1\n`;
+      const onward = request(new URL(url, target), { method, headers, agent: false }, (response) => {
+        outgoing.writeHead(response.statusCode ?? 502, response.headers);
+        response.on('error', () => outgoing.destroy()).pipe(outgoing);
+      });
+      outgoing.on('close', () => onward.destroy());
+      onward.on('error', () => outgoing.destroy()).end(body);
+    };
+    buffer(incoming).then(forward, () => outgoing.destroy());
+  });
+  return { ...(await listen(server)), count: (pattern) => countIn(forwarded, pattern) };
+}
+
+/** Accepts connections and never responds. */
+export function openSilentAddress(): Promise<Address> {
+  return listen(createServer((socket) => socket.resume()));
+}
+
+/** Refuses connections. The port is that of an outgoing connection, so that no other test gets it meanwhile. */
+export async function openRefusingAddress(): Promise<Address> {
+  const peer = await openSilentAddress();
+  const holder = connect(Number(new URL(peer.url).port), '127.0.0.1').on('error', () => {});
+  await once(holder, 'connect');
+  return {
+    url: `http://127.0.0.1:${holder.localPort}`,
+    close() {
+      holder.destroy();
+      peer.close();
+    },
+  };
+}
+
+async function listen(server: Server): Promise<Address> {
+  const sockets = new Set<Socket>();
+  server.on('connection', (socket) => {
+    sockets.add(socket);
+    socket.on('error', () => {}).on('close', () => sockets.delete(socket));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    close() {
+      server.close();
+      for (const socket of sockets) socket.destroy();
+    },
+  };
+}
+
+function countIn(text: string, pattern: RegExp): number {
+  return text.match(new RegExp(pattern, 'g'))?.length ?? 0;
+}

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { until } from '../../helpers/dev-node.ts';
+import { WAIT_MS_MAX } from '../driver.ts';
+import { range, type Scenarios } from '../scene.ts';
+
+export const HANDLER_SCENARIOS: Scenarios = {
+  async 'progress and logs are visible while the handler runs'(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker();
+
+    const run = await driver.enqueue(queue, { do: 'wait', log: 'größe 🔔 100%', percent: 40, text: 'resizing' });
+
+    const { executions } = await scene.untilRun(run, 'progress', (seen) => seen.executions[0]?.progress !== undefined);
+    assert.deepEqual(executions[0]?.progress, { percent: 40, text: 'resizing' });
+    const isLogged = async () => (await scene.call('GET', `/v1/runs/${run}/logs`)).text.includes('größe') || undefined;
+    await until('the log line is visible', isLogged, WAIT_MS_MAX);
+    await driver.call('release');
+    assert.equal(await driver.result(queue, run), 'released');
+    assert.equal((await scene.run(run)).executions[0]?.output, 'größe 🔔 100%\n');
+  },
+
+  async 'cancelling a run aborts its handler and frees its slot'(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker();
+    const run = await driver.enqueue(queue, { do: 'wait' });
+    await driver.untilEvent({ event: 'started', run });
+
+    await driver.call('cancel', { queue, run });
+
+    await driver.untilEvent({ event: 'aborted', run });
+    const { error } = await driver.try('result', { queue, run });
+    assert.deepEqual([error?.code, error?.state], ['run-failed', 'cancelled']);
+    assert.equal(await driver.run(queue, 'next'), 'next');
+  },
+
+  async 'a snoozed run starts again without using up a retry'(scene) {
+    const driver = await scene.worker({ retries: 0 });
+
+    const run = await driver.enqueue(scene.queue, { do: 'snooze', ms: 300 });
+
+    assert.equal(await driver.result(scene.queue, run), 2);
+    assert.equal((await scene.run(run)).executions[0]?.reason, 'snoozed');
+  },
+
+  async 'an error is retried, and a permanent failure is not'(scene) {
+    const { queue } = scene;
+    await scene.call('PUT', `/v1/queues/${queue}`, { body: { retry: { delay: '100ms' } } });
+    const driver = await scene.worker({ retries: 3 });
+
+    const thrown = await driver.enqueue(queue, { do: 'throw', message: 'try again' });
+    const failed = await driver.enqueue(queue, { do: 'fail', message: 'no such address' });
+
+    assert.equal(await driver.result(queue, thrown), 2);
+    assert.match((await scene.run(thrown)).executions[0]?.reason ?? '', /try again/);
+    const { error } = await driver.try('result', { queue, run: failed });
+    assert.deepEqual([error?.code, error?.state], ['run-failed', 'failed']);
+    assert.match(error?.message ?? '', /no such address/);
+    assert.equal(driver.events({ event: 'started', run: failed }).length, 1);
+  },
+
+  async 'a panic fails its run and no other'(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker({ slots: 2, retries: 0 });
+    const neighbour = await driver.enqueue(queue, { do: 'wait' });
+    await driver.untilEvent({ event: 'started', run: neighbour });
+
+    const run = await driver.enqueue(queue, { do: 'panic', message: 'out of cheese' });
+
+    const { error } = await driver.try('result', { queue, run });
+    assert.deepEqual([error?.code, error?.state], ['run-failed', 'failed']);
+    assert.match(error?.message ?? '', /out of cheese/);
+    assert.equal(await driver.run(queue, 'next'), 'next');
+    await driver.call('release');
+    assert.equal(await driver.result(queue, neighbour), 'released');
+  },
+
+  async '32 results of 50 KB that finish together all arrive'(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker({ slots: 32, retries: 0 });
+    const payloads = range(32).map(() => ({ do: 'big', bytes: 50_000, wait: true }));
+    const runs = await driver.enqueueEach(queue, payloads);
+    await driver.untilEvent({ event: 'started' }, runs.length);
+
+    await driver.call('release');
+
+    const results = await Promise.all(runs.map((run) => driver.result(queue, run)));
+    assert.equal(results.filter((result) => result === 'x'.repeat(50_000)).length, runs.length);
+  },
+
+  async 'a result that is too large or not JSON is omitted with a note, and its run succeeds'(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker({ retries: 0 });
+    const payloads = [{ do: 'big', bytes: 70_000 }, { do: 'big', bytes: 2_000_000 }, { do: 'unserializable' }];
+
+    const runs = await driver.enqueueEach(queue, payloads);
+
+    for (const run of runs) {
+      assert.equal(await driver.result(queue, run), null);
+      assert.match((await scene.run(run)).executions[0]?.output ?? '', /carillon: the result/);
+    }
+    assert.equal(await driver.run(queue, { do: 'big', bytes: 65_534 }), 'x'.repeat(65_534));
+  },
+};

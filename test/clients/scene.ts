@@ -1,0 +1,109 @@
+/** What a scenario works with while it runs for one library: drivers, proxies, and its own view of the servers. */
+import type { WholeQueue } from '../../src/api/queues/schemas.ts';
+import type { ListedRun, WholeRun } from '../../src/api/runs/schemas.ts';
+import { type DevNode, type Reply, until } from '../helpers/dev-node.ts';
+import { type InsistOptions, insist } from '../helpers/insist.ts';
+import { Driver, WAIT_MS_MAX } from './driver.ts';
+import type { DriverProgram } from './driver-programs.ts';
+import type { Address } from './proxies.ts';
+
+/** Scenarios by name. Each runs for all libraries at the same time. */
+export type Scenarios<Servers = DevNode> = Readonly<Record<string, (scene: Scene, servers: Servers) => Promise<void>>>;
+
+interface SceneOptions {
+  readonly queue: string;
+  readonly program: DriverProgram;
+  /** The servers that are up. */
+  readonly servers: () => readonly DevNode[];
+  readonly together: (action: () => Promise<unknown>) => Promise<void>;
+}
+
+/** The request lines of the operations that enqueue. */
+export const ENQUEUE = /POST \/v1\/(queues|jobs)\/[^/ ]+\/runs?\b/;
+
+export class Scene {
+  /** A name that no other scene uses. */
+  readonly queue: string;
+  /** Waits until the scenario has come this far for all libraries, and then runs one of their actions. */
+  readonly together: SceneOptions['together'];
+  readonly #options: SceneOptions;
+  readonly #drivers: Driver[] = [];
+  readonly #addresses: Address[] = [];
+
+  constructor(options: SceneOptions) {
+    this.queue = options.queue;
+    this.together = options.together;
+    this.#options = options;
+  }
+
+  /** Starts a driver, by default with the addresses of all servers. */
+  driver(addresses: readonly { readonly url: string }[] = this.#options.servers(), token?: string): Driver {
+    const urls = addresses.map(({ url }) => url);
+    const driver = new Driver(this.#options.program, urls, token);
+    this.#drivers.push(driver);
+    return driver;
+  }
+
+  /** Starts a driver that creates the queue and works on it. */
+  async worker(
+    { slots = 1, ...options }: { slots?: number; retries?: number; lease_ms?: number } = {},
+    addresses?: readonly { readonly url: string }[],
+  ): Promise<Driver> {
+    const driver = this.driver(addresses);
+    await driver.call('queue', { queue: this.queue, ...options });
+    await driver.call('work', { queue: this.queue, slots });
+    return driver;
+  }
+
+  /** Closes the proxy at the end of the scene. */
+  async use<Opened extends Address>(opening: Promise<Opened>): Promise<Opened> {
+    const address = await opening;
+    this.#addresses.push(address);
+    return address;
+  }
+
+  call(method: string, path: string, options: InsistOptions = {}): Promise<Reply> {
+    return insist(this.#options.servers, method, path, options);
+  }
+
+  async run(id: string): Promise<WholeRun> {
+    return (await this.call('GET', `/v1/runs/${id}?consistent=true`)).body as WholeRun;
+  }
+
+  untilRun(id: string, what: string, isReached: (run: WholeRun) => boolean): Promise<WholeRun> {
+    return until(what, async () => [await this.run(id)].find(isReached), WAIT_MS_MAX);
+  }
+
+  async counts(): Promise<WholeQueue> {
+    return (await this.call('GET', `/v1/queues/${this.queue}?consistent=true`)).body as WholeQueue;
+  }
+
+  /** The queue's runs, except delayed ones. Their states must not change meanwhile. */
+  async runs(): Promise<ListedRun[]> {
+    const runs: ListedRun[] = [];
+    for (let cursor = ''; ; ) {
+      const { body } = await this.call('GET', `/v1/runs?job=${this.queue}&limit=1000&consistent=true${cursor}`);
+      runs.push(...(body['items'] as ListedRun[]));
+      if (body['next'] === null) return runs;
+      cursor = `&cursor=${encodeURIComponent(String(body['next']))}`;
+    }
+  }
+
+  /** Plays the scenario. Afterwards every driver must still be alive, and exit cleanly. */
+  async play(scenario: () => Promise<void>): Promise<void> {
+    try {
+      await scenario();
+      await Promise.all(this.#drivers.map((driver) => driver.finish()));
+    } catch (error) {
+      const logs = this.#drivers.map(({ log }) => log).join('\n');
+      throw new Error(`${error instanceof Error ? error.stack : error}\nDriver log:\n${logs}`);
+    } finally {
+      for (const driver of this.#drivers) driver.kill();
+      for (const address of this.#addresses) address.close();
+    }
+  }
+}
+
+export function range(count: number): number[] {
+  return Array.from({ length: count }, (_unused, index) => index);
+}
