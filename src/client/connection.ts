@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/failures/schemas.ts';
 import type { Job } from '../api/job-schemas.ts';
-import type { BATCH_RUN_PARAMS, OperationDefinition } from '../api/operation-definition.ts';
+import { BATCH_RUN_PARAMS, type OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
 import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
 import { CodedError } from '../base/errors.ts';
@@ -20,6 +20,7 @@ import {
   warningOf,
 } from './client.ts';
 import { type FailureFilter, settleFailures } from './failures.ts';
+import { Gatherer } from './gatherer.ts';
 import { everyItem, fetchList } from './pagination.ts';
 import { Queue, type QueueOptions } from './queue.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
@@ -49,12 +50,20 @@ export class Connection {
   readonly #warn: (text: string) => void;
   readonly #closing = new AbortController();
   readonly #workers = new Set<Worker>();
+  readonly #gatherer: Gatherer;
 
   /** Without `note`, server warnings go to `process.emitWarning`. */
   constructor(client: Client, note?: (text: string) => void) {
     this.#client = client;
     this.#note = note ?? (() => {});
     this.#warn = note ?? emitWarning;
+    this.#gatherer = new Gatherer({
+      send: async (call) => throwIfError(await client.call(call), client),
+      retryPolicy: () => this.#retryPolicy(),
+      startAlone: (job, run) => this.#startAlone(job, JSON.parse(run) as BodyOf<'run'>),
+      signal: this.#closing.signal,
+      note: this.#note,
+    });
   }
 
   /** Calls any API operation, such as `call('why', { name: 'report', time: '03:00' })`. */
@@ -105,8 +114,14 @@ export class Connection {
     return this.wait(run.id);
   }
 
-  /** Enqueues a run and returns its id, for use with `logs` and `wait`. */
+  /** Enqueues a run and returns its id, for use with `logs` and `wait`. Concurrent calls for a job share a request. */
   async start(job: string, given?: BodyOf<'run'>): Promise<string> {
+    return isBatchRun(given ?? {})
+      ? this.#gatherer.add(job, JSON.stringify(given ?? {}))
+      : this.#startAlone(job, given);
+  }
+
+  async #startAlone(job: string, given?: BodyOf<'run'>): Promise<string> {
     const body = given === undefined ? {} : { body: given };
     const { run } = await this.call('run', { name: job, ...body, query: { wait: false } });
     return run.id;
@@ -182,6 +197,7 @@ export class Connection {
   async close(options: CloseOptions = {}): Promise<void> {
     this.#closing.abort();
     await Promise.allSettled([...this.#workers].map((worker) => worker.close(options)));
+    this.#gatherer.rejectUnsent();
     await this.#client.close();
   }
 
@@ -220,6 +236,13 @@ export function emitWarning(text: string): void {
 export type BatchRun = Pick<BodyOf<'run'>, keyof typeof BATCH_RUN_PARAMS>;
 
 export type EndedRun = Required<Omit<StartedRun, 'begins_at'>>;
+
+/** Whether `enqueue` accepts all of these options. */
+function isBatchRun(given: Readonly<Record<string, unknown>>): boolean {
+  if (Object.getPrototypeOf(given) !== Object.prototype) return false;
+  for (const name in given) if (given[name] !== undefined && !Object.hasOwn(BATCH_RUN_PARAMS, name)) return false;
+  return true;
+}
 
 function hasEnded(run: StartedRun): run is EndedRun {
   return run.executions !== undefined;

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { EVENTS_TYPE } from '../api/http-constants.ts';
+import { EVENTS_TYPE, LEADER_HEADER } from '../api/http-constants.ts';
 import { CodedError } from '../base/errors.ts';
 import { Addresses } from './addresses.ts';
 import {
@@ -22,6 +22,8 @@ import { ROUTES } from './routes.ts';
 const IS_LEADER: HttpRequest = { method: 'GET', path: '/v1/isleader', headers: {} };
 /** The first request waits at most this long for the leader to be found. */
 const PROBE_MS = 1_000;
+/** With several addresses, an enqueue request leaves a silent server sooner, because later calls wait behind it. */
+const ENQUEUE_FAILOVER_MS = 5_000;
 
 type Head = Pick<ClientReply, 'status' | 'header'>;
 
@@ -41,7 +43,7 @@ export function openHttpClient(options: ClientOptions): Client {
 
   const observe = (target: HttpTarget, { status, header }: Head): void => {
     if (status === 502 || status === 503 || status === 504) addresses.failOver(target);
-    else if (hasSeveral && header('Carillon-Leader') === 'false') void addresses.findLeader();
+    else if (hasSeveral && header(LEADER_HEADER) === 'false') void addresses.findLeader();
   };
 
   /** Tries each address at most once, for as long as the request has certainly had no effect. */
@@ -92,7 +94,8 @@ export function openHttpClient(options: ClientOptions): Client {
     names: options.names,
     async call(call) {
       const request = requestOf(call, 'application/json');
-      const timeoutMs = call.timeoutMs ?? CALL_TIMEOUT_MS;
+      const isUrgent = hasSeveral && call.operation === 'enqueue';
+      const timeoutMs = call.timeoutMs ?? (isUrgent ? ENQUEUE_FAILOVER_MS : CALL_TIMEOUT_MS);
       return atAnyAddress((target) => target.call(request, timeoutMs));
     },
     async *events(call) {

@@ -1,0 +1,183 @@
+/**
+ * Gathers concurrent enqueue calls for a job into one `enqueue` request. A job has one request in flight, which keeps
+ * the runs in the order of the calls; calls made meanwhile form the next request. Each call has its own outcome.
+ */
+import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers';
+import { type Clock, pauseOn } from '../base/clock.ts';
+import { CodedError, type ErrorCode } from '../base/errors.ts';
+import { SystemClock } from '../base/system-clock.ts';
+import { failureOf, isNoResponders, type Problem, parseReply, type SendRequest } from './client.ts';
+import { isPermanent, OUTAGE_MS_MAX, RETRY_MS, type RetryPolicy } from './retry.ts';
+
+export interface GathererPort {
+  /** Sends a request once, and throws on an error response. */
+  readonly send: SendRequest;
+  readonly retryPolicy: () => Pick<RetryPolicy, 'wait'>;
+  /** Enqueues one run by the operation `run`, which every server has. */
+  readonly startAlone: (job: string, run: string) => Promise<string>;
+  /** Once it is aborted, refused runs are not retried. */
+  readonly signal: AbortSignal;
+  readonly note: (text: string) => void;
+  readonly clock?: Clock;
+  /** The number of unsent calls per job at which further calls are rejected. */
+  readonly unsentMax?: number;
+}
+
+interface Call {
+  /** JSON text, so that the caller may change its objects after the call. */
+  readonly run: string;
+  readonly sinceMs: number;
+  readonly resolve: (id: string | Promise<string>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Outcome {
+  readonly id?: string;
+  readonly problem?: Problem;
+}
+
+/** The limits of an `enqueue` request. */
+const RUNS_MAX = 500;
+const BYTES_MAX = 300_000;
+const ENVELOPE_BYTES = '{"runs":[]}'.length;
+const UNSENT_MAX = 1_000_000;
+/** How long to use `run` before trying `enqueue` again, since the cluster may have been upgraded. */
+const FALLBACK_MS = 60_000;
+const NOTE_AFTER_MS = 3_000;
+/** These refusals of a run are temporary, and nothing was stored. */
+const RETRIED: ReadonlySet<ErrorCode | undefined> = new Set(['overloaded', 'mailbox-full', 'storage-low']);
+
+export class Gatherer {
+  readonly #port: GathererPort;
+  readonly #clock: Clock;
+  /** A job has an entry while `#drain` is scheduled or running for it. */
+  readonly #unsent = new Map<string, Call[]>();
+  /** An `enqueue` request has succeeded. Feature levels never fall. */
+  #isSupported = false;
+  #fallbackUntilMs = Number.NEGATIVE_INFINITY;
+  #nextNoteMs = Number.NEGATIVE_INFINITY;
+
+  constructor(port: GathererPort) {
+    this.#port = port;
+    this.#clock = port.clock ?? new SystemClock();
+  }
+
+  /** `run` is the JSON text of one item of the request. Returns the run's ID. */
+  add(job: string, run: string): Promise<string> {
+    const sinceMs = this.#clock.monotonic();
+    if (sinceMs < this.#fallbackUntilMs) return this.#port.startAlone(job, run);
+    return new Promise((resolve, reject) => {
+      const call = { run, sinceMs, resolve, reject };
+      const unsent = this.#unsent.get(job);
+      if (unsent === undefined) {
+        const first = [call];
+        this.#unsent.set(job, first);
+        setImmediate(() => void this.#drain(job, first));
+      } else if (unsent.length < (this.#port.unsentMax ?? UNSENT_MAX)) unsent.push(call);
+      else
+        reject(new CodedError('overloaded', `${unsent.length} runs of ${job} are still unsent: await earlier calls`));
+    });
+  }
+
+  rejectUnsent(): void {
+    const error = new CodedError('stopped', 'the connection was closed before the run was sent');
+    for (const unsent of this.#unsent.values()) for (const { reject } of unsent.splice(0)) reject(error);
+  }
+
+  /** Sends one request, and schedules the next for when the callers that it answered have made their next calls. */
+  async #drain(job: string, unsent: Call[]): Promise<void> {
+    const calls = unsent.splice(0, countThatFits(unsent));
+    try {
+      if (calls.length > 0) await this.#enqueue(job, calls, unsent);
+    } catch (error) {
+      for (const { reject } of calls) reject(error);
+      // The calls behind have waited through the same outage.
+      if (!isPermanent(error)) {
+        const firstRecent = unsent.findIndex((call) => !this.#isOverdue(call));
+        for (const { reject } of unsent.splice(0, firstRecent === -1 ? unsent.length : firstRecent)) reject(error);
+      }
+    }
+    if (unsent.length === 0) this.#unsent.delete(job);
+    else setImmediate(() => void this.#drain(job, unsent));
+  }
+
+  async #enqueue(job: string, calls: readonly Call[], unsent: Call[]): Promise<void> {
+    const outcomes = await this.#request(job, calls);
+    if (outcomes === null) return this.#startEach(job, calls);
+    const again: Call[] = [];
+    for (const [index, call] of calls.entries()) {
+      const { id, problem = {} } = outcomes[index] as Outcome;
+      if (id !== undefined) call.resolve(id);
+      else if (RETRIED.has(problem.code) && !this.#isOverdue(call) && !this.#port.signal.aborted) {
+        again.push(call);
+        this.#noteRetry(call, problem);
+      } else call.reject(failureOf(problem, ''));
+    }
+    if (again.length === 0) return;
+    unsent.unshift(...again);
+    await pauseOn(this.#clock, RETRY_MS);
+  }
+
+  /** Returns null if the calls must be sent separately. */
+  async #request(job: string, calls: readonly Call[]): Promise<readonly Outcome[] | null> {
+    const body = `{"runs":[${calls.map(({ run }) => run).join()}]}`;
+    const request = { operation: 'enqueue', name: job, body, requestId: randomUUID() } as const;
+    let retryPolicy: Pick<RetryPolicy, 'wait'> | undefined;
+    for (;;) {
+      try {
+        const { runs } = parseReply(await this.#port.send(request));
+        if (!Array.isArray(runs) || runs.length !== calls.length)
+          throw new Error('the response does not list the runs: is it a Carillon server?');
+        this.#isSupported = true;
+        return runs as Outcome[];
+      } catch (error) {
+        if (error instanceof CodedError && this.#needsRun(error, retryPolicy === undefined)) return null;
+        retryPolicy ??= this.#port.retryPolicy();
+        await retryPolicy.wait(error);
+      }
+    }
+  }
+
+  #needsRun(error: CodedError, isFirstTry: boolean): boolean {
+    // One call may have spoilt the request for the others.
+    if (this.#isSupported) return error.code === 'invalid' || error.code === 'too-large';
+    // An older cluster, a proxy or a NATS permission may refuse only this operation. Over NATS, an older cluster looks
+    // like a stopped one, which may have applied an earlier try.
+    return isPermanent(error) || (isFirstTry && isNoResponders(error.cause));
+  }
+
+  async #startEach(job: string, calls: readonly Call[]): Promise<void> {
+    const started = calls.map(({ run, resolve }) => {
+      const id = this.#port.startAlone(job, run);
+      resolve(id);
+      return id.then(() => {
+        if (!this.#isSupported) this.#fallbackUntilMs = this.#clock.monotonic() + FALLBACK_MS;
+      });
+    });
+    await Promise.allSettled(started);
+  }
+
+  #isOverdue({ sinceMs }: Call): boolean {
+    return this.#clock.monotonic() - sinceMs > OUTAGE_MS_MAX;
+  }
+
+  #noteRetry({ sinceMs }: Call, { detail }: Problem): void {
+    const nowMs = this.#clock.monotonic();
+    if (nowMs - sinceMs < NOTE_AFTER_MS || nowMs < this.#nextNoteMs) return;
+    this.#nextNoteMs = nowMs + OUTAGE_MS_MAX;
+    this.#port.note(`${detail}; retrying`);
+  }
+}
+
+/** A run that is too large by itself is sent alone. */
+function countThatFits(calls: readonly Call[]): number {
+  let bytes = ENVELOPE_BYTES;
+  let count = 0;
+  for (const { run } of calls) {
+    bytes += Buffer.byteLength(run) + 1;
+    if (count === RUNS_MAX || (count > 0 && bytes > BYTES_MAX)) break;
+    count += 1;
+  }
+  return count;
+}

@@ -1,0 +1,201 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as tick } from 'node:timers/promises';
+import { CodedError } from '../../src/base/errors.ts';
+import type { Client, ClientCall } from '../../src/client/client.ts';
+import { Connection } from '../../src/client/connection.ts';
+import { Gatherer } from '../../src/client/gatherer.ts';
+import { isPermanent } from '../../src/client/retry.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+
+type Run = { readonly payload: string };
+
+const reply = (status: number, body: object) => ({ status, header: () => undefined, text: JSON.stringify(body) });
+const accept = (runs: readonly Run[]) => runs.map(({ payload }) => ({ id: payload }));
+const FULL = { problem: { code: 'overloaded', detail: 'the backlog is full' } };
+const NO_RESPONDERS = new CodedError('no-leader', 'no server answers', { cause: new Error('no responders') });
+
+/** `respond` returns the outcomes of a request, or throws. A run's ID is its payload. */
+function world(respond: (runs: readonly Run[], request: number) => unknown = accept) {
+  const clock = new VirtualClock();
+  const requests: ClientCall[] = [];
+  const alone: string[] = [];
+  const notes: string[] = [];
+  const gatherer = new Gatherer({
+    send: async (call) => reply(202, { runs: await respond(JSON.parse(call.body ?? '').runs, requests.push(call)) }),
+    retryPolicy: () => ({
+      wait: async (error) => {
+        clock.advance(10_000);
+        if (isPermanent(error) || clock.monotonic() > 30_000) throw error;
+      },
+    }),
+    startAlone: async (_job, run) => `alone ${alone.push(run)}`,
+    signal: new AbortController().signal,
+    note: (text) => notes.push(text),
+    clock,
+    unsentMax: 2_000,
+  });
+  const add = (payload: unknown, job = 'mail') =>
+    gatherer.add(job, JSON.stringify({ payload: String(payload) })).catch((error: CodedError) => error.code);
+  const addAll = (count: number) => Promise.all(Array.from({ length: count }, (_, index) => add(index)));
+  const sent = () => requests.map(({ body = '' }) => JSON.parse(body).runs.map(({ payload }: Run) => payload));
+  const finish = async <Value>(promise: Promise<Value>): Promise<Value> => {
+    const pending = Symbol();
+    while ((await Promise.race([promise, tick(pending)])) === pending) clock.runNext();
+    return promise;
+  };
+  return { gatherer, clock, requests, alone, notes, add, addAll, sent, finish };
+}
+
+test('the calls of one tick form one request per job, and each gets its own outcome', async () => {
+  const { add, sent } = world((runs) =>
+    accept(runs).map((run) => (run.id === 'b' ? { problem: { code: 'invalid' } } : run)),
+  );
+
+  const outcomes = await Promise.all([add('a'), add('x', 'sms'), add('b'), add('c')]);
+
+  assert.deepEqual(outcomes, ['a', 'x', 'invalid', 'c']);
+  assert.deepEqual(sent(), [['a', 'b', 'c'], ['x']]);
+});
+
+test('calls made while a request is in flight wait for it, and share the next', async () => {
+  let respond = (): void => {};
+  const responded = new Promise<void>((resolve) => (respond = resolve));
+  const { add, sent } = world((runs) => responded.then(() => accept(runs)));
+  const calls = [];
+  for (const payload of ['a', 'b', 'c']) {
+    calls.push(add(payload));
+    await tick();
+  }
+  assert.deepEqual(sent(), [['a']]);
+
+  respond();
+  await Promise.all(calls);
+
+  assert.deepEqual(sent(), [['a'], ['b', 'c']]);
+});
+
+test('requests are limited in runs and bytes, and unsent calls in number', async () => {
+  const { add, addAll, sent } = world();
+
+  const outcomes = await addAll(2_001);
+  await Promise.all([60_000, 60_000, 60_000, 400_000, 1].map((length) => add('ü'.repeat(length))));
+
+  assert.deepEqual(outcomes, [...Array.from({ length: 2_000 }, (_, index) => String(index)), 'overloaded']);
+  assert.deepEqual(
+    sent().map(({ length }) => length),
+    [500, 500, 500, 500, 2, 1, 1, 1],
+  );
+});
+
+test('a request with an unknown outcome is repeated unchanged', async () => {
+  const { addAll, requests } = world((runs, request) =>
+    request === 1 ? Promise.reject(new CodedError('outcome-unknown', '')) : accept(runs),
+  );
+
+  assert.deepEqual(await addAll(2), ['0', '1']);
+  assert.deepEqual(requests, [requests[0], requests[0]]);
+});
+
+test('a run refused for backpressure is retried under a new request ID, ahead of later calls', async () => {
+  const { add, requests, sent, finish } = world((runs, request) =>
+    request === 1 ? [{ id: 'a' }, FULL] : accept(runs),
+  );
+  const [first, second] = [add('a'), add('b')];
+  await first;
+
+  assert.deepEqual(await finish(Promise.all([second, add('c')])), ['b', 'c']);
+  assert.deepEqual(sent(), [
+    ['a', 'b'],
+    ['b', 'c'],
+  ]);
+  assert.notEqual(requests[0]?.requestId, requests[1]?.requestId);
+});
+
+test('under lasting backpressure all calls fail after 30 seconds, with one notice', async () => {
+  const { addAll, clock, notes, finish } = world((runs) => runs.map(() => FULL));
+
+  const outcomes = await finish(addAll(1_200));
+
+  assert.deepEqual([new Set(outcomes), clock.monotonic()], [new Set(['overloaded']), 30_500]);
+  assert.deepEqual(notes, ['the backlog is full; retrying']);
+});
+
+test('calls that waited through an outage fail with the request ahead of them', async () => {
+  const { addAll, requests } = world(() => Promise.reject(new CodedError('no-leader', '')));
+
+  assert.deepEqual(new Set(await addAll(1_200)), new Set(['no-leader']));
+  assert.equal(new Set(requests).size, 1);
+});
+
+test('an older cluster gets separate requests, and is asked again after a minute', async () => {
+  const upgrade = new CodedError('conflict', '', { reason: 'upgrade-pending' });
+  for (const refusal of [new CodedError('not-found', 'not an operation of this API'), upgrade, NO_RESPONDERS]) {
+    const { add, addAll, clock } = world((runs, request) => (request === 1 ? Promise.reject(refusal) : accept(runs)));
+
+    const before = [...(await addAll(2)), await add('a')];
+    clock.advance(60_000);
+
+    assert.deepEqual([...before, await add('b')], ['alone 1', 'alone 2', 'alone 3', 'b']);
+  }
+});
+
+test('runs that may have been stored are not sent again separately', async () => {
+  const failures = [new CodedError('outcome-unknown', ''), NO_RESPONDERS];
+  const { add } = world((runs, request) => (request <= 2 ? Promise.reject(failures[request - 1]) : accept(runs)));
+
+  assert.equal(await add('a'), 'a');
+});
+
+test('a missing job fails all calls, but an invalid request is split so that only its cause fails', async () => {
+  const failures = [undefined, new CodedError('not-found', ''), new CodedError('invalid', '')];
+  const { addAll } = world((runs, request) =>
+    failures[request - 1] ? Promise.reject(failures[request - 1]) : accept(runs),
+  );
+
+  const outcomes = [await addAll(1), await addAll(2), await addAll(2), await addAll(1)];
+
+  assert.deepEqual(outcomes, [['0'], ['not-found', 'not-found'], ['alone 1', 'alone 2'], ['0']]);
+});
+
+function connection() {
+  const calls: ClientCall[] = [];
+  const call = async (one: ClientCall) => {
+    calls.push(one);
+    return reply(
+      202,
+      one.operation === 'run' ? { run: { id: 'r' } } : { runs: accept(JSON.parse(one.body ?? '').runs) },
+    );
+  };
+  return { calls, carillon: new Connection({ call, close: async () => {} } as unknown as Client) };
+}
+
+test('start sends the payload as it was at the call, and uses `run` for options that `enqueue` lacks', async () => {
+  const { carillon, calls } = connection();
+  const given = { payload: 'a', key: 'k' };
+
+  const started = [
+    carillon.start('mail', given),
+    carillon.start('mail', { node: 'n1' }),
+    carillon.start('mail', { payload: 1n }),
+  ];
+  given.payload = 'changed';
+  const outcomes = await Promise.all(started.map((id) => id.catch((error: Error) => error.name)));
+
+  assert.deepEqual(outcomes, ['a', 'r', 'TypeError']);
+  assert.deepEqual(
+    calls.map(({ operation }) => operation),
+    ['run', 'enqueue'],
+  );
+});
+
+test('closing the connection rejects the calls that were not sent', async () => {
+  const { carillon, calls } = connection();
+  const rejected = assert.rejects(carillon.start('mail', { payload: 'a' }), { code: 'stopped' });
+
+  await carillon.close();
+  await rejected;
+  await tick();
+
+  assert.deepEqual(calls, []);
+});
