@@ -223,6 +223,8 @@ function failure(options: ClientOptions, cause: unknown, elapsedMs: number): Cod
     const text = `no server answers at ${redactUrl(url)}${where}: is one running?${advice}`;
     return new CodedError('no-leader', text, { cause });
   }
+  if (cause instanceof Error && cause.message.includes('max_payload size exceeded'))
+    return new CodedError('too-large', `the request exceeds the max_payload of ${redactUrl(options.url)}`, { cause });
   // A permission violation arrives wrapped in a `RequestError`.
   const reason = cause instanceof Error ? cause.cause : undefined;
   if (reason instanceof PermissionViolationError && reason.operation === 'publish') {

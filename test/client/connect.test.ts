@@ -159,6 +159,13 @@ for (const [wire, serve] of [
     ]);
   });
 
+  test(`a request over ${wire} that is too large is rejected without retries`, async () => {
+    const { url } = await serve();
+    const carillon = await open(url);
+
+    await assert.rejects(carillon.start('a', { payload: 'x'.repeat(1_100_000) }), { code: 'too-large' });
+  });
+
   test(`a program over ${wire} hears what changes, and a refusal by its code`, async () => {
     const { url } = await serve();
     const carillon = await open(url);
