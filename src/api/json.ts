@@ -41,8 +41,13 @@ export function parseJson(bytes: Uint8Array): Json {
 /** The caller must pass the result, whole or in parts, to {@link checkJson}. */
 export function parseBody(bytes: Uint8Array): Json {
   if (bytes.byteLength > BODY_BYTES_MAX) throw tooLarge(bytes.byteLength);
-  return parseJsonText(decodeText(bytes, 'the body'), 'the body') as Json;
+  const value = PARSED.get(bytes) ?? (parseJsonText(decodeText(bytes, 'the body'), 'the body') as Json);
+  PARSED.set(bytes, value);
+  return value;
 }
+
+/** Authorization, the handler and the check for unknown fields each read the body. */
+const PARSED = new WeakMap<Uint8Array, Json>();
 
 export function isJsonObject(bytes: Uint8Array): boolean {
   try {

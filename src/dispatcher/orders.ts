@@ -4,7 +4,7 @@ import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
-import { parseExecutionId, parseRunId, partsOfRun } from '../jobs/ids.ts';
+import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
 import { isRetriedAfterStop, isRetriedWhenLost, isSuspect } from '../jobs/runs/retry.ts';
@@ -195,13 +195,12 @@ interface ExecutionRows {
 /** Returns the rows of an active execution, or undefined if it has finished or its job is deleted. */
 export function rowsOf(state: State, execution: string): ExecutionRows | undefined {
   const parts = parseExecutionId(execution);
-  const runParts = parts === undefined ? undefined : parseRunId(parts.run);
-  if (parts === undefined || runParts === undefined) return undefined;
+  if (parts === undefined) return undefined;
   const { ordinal, attempt } = parts;
-  const key = `${runParts.cause}${runParts.key}`;
-  const row = state.get<ExecutionRow>(keys.execution(runParts.uid, key, ordinal, attempt));
-  const run = state.get<RunRow>(keys.run(runParts.uid, key));
-  const job = state.get<JobRow>(keys.job(runParts.uid));
+  const [uid, key] = partsOfRun(parts.run);
+  const row = state.get<ExecutionRow>(keys.execution(uid, key, ordinal, attempt));
+  const run = state.get<RunRow>(keys.run(uid, key));
+  const job = state.get<JobRow>(keys.job(uid));
   if (row === undefined || run === undefined || job === undefined || row.state !== 'assigned') return undefined;
   return { row, run, job, attempt };
 }

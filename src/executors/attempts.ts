@@ -336,7 +336,7 @@ class UnstoredResults {
   release(): void {
     const stored = new Map<Executor, string[]>();
     for (const [execution, executor] of this.#keptBy) {
-      if (this.#writes.peek(finishKey(execution)) !== undefined) continue;
+      if (this.#writes.isPending(finishKey(execution))) continue;
       this.#keptBy.delete(execution);
       stored.set(executor, [...(stored.get(executor) ?? []), execution]);
     }

@@ -9,6 +9,7 @@
  */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
+import { mix32 } from '../base/hash.ts';
 import { isNameText } from './names.ts';
 import { CAUSE, type Cause } from './run.ts';
 
@@ -91,7 +92,15 @@ export interface RunOrder {
 export function orderedRunIdOf(uid: string, cause: Cause, { createdMs, ordinal, index }: RunOrder): string {
   const order = `${sortable(createdMs, TIME_LENGTH)}${sortable(ordinal, ORDINAL_LENGTH)}`;
   // The hash keeps a mistyped id from being that of another run.
-  return `${uid}-${cause}${order}${hashKey(`${index} ${order}`).slice(order.length)}`;
+  let check = '';
+  for (let hash = mix32(createdMs) ^ mix32(index) ^ ordinal; check.length < CHECK_LENGTH; check += sortable(hash, 5))
+    hash = mix32(hash + index + 1);
+  return `${uid}-${cause}${order}${check.slice(0, CHECK_LENGTH)}`;
+}
+
+/** Whether `orderedRunIdOf` made the id at `createdMs`. No other run, of any feature level, has ever had such an id. */
+export function isOrderedRunId(run: string, createdMs: number): boolean {
+  return run.startsWith(sortable(createdMs, TIME_LENGTH), run.length - HASH_LENGTH);
 }
 
 /** The creation time in an id from `orderedRunIdOf`, or a run's scheduled time. Meaningless for an older, hashed id. */
@@ -109,7 +118,7 @@ export function parseRunId(text: string): RunIdParts | undefined {
   const match = RUN_ID.exec(text);
   if (match === null) return undefined;
   const [, uid, letter, key] = match as unknown as [string, string, Cause, string];
-  if (parseUid(uid) === undefined) return undefined;
+  if (uid !== memo.uid && parseUid(uid) === undefined) return undefined;
   if (letter !== CAUSE.schedule) return HASH.test(key) ? { uid, cause: letter, key, nominalMs: null } : undefined;
   const nominalMs = decimal(key, TIME_MS_MAX);
   return nominalMs === undefined ? undefined : { uid, cause: letter, key, nominalMs };
@@ -117,9 +126,15 @@ export function parseRunId(text: string): RunIdParts | undefined {
 
 /** Splits a valid run id into the job's uid and the row key `<cause><key>`. */
 export function partsOfRun(run: string): readonly [uid: string, key: string] {
+  // Cache the last result: each step for a run needs it many times, and `keys` recognises the same strings quickly.
+  if (run === lastRun.run) return lastRun.parts;
   const cut = run.lastIndexOf('-');
-  return [run.slice(0, cut), run.slice(cut + 1)];
+  const uid = run.slice(0, cut);
+  lastRun = { run, parts: [uid === memo.uid ? memo.uid : uid, run.slice(cut + 1)] };
+  return lastRun.parts;
 }
+
+let lastRun: { readonly run: string; readonly parts: readonly [string, string] } = { run: '', parts: ['', ''] };
 
 /** `run` must be a valid run id. */
 export function causeOfRun(run: string): Cause {
@@ -133,6 +148,16 @@ export function executionIdOf(run: string, ordinal: number, attempt: number): st
 }
 
 export function parseExecutionId(text: string): ExecutionIdParts | undefined {
+  if (text !== lastExecution.text) lastExecution = { text, parts: readExecutionId(text) };
+  return lastExecution.parts;
+}
+
+let lastExecution: { readonly text: string; readonly parts: ExecutionIdParts | undefined } = {
+  text: '',
+  parts: undefined,
+};
+
+function readExecutionId(text: string): ExecutionIdParts | undefined {
   const match = EXECUTION_ID.exec(text);
   if (match === null) return undefined;
   const run = match[1] as string;
@@ -182,6 +207,7 @@ const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567';
 const SORTED_BASE32 = '234567abcdefghijklmnopqrstuvwxyz';
 const TIME_LENGTH = 9;
 const ORDINAL_LENGTH = 4;
+const CHECK_LENGTH = HASH_LENGTH - TIME_LENGTH - ORDINAL_LENGTH;
 /** The latest time that a `Date` can represent. */
 const TIME_MS_MAX = 8_640_000_000_000_000;
 const ORDINAL_MAX = 0xffff_ffff;

@@ -1,7 +1,6 @@
 /** Splits JSON text without parsing the values, so that they can be passed on exactly as written. */
 
 const STRING = String.raw`"(?:[^"\\]+|\\.)*"`;
-const TOKENS = new RegExp(`${STRING}|[{}[\\],]`, 'gs');
 const NAME = new RegExp(`^(${STRING})\\s*:\\s*(.*)$`, 's');
 const WHITESPACE = new RegExp(`(${STRING})|\\s+`, 'gs');
 
@@ -10,21 +9,29 @@ export function partsOf(text: string): readonly string[] {
   const parts: string[] = [];
   let depth = 0;
   let start = 0;
-  for (const { 0: token, index } of text.matchAll(TOKENS)) {
-    if (token.startsWith('"')) continue;
-    if (token === '{' || token === '[') {
+  for (let at = 0; at < text.length; at += 1) {
+    const char = text[at];
+    if (char === '"') at = endOfString(text, at);
+    else if (char === '{' || char === '[') {
       depth += 1;
-      if (depth === 1) start = index + 1;
-      continue;
+      if (depth === 1) start = at + 1;
+    } else if (char === ',' || char === '}' || char === ']') {
+      if (depth === 1) {
+        const part = text.slice(start, at).trim();
+        if (part !== '') parts.push(part);
+        start = at + 1;
+      }
+      if (char !== ',') depth -= 1;
     }
-    if (depth === 1) {
-      const part = text.slice(start, index).trim();
-      if (part !== '') parts.push(part);
-      start = index + 1;
-    }
-    if (token !== ',') depth -= 1;
   }
   return parts;
+}
+
+/** Returns the position of the quote that closes the string that opens at `start`. */
+function endOfString(text: string, start: number): number {
+  let at = start + 1;
+  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
+  return at;
 }
 
 /** Returns the source text of an object's values by key. The last duplicate key wins, as in `JSON.parse`. */

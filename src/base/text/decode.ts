@@ -2,6 +2,8 @@
 import { CodedError, messageOf } from '../errors.ts';
 import { describeCompression, describeFormat } from './detect-format.ts';
 
+const UTF8 = new TextDecoder('utf-8', { fatal: true });
+
 /**
  * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Other encodings throw `invalid` with the line and column,
  * because a wrong guess would store garbled text. `what` is the subject of the error message, such as `the body`.
@@ -11,7 +13,7 @@ export function decodeText(bytes: Uint8Array, what: string): string {
   if (packed !== undefined) throw new CodedError('invalid', `${what} ${packed}`);
   const encoding = encodingOf(bytes);
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    return (encoding === 'utf-8' ? UTF8 : new TextDecoder(encoding, { fatal: true })).decode(bytes);
   } catch (cause) {
     const problem = encoding === 'utf-8' ? describeInvalidByte(bytes) : 'half of a character is missing';
     throw new CodedError('invalid', `${what} is not ${encoding.toUpperCase()}: ${problem}; save it as UTF-8`, {

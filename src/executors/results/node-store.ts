@@ -36,11 +36,29 @@ export const finishKey = (execution: string): string => `outbox/${execution}`;
 export const tailKey = (execution: string): string => `tail/${execution}`;
 
 export function putStartRecord({ execution, ...rest }: StartRecord): PutWrite {
-  return { type: 'put', key: startRecordKey(execution), value: encode(rest) };
+  return new LazyPut(startRecordKey(execution), rest);
 }
 
 export function putFinish(finish: Finish): PutWrite {
-  return { type: 'put', key: finishKey(finish.execution), value: encode({ finish }) };
+  return new LazyPut(finishKey(finish.execution), { finish });
+}
+
+/** Encodes its row on first use, since most rows are obsolete before they are written. */
+class LazyPut implements PutWrite {
+  readonly type = 'put';
+  readonly key: string;
+  readonly #content: object;
+  #bytes: Uint8Array | undefined;
+
+  constructor(key: string, content: object) {
+    this.key = key;
+    this.#content = content;
+  }
+
+  get value(): Uint8Array {
+    this.#bytes ??= encode(this.#content);
+    return this.#bytes;
+  }
 }
 
 /**

@@ -21,17 +21,20 @@ import type { WriteBehind } from './write-behind.ts';
 export interface Tombstone {
   /** Why the execution must not start: it was cancelled before it arrived, or it has already finished. */
   readonly why: 'cancelled' | 'over';
-  /** Monotonic time at which the tombstone was created. */
+  /** Monotonic time at which the tombstone was created, or slightly earlier. */
   readonly sinceMs: number;
 }
 
 const TOMBSTONE_LIMITS = { keepMs: 600_000, countMax: 200_000 } as const;
+const SHARED_MS = 50;
 
 /** Remembers executions so that a late or duplicate `execute` starts nothing. When full, drops the older half. */
 export class Tombstones {
   readonly #limits: { readonly keepMs: number; readonly countMax: number };
   /** Oldest first. */
   readonly #entries = new Map<string, Tombstone>();
+  /** Shared by the entries of `SHARED_MS`, since a busy worker adds thousands per second. */
+  #newest: Tombstone | undefined;
 
   constructor(limits: { readonly keepMs: number; readonly countMax: number }) {
     this.#limits = limits;
@@ -45,11 +48,12 @@ export class Tombstones {
     const { countMax } = this.#limits;
     if (this.#entries.size >= countMax) this.#drop(() => this.#entries.size > countMax / 2);
     this.#entries.delete(execution);
-    this.#entries.set(execution, { why, sinceMs: nowMs });
+    if (this.#newest?.why !== why || nowMs - this.#newest.sinceMs >= SHARED_MS) this.#newest = { why, sinceMs: nowMs };
+    this.#entries.set(execution, this.#newest);
   }
 
   expire(nowMs: number): void {
-    this.#drop(({ sinceMs }) => nowMs - sinceMs > this.#limits.keepMs);
+    this.#drop(({ sinceMs }) => nowMs - sinceMs > this.#limits.keepMs + SHARED_MS);
   }
 
   #drop(isDue: (tombstone: Tombstone) => boolean): void {

@@ -42,10 +42,19 @@ export class WriteBehind {
     this.#old.delete(key);
   }
 
+  /** Whether a put is not durable yet. */
+  isPending(key: string): boolean {
+    return this.#pending(key)?.type === 'put';
+  }
+
   /** Returns the value of a put that is not durable yet. */
   peek(key: string): Uint8Array | undefined {
-    const write = this.#young.get(key) ?? this.#old.get(key) ?? this.#inFlight?.get(key);
+    const write = this.#pending(key);
     return write?.type === 'put' ? write.value : undefined;
+  }
+
+  #pending(key: string): Write | undefined {
+    return this.#young.get(key) ?? this.#old.get(key) ?? this.#inFlight?.get(key);
   }
 
   turn(): void {

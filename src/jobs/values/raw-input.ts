@@ -15,7 +15,7 @@ export const WRITTEN_INPUT = 'input as written';
 export function withInput(config: Config, input: Json, text: string): Config {
   const { [WRITTEN_INPUT]: sent, ...others } = config;
   const plain = JSON.stringify(input);
-  const read = compactJson(text);
+  const read = text === plain ? plain : compactJson(text);
   const written = read === plain ? inputText(input, sent) : read;
   return { ...others, input, ...(written === plain ? {} : { [WRITTEN_INPUT]: written }) };
 }

@@ -1,5 +1,5 @@
 import type { Attributed } from '../../../jobs/caller.ts';
-import { causeOfRun, partsOfRun, uidKey } from '../../../jobs/ids.ts';
+import { causeOfRun, isOrderedRunId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { isRequestedCause, type JobOfRun, type RunOverrides } from '../../../jobs/run.ts';
 import { followExecutor } from '../../../jobs/runs/follow-executor.ts';
@@ -70,6 +70,11 @@ export function patchStatus(state: State, uid: string, change: Partial<StatusRow
 /** Returns a run referenced by a row or an entry, which exists as long as its job does. */
 export function runRow(state: State, run: string): RunRow {
   return state.get<RunRow>(keys.run(...partsOfRun(run))) as RunRow;
+}
+
+/** Whether the run's ID is unique by construction, so that rows whose keys contain it cannot be left from another. */
+export function hasUniqueId({ id, createdMs }: Pick<RunRow, 'id' | 'createdMs'>): boolean {
+  return isOrderedRunId(id, createdMs);
 }
 
 export function patchRun(state: State, uid: string, key: string, change: Partial<RunRow>): RunRow {

@@ -130,9 +130,12 @@ export class State {
     this.#change(this.#cell(key), row);
   }
 
-  /** Inserts a new row, and throws if the key is taken. Below feature level 10 it overwrites, as released builds do. */
-  create(key: string, row: StateRow): void {
-    const cell = this.#cells.get(key) ?? this.#load(key);
+  /**
+   * Inserts a new row, and throws if the key is taken. Below feature level 10 it overwrites, as released builds do.
+   * `isUnique` skips the disk read, for a key that cannot have been used before.
+   */
+  create(key: string, row: StateRow, isUnique = false): void {
+    const cell = this.#cells.get(key) ?? (isUnique ? this.#add(key, null) : this.#load(key));
     if (cell.row !== null && isAtLevel(this, 10)) throw new Error(`row ${key} already exists`);
     this.#change(cell, row);
   }

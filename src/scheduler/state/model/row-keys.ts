@@ -11,7 +11,7 @@ export const keys = {
   status: (uid: string) => keysOfJob(uid).status,
   generation: (uid: string, generation: number) => `generation/${uidKey(uid)}/${padded(generation, 8)}`,
   due: (nextMs: number, uid: string) => `due/${padded(nextMs, 15)}/${uidKey(uid)}`,
-  run: (uid: string, key: string) => `run/${uidKey(uid)}/${key}`,
+  run: keyOfRun,
   /** `id` is that of a run, a batch or a run key (`run-keys.ts`). */
   later: (atMs: number, id: string) => `later/${padded(atMs, 15)}/${id}`,
   batch: (id: string) => `batch/${id}`,
@@ -23,7 +23,7 @@ export const keys = {
     `execution/${uidKey(uid)}/${key}/${padded(ordinal, 5)}/${padded(attempt, 5)}`,
   open: (execution: string) => `open/${execution}`,
   held: (run: string) => `held/${run}`,
-  wait: (run: string, ordinal: number | null) => (ordinal === null ? `wait/${run}` : `wait/${run}/${ordinal}`),
+  wait: (run: string, ordinal: number | null) => (ordinal === null ? keyOfWait(run) : `wait/${run}/${ordinal}`),
   waitsOfJob: (uid: string): [from: string, to: string] => [`wait/${uid}-`, `wait/${uid}.`],
   lane: (uid: string, lane: string) => `lane/${uidKey(uid)}/${lane}`,
   deadline: (atMs: number, run: string, ordinal: number | null) =>
@@ -64,6 +64,27 @@ function keysOfJob(uid: string): typeof recent {
 }
 
 let recent = { uid: '', job: '', status: '' };
+
+/** Caches the last two runs, which are usually a run and its neighbour in a list. */
+function keyOfRun(uid: string, key: string): string {
+  if (key !== lastRun.key || uid !== lastRun.uid) {
+    const isPrevious = key === previousRun.key && uid === previousRun.uid;
+    const next = isPrevious ? previousRun : { uid, key, row: `run/${uidKey(uid)}/${key}` };
+    previousRun = lastRun;
+    lastRun = next;
+  }
+  return lastRun.row;
+}
+
+let lastRun = { uid: '', key: '', row: '' };
+let previousRun = lastRun;
+
+function keyOfWait(run: string): string {
+  if (run !== lastWait.run) lastWait = { run, row: `wait/${run}` };
+  return lastWait.row;
+}
+
+let lastWait = { run: '', row: 'wait/' };
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 

@@ -24,9 +24,17 @@ export function laneOf(state: State, wait: WaitRow): string {
   const options = executorConfig && Object.keys(executorConfig);
   const own = wait.ordinal === null ? runTraits(run, wait) : retryTraits(state, run, wait);
   const traits = [executor, options, node, tags, targets, latestPauseMs(state, run), own, purgeTrait(state, run)];
-  const hash = traits.every((trait) => trait === undefined) ? '' : `-${hashKey(JSON.stringify(traits))}`;
+  const hash = traits.every((trait) => trait === undefined) ? '' : hashOfTraits(JSON.stringify(traits));
   return `${run.cause}${run.priority ?? 0}${hash}`;
 }
+
+/** Caches the last result, since consecutive runs usually join the same lane. */
+function hashOfTraits(traits: string): string {
+  if (traits !== lastLane.traits) lastLane = { traits, hash: `-${hashKey(traits)}` };
+  return lastLane.hash;
+}
+
+let lastLane = { traits: '', hash: '' };
 
 /** Returns the priority of a lane's runs. */
 export function priorityOfLane(lane: string): number {

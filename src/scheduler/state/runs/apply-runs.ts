@@ -4,7 +4,15 @@ import type { Job } from '../../../jobs/job.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { CAUSE, type Cause, isRequestedCause, type NodeShortage } from '../../../jobs/run.ts';
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
-import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
+import {
+  type ApplyContext,
+  hasUniqueId,
+  jobRow,
+  patchRun,
+  patchStatus,
+  runRow,
+  statusRow,
+} from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { parentRunsSince } from '../dependencies/parent-runs.ts';
 import { fireTimeOf } from '../history/fires.ts';
@@ -263,12 +271,13 @@ function assignTargets(applying: ApplyContext, run: string, nodes: readonly Node
   const { ordinal: first = 0, attempt = 1 } = wanted;
   const [uid, key] = partsOfRun(run);
   const blank = blankExecution(applying, wanted);
+  const isUnique = attempt === 1 && hasUniqueId(runRow(state, run));
   nodes.forEach(({ node, name, session }, position) => {
     const ordinal = first + position;
     const id = executionIdOf(run, ordinal, attempt);
     if (attempt > 1 && isAtLevel(state, 9)) countAttempt(state, run, ordinal, attempt);
-    state.create(keys.execution(uid, key, ordinal, attempt), { ...blank, id, node, nodeName: name, session });
-    state.create(keys.open(id), { type: 'open', node, session, assignedMs: loggedMs });
+    state.create(keys.execution(uid, key, ordinal, attempt), { ...blank, id, node, nodeName: name, session }, isUnique);
+    state.create(keys.open(id), { type: 'open', node, session, assignedMs: loggedMs }, isUnique);
     events.push({ type: 'assigned', execution: id, node, session, term: state.meta.appliedTerm });
   });
 }

@@ -25,6 +25,7 @@ import { CAUSE, type RunState } from '../../../jobs/run.ts';
 import {
   type ApplyContext,
   addTimer,
+  hasUniqueId,
   linkedRun,
   patchRun,
   patchStatus,
@@ -65,7 +66,7 @@ export function insertRun(
 ): RunRow {
   const isDelayed = run.state === 'delayed';
   const row = { ...run, ...link(applying.state, isDelayed ? 'delayed' : 'active', run), ...later };
-  applying.state.create(keys.run(...partsOfRun(run.id)), row);
+  applying.state.create(keys.run(...partsOfRun(run.id)), row, hasUniqueId(run));
   if (isDelayed) indexDelay(applying, row, 1);
   return row;
 }
@@ -124,8 +125,9 @@ export function markEnded(applying: ApplyContext, before: RunRow, end: RunState,
   const run = move(state, before, { state: end, reason, finishedMs: loggedMs });
   unlink(state, 'active', run);
   const { finishedNext, queued } = statusRow(state, uid);
-  state.create(keys.finished(uid, finishedNext), { type: 'finished', run: key });
-  if (isAtLevel(state, 4)) state.create(keys.ended(loggedMs, run.id), { type: 'ended', state: end });
+  const isUnique = hasUniqueId(run);
+  state.create(keys.finished(uid, finishedNext), { type: 'finished', run: key }, isUnique);
+  if (isAtLevel(state, 4)) state.create(keys.ended(loggedMs, run.id), { type: 'ended', state: end }, isUnique);
   patchStatus(state, uid, { finishedNext: finishedNext + 1, queued: queued === key ? null : queued });
   if (run.request !== undefined && isAtLevel(state, 10)) relistResponse(applying, run.request);
   return run;
