@@ -23,7 +23,10 @@ export function checkNoted(
   const index = idIndex(state.meta);
   if (isNewRun && result.type === 'run') {
     const noted = notedBy(state, 'run', index);
-    check(noted[0]?.run === result.run.id, () => `entry ${index} begins run ${result.run.id}, and does not note it`);
+    check(
+      noted.some(({ run }) => run === result.run.id),
+      () => `entry ${index} begins run ${result.run.id}, and does not note it`,
+    );
   }
   const changes = jobs.length === 0 ? [] : notedBy(state, 'change', index);
   for (const { uid, job } of jobs) {

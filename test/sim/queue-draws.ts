@@ -53,11 +53,12 @@ export function drawLimit(random: Random): Intent {
   return { type: 'set-limit', name: LIMIT, units: randomInteger(random, 1, 3), rate };
 }
 
-export function drawEnqueue(random: Random): Intent {
+export function drawEnqueue(random: Random, level: number): Intent {
   const name = pick(random, QUEUES);
   if (chance(random, 0.7)) return { type: 'run-job', name, ...drawRun(random) };
   const runs = Array.from({ length: randomInteger(random, 1, 8) }, () => drawRun(random));
-  return { type: 'run-jobs', name, runs, isLast: true };
+  const kind = level >= 10 && chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
+  return { type: 'run-jobs', name, runs, isLast: true, ...kind };
 }
 
 function drawRun(random: Random): ManyRuns['runs'][number] {

@@ -131,7 +131,8 @@ class QueueTrial {
     const draw = random();
     if (draw < 0.25) this.#startWorker(name, randomInteger(random, 1, 3), chance(random, 0.3) ? FAR : {});
     else if (draw < 0.45) await this.#operate(name);
-    const submission = this.#workload.makeWithPayloads(drawEnqueue(random), stateOf(world.steadyLeader));
+    const state = stateOf(world.steadyLeader);
+    const submission = this.#workload.makeWithPayloads(drawEnqueue(random, state.meta.featureLevel), state);
     this.#workload.submit(pick(random, world.servers), submission);
     // Often while the new run is on its way to that worker.
     await world.runFor(between(random, 0, 2 * world.plan.delayMsMax));

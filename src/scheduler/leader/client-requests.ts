@@ -7,6 +7,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import { DEFAULT_LIMITS } from '../../raft/core/state.ts';
 import type { RaftAnswer } from '../../raft/model/raft-protocol.ts';
+import { statusRow } from '../state/core/apply-context.ts';
 import { failedRequest, isFatal } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import type { ClientCommand, RunCommand } from '../state/model/command.ts';
@@ -59,7 +60,7 @@ export class ClientRequests {
     this.#turns.begin(call);
     const isQuiet = call.awaitsEnd === true && command.type === 'run-job';
     const settled = (outcome: AskOutcome<RaftAnswer>): void => this.#settle(scope, reply, outcome);
-    if (mayShareEntry(command) && isAtLevel(state, 10)) proposals.gather(command, isQuiet, settled);
+    if (isAtLevel(state, 10) && mayShareEntry(state, command)) proposals.gather(command, isQuiet, settled);
     else proposals.proposeForClient(command, isQuiet, settled);
   }
 
@@ -105,10 +106,13 @@ export class ClientRequests {
   }
 }
 
-/** A batch needs an entry of its own, because its ID is the entry's index. */
-function mayShareEntry(command: ClientCommand): command is RunCommand {
+/**
+ * A batch needs an entry of its own, because its ID is the entry's index. So does a single run of a parent job, whose
+ * response reads every child.
+ */
+function mayShareEntry(state: State, command: ClientCommand): command is RunCommand {
   if (command.type === 'run-jobs') return command.isUnbatched === true || command.events !== undefined;
-  return command.type === 'run-job';
+  return command.type === 'run-job' && statusRow(state, command.uid).children.length === 0;
 }
 
 export function isAppended(outcome: AskOutcome<RaftAnswer>): boolean {

@@ -1,0 +1,114 @@
+/** The `enqueue` operation, and the cached job against which requests for runs are validated. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hashOfToken } from '../../src/api/access/token-format.ts';
+import { jobView, NOW_MS, runView } from './fake-backend.ts';
+import { at, setup } from './http-transport.ts';
+
+const TOKEN = `carillon_${'0'.repeat(64)}`;
+const RUN = runView('0-2a-hrun0', { state: 'pending' });
+
+/** The server has cached version 1 of the job `mail`. If `newest` is given, the leader has it as version 2. */
+function queue({ cached = {}, newest = undefined, limits = undefined, level = 10 } = {}) {
+  const { call, backend } = setup();
+  backend.level = level;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
+  const version = (fields, modifiedIndex) => {
+    const view = jobView('mail');
+    return { ...view, job: { ...view.job, ...fields }, modifiedIndex };
+  };
+  const current = newest === undefined ? version(cached, 1) : version(newest, 2);
+  backend.stored.set('mail', current);
+  backend.cachedJob = (name) => (name === 'mail' ? version(cached, 1) : undefined);
+  const seen = { reads: 0, versions: [] };
+  backend.catchUp = async () => {
+    seen.reads += 1;
+  };
+  backend.submit = async ({ intent }) => {
+    seen.versions.push(intent.checkedIndex);
+    if ((intent.checkedIndex ?? current.modifiedIndex) !== current.modifiedIndex)
+      return { type: 'refused', code: 'conflict', message: 'changed' };
+    if (intent.type === 'run-job') return { type: 'run', job: current, run: RUN };
+    return { type: 'runs', batch: '', runs: intent.runs.map(() => ({ type: 'run', run: RUN })) };
+  };
+  const value = { hash: hashOfToken(TOKEN), role: 'runner', limits };
+  if (limits !== undefined)
+    backend.records.set('a', { type: 'record', name: 'a', value, createdMs: NOW_MS, modifiedMs: NOW_MS });
+  const headers = limits === undefined ? {} : { authorization: `Bearer ${TOKEN}` };
+  const post = (path, body) => call('POST', path, body, headers);
+  return { backend, seen, post, enqueue: (...runs) => post('/v1/queues/mail/runs', { runs }) };
+}
+
+test('each run is accepted or refused alone, and the response says whether this server leads', async () => {
+  const { backend, enqueue } = queue();
+
+  const reply = await enqueue({ payload: 1 }, { priority: 99 }, { colour: 'red' });
+  backend.isLeader = false;
+  const followers = await enqueue({});
+
+  assert.equal(reply.status, 202);
+  assert.deepEqual(
+    reply.json.runs.map(({ id, problem }) => id ?? problem.code),
+    [RUN.id, 'invalid', 'invalid'],
+  );
+  assert.deepEqual([reply.json.refused, 'batch' in reply.json], [2, false]);
+  assert.deepEqual([reply.headers['carillon-leader'], followers.headers['carillon-leader']], ['true', 'false']);
+});
+
+for (const limits of [undefined, { jobs: ['mail'] }]) {
+  const token = limits === undefined ? '' : ', with a scoped token';
+
+  test(`a request for runs needs no read while the cached job is current${token}`, async () => {
+    const { seen, post, enqueue } = queue({ limits });
+
+    const replies = [await enqueue({ payload: 1 }), await post('/v1/jobs/mail/run', { payload: 1 })];
+
+    assert.deepEqual(
+      replies.map(({ status }) => status),
+      [202, 202],
+    );
+    assert.deepEqual(seen, { reads: 0, versions: [1, 1] });
+  });
+
+  test(`a request is validated again if the job has changed${token}`, async () => {
+    const { seen, enqueue } = queue({ limits, newest: { retries: 2 } });
+
+    const reply = await enqueue({ payload: 1 });
+
+    assert.equal(at(reply.json, 'runs.0.id'), RUN.id);
+    assert.deepEqual(seen.versions, [1, undefined]);
+    assert.ok(seen.reads > 0);
+  });
+}
+
+test('a job that has left the scope of a token is refused, although its cached copy is in scope', async () => {
+  const team = (name) => ({ metadata: { team: name } });
+  const { seen, enqueue } = queue({ limits: { labels: { team: 'db' } }, cached: team('db'), newest: team('web') });
+
+  const reply = await enqueue({});
+
+  assert.equal(reply.status, 403);
+  assert.deepEqual(seen.versions, [1]);
+});
+
+test('an unknown job refuses the whole request', async () => {
+  const reply = await queue().post('/v1/queues/other/runs', { runs: [{}] });
+
+  assert.deepEqual([reply.status, reply.json.code], [404, 'not-found']);
+});
+
+test('a repeated request gets the ID of a run that has been removed', async () => {
+  const { backend, enqueue } = queue();
+  const gone = { type: 'refused', code: 'not-found', message: 'no longer kept', removedRun: RUN.id };
+  backend.submit = async () => ({ type: 'runs', batch: '', runs: [gone] });
+
+  assert.deepEqual((await enqueue({})).json, { runs: [{ id: RUN.id }], refused: 0 });
+});
+
+test('below feature level 10 the job is read, since an older leader ignores its version', async () => {
+  const { seen, post, enqueue } = queue({ level: 9 });
+
+  const [many, gathered] = [await post('/v1/jobs/mail/runs', { runs: [{}] }), await enqueue({})];
+
+  assert.deepEqual([many.status, gathered.status, seen.versions], [202, 409, [undefined]]);
+});
