@@ -1,0 +1,44 @@
+"""The client for Carillon, a highly available job queue and scheduler.
+
+`Client` blocks, `AsyncClient` is for asyncio, and `carillon.testing` replaces both in unit tests.
+"""
+
+from ._async import AsyncClient, AsyncQueue, AsyncRun, AsyncWorker
+from ._common import Item
+from ._context import Context, RunLogHandler
+from ._errors import (
+    Cancelled,
+    CarillonError,
+    Fail,
+    RefusedRunsError,
+    ResultTimeoutError,
+    RunFailedError,
+    Snooze,
+    UnavailableError,
+)
+from ._options import Duration, RunOptions
+from ._sync import Client, Queue, Run, Worker
+
+__all__ = [
+    "AsyncClient",
+    "AsyncQueue",
+    "AsyncRun",
+    "AsyncWorker",
+    "Cancelled",
+    "CarillonError",
+    "Client",
+    "Context",
+    "Duration",
+    "Fail",
+    "Item",
+    "Queue",
+    "RefusedRunsError",
+    "ResultTimeoutError",
+    "Run",
+    "RunFailedError",
+    "RunLogHandler",
+    "RunOptions",
+    "Snooze",
+    "UnavailableError",
+    "Worker",
+]

@@ -1,0 +1,154 @@
+"""The asyncio API. It mirrors `_sync`, and is not tied to one event loop."""
+
+from __future__ import annotations
+
+import asyncio
+from asyncio import wrap_future
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from concurrent.futures import Future
+from typing import TYPE_CHECKING, Any, TypeVar, overload
+
+from ._backend import WorkerHandle
+from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_seconds, stop_on_signals
+from ._context import Context
+from ._options import Duration, RunOptions
+
+if TYPE_CHECKING:
+    from typing_extensions import Self, Unpack
+
+P = TypeVar("P")
+R = TypeVar("R")
+
+
+async def _wait_all(ends: Iterable[Future[None]]) -> None:
+    pending = asyncio.gather(*map(wrap_future, ends), return_exceptions=True)
+    # Wakes regularly, because a signal that another thread receives does not interrupt the wait.
+    while not pending.done():
+        await asyncio.wait([pending], timeout=0.25)
+
+
+async def _run(workers: Sequence[WorkerHandle], shutdown_timeout: Duration | None) -> None:
+    with stop_on_signals(workers, shutdown_timeout):
+        try:
+            await _wait_all(worker.ended for worker in workers)
+        except asyncio.CancelledError:
+            for worker in workers:
+                worker.stop(optional_seconds(shutdown_timeout))
+            await _wait_all(worker.ended for worker in workers)
+            raise
+    for worker in workers:
+        worker.ended.result()
+
+
+class AsyncClient(BaseClient):
+    """A connection to a Carillon cluster. It can be created outside an event loop, and before a fork."""
+
+    @overload
+    async def queue(self, name: str, payload: type[P], result: type[R], **fields: Any) -> AsyncQueue[P, R]: ...
+    @overload
+    async def queue(self, name: str, payload: type[P], **fields: Any) -> AsyncQueue[P, Any]: ...
+    @overload
+    async def queue(self, name: str, payload: Any = ..., result: Any = ..., **fields: Any) -> AsyncQueue[Any, Any]: ...
+    async def queue(self, name: str, payload: Any = Any, result: Any = Any, **fields: Any) -> AsyncQueue[Any, Any]:
+        """Creates the queue unless it exists, and sets the given job fields, such as `retries=3`.
+
+        Payloads and results are converted to the types `payload` and `result`.
+        """
+        await wrap_future(self._backend.put_queue(name, fields))
+        return self.get_queue(name, payload, result)
+
+    @overload
+    def get_queue(self, name: str, payload: type[P], result: type[R]) -> AsyncQueue[P, R]: ...
+    @overload
+    def get_queue(self, name: str, payload: type[P]) -> AsyncQueue[P, Any]: ...
+    @overload
+    def get_queue(self, name: str, payload: Any = ..., result: Any = ...) -> AsyncQueue[Any, Any]: ...
+    def get_queue(self, name: str, payload: Any = Any, result: Any = Any) -> AsyncQueue[Any, Any]:
+        """Returns a handle for any job, without sending a request."""
+        return AsyncQueue(self._backend, name, payload, result)
+
+    async def put_job(self, name: str, **fields: Any) -> dict[str, Any]:
+        """Creates or replaces a job, and returns it as stored."""
+        job: dict[str, Any] = await wrap_future(self._backend.put_job(name, fields))
+        return job
+
+    async def request(self, method: str, path: str, body: object = None) -> Any:
+        """Calls any API operation, such as `request("GET", "/v1/queues/mail")`, and returns its JSON or text."""
+        return await wrap_future(self._request(method, path, body))
+
+    async def run_workers(self, *, shutdown_timeout: Duration | None = None) -> None:
+        """Like `AsyncWorker.run`, for all workers of this client. A worker that fails does not stop the others."""
+        await _run(self._backend.workers(), shutdown_timeout)
+
+    async def close(self, timeout: Duration | None = None) -> None:
+        """Closes all workers like `AsyncWorker.close`, completes pending enqueues, and closes the connections."""
+        await _wait_all(self._stop_workers(timeout))
+        await asyncio.shield(wrap_future(self._backend.close()))
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class AsyncQueue(BaseQueue[P, R]):
+    """A queue with payloads of type `P` and results of type `R`."""
+
+    async def enqueue(self, payload: P, *, request_id: str | None = None, **options: Unpack[RunOptions]) -> AsyncRun[R]:
+        """Returns once the run is stored. Repeating a call with the same `request_id` has no further effect."""
+        return AsyncRun(self, *(await wrap_future(self._enqueue(payload, request_id, options)))[0])
+
+    async def enqueue_many(self, items: Iterable[P | Item[P]], **options: Unpack[RunOptions]) -> list[AsyncRun[R]]:
+        """Enqueues any number of runs, in order. Raises `RefusedRunsError` if some are refused."""
+        return [AsyncRun(self, *accepted) for accepted in await wrap_future(self._enqueue_many(items, options))]
+
+    def get_run(self, run_id: str) -> AsyncRun[R]:
+        """Returns a handle for a run, without sending a request."""
+        return AsyncRun(self, run_id)
+
+    def work(
+        self,
+        handler: Callable[[P, Context], Awaitable[R]],
+        *,
+        slots: int = 1,
+        tags: Mapping[str, str] | None = None,
+        name: str = "python",
+    ) -> AsyncWorker:
+        """Starts a worker in the background, which runs `handler` in up to `slots` tasks on the current loop."""
+        return AsyncWorker(self._work(handler, slots, tags, name, asyncio.get_running_loop()))
+
+
+class AsyncRun(BaseRun[R]):
+    """An enqueued run."""
+
+    async def result(self, timeout: Duration | None = None) -> R:
+        """Waits until the run has finished, including retries. Raises `RunFailedError` or `ResultTimeoutError`."""
+        return self._convert(await wrap_future(self._backend.result(self.id, optional_seconds(timeout))))
+
+    async def cancel(self) -> None:
+        """Cancels the run, without waiting for its handler to stop."""
+        await wrap_future(self._backend.cancel(self.id))
+
+
+class AsyncWorker(BaseWorker):
+    """A running worker. It does not keep the process alive: call `run`, or use it in an `async with` block."""
+
+    async def run(self, *, shutdown_timeout: Duration | None = None) -> None:
+        """Waits until the worker has ended. SIGINT, SIGTERM and cancellation call `close(shutdown_timeout)`."""
+        await _run([self._handle], shutdown_timeout)
+
+    async def wait(self) -> None:
+        """Waits until the worker has ended, without handling signals. Raises the error if a server rejected it."""
+        await wrap_future(self._handle.ended)
+
+    async def close(self, timeout: Duration | None = None) -> None:
+        """Accepts no more runs, and waits for running attempts. After `timeout`, they are cancelled and handed back."""
+        self.stop(timeout)
+        await self.wait()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

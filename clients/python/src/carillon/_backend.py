@@ -1,0 +1,91 @@
+"""What the sync and asyncio clients need from a cluster. `_remote` implements it, and `testing` fakes it."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import Future, InvalidStateError
+from dataclasses import dataclass
+from typing import Any, NamedTuple, Protocol, TypeVar
+from urllib.parse import quote
+
+T = TypeVar("T")
+
+
+class Accepted(NamedTuple):
+    id: str
+    repeated: bool
+
+
+class Submission(NamedTuple):
+    """A run to enqueue: its JSON, and the options as the caller passed them."""
+
+    data: bytes
+    options: Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class WorkerSpec:
+    queue: str
+    handler: Callable[..., Any]
+    payload_type: Any
+    slots: int
+    tags: Mapping[str, str]
+    name: str
+    loop: asyncio.AbstractEventLoop | None
+    """The application's loop for an async handler, or None to run the handler on threads."""
+
+
+class WorkerHandle(Protocol):
+    @property
+    def ended(self) -> Future[None]: ...
+
+    def stop(self, timeout: float | None) -> None:
+        """Takes no lock, so that a signal handler can call it."""
+
+
+class Backend(Protocol):
+    """Every method can be called from any thread, and returns at once."""
+
+    def put_queue(self, name: str, fields: Mapping[str, Any]) -> Future[Any]: ...
+
+    def put_job(self, name: str, fields: Mapping[str, Any]) -> Future[Any]: ...
+
+    def enqueue(
+        self, queue: str, runs: Sequence[Submission], *, is_bulk: bool, request_id: str | None
+    ) -> Future[list[Accepted]]: ...
+
+    def result(self, run_id: str, timeout: float | None) -> Future[Any]: ...
+
+    def cancel(self, run_id: str) -> Future[Any]: ...
+
+    def request(self, method: str, path: str, body: object) -> Future[Any]: ...
+
+    def work(self, spec: WorkerSpec) -> WorkerHandle: ...
+
+    def workers(self) -> Sequence[WorkerHandle]:
+        """The workers that are running or have failed."""
+
+    def close(self) -> Future[None]: ...
+
+
+def settle(future: Future[T], value: Any = None, *, error: BaseException | None = None) -> None:
+    """Completes a future, unless its caller has cancelled it."""
+    with contextlib.suppress(InvalidStateError):
+        if error is None:
+            future.set_result(value)
+        else:
+            future.set_exception(error)
+
+
+def completed(value: T) -> Future[T]:
+    future: Future[T] = Future()
+    future.set_result(value)
+    return future
+
+
+def quote_name(name: str) -> str:
+    if name in ("", ".", ".."):
+        raise ValueError(f"{name!r} is not a valid name or ID")
+    return quote(name, safe="")

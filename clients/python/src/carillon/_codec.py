@@ -1,0 +1,160 @@
+"""Converts payloads and results to JSON, and back to their declared types."""
+
+from __future__ import annotations
+
+import base64
+import dataclasses
+import enum
+import functools
+import json
+import re
+import types
+import typing
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from typing import Any
+from uuid import UUID
+
+
+def _to_json(value: Any) -> Any:
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, timedelta):
+        return value.total_seconds()
+    if isinstance(value, bytes | bytearray):
+        return base64.b64encode(value).decode()
+    if isinstance(value, UUID | Decimal):
+        return str(value)
+    if isinstance(value, enum.Enum):
+        return value.value
+    if isinstance(value, Mapping):
+        return dict(value)
+    if hasattr(value, "model_dump"):
+        return value.model_dump(mode="json", by_alias=True)
+    raise TypeError(f"a value of type {type(value).__name__} has no JSON form")
+
+
+_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_to_json)
+
+
+def dumps(value: object) -> bytes:
+    # UTF-8 cannot hold a lone surrogate, but its backslash form is a valid JSON escape.
+    return _ENCODER.encode(value).encode("utf-8", "backslashreplace")
+
+
+def loads(data: bytes) -> Any:
+    try:
+        return json.loads(data)
+    except ValueError:
+        # Python refuses to parse very long integers. One such payload must not block the tasks that arrive with it.
+        return json.loads(data, parse_int=lambda digits: int(digits) if len(digits) < 640 else float(digits))
+
+
+def parse_datetime(text: str) -> datetime:
+    """Python 3.10 accepts neither `Z` nor fractions other than milliseconds and microseconds."""
+    text = re.sub(r"\.([0-9]+)", lambda match: "." + match[1][:6].ljust(6, "0"), text)
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))
+
+
+_FROM_STRING: dict[Any, Callable[[str], Any]] = {
+    datetime: parse_datetime,
+    date: date.fromisoformat,
+    time: time.fromisoformat,
+    bytes: lambda text: base64.b64decode(text, validate=True),
+    bytearray: lambda text: bytearray(base64.b64decode(text, validate=True)),
+    UUID: UUID,
+    Decimal: Decimal,
+}
+
+
+@functools.lru_cache(maxsize=1024)
+def _field_types(kind: Any) -> dict[str, Any]:
+    return typing.get_type_hints(kind)
+
+
+def convert(value: Any, kind: Any, path: str) -> Any:
+    """Builds an instance of `kind` from parsed JSON. Raises TypeError, with the `path` of a value that does not fit."""
+    if kind is Any or kind is object:
+        return value
+    origin, arguments = typing.get_origin(kind) or kind, typing.get_args(kind)
+    if origin is typing.Union or origin is types.UnionType:
+        errors = []
+        for member in arguments:
+            try:
+                return convert(value, member, path)
+            except TypeError as error:
+                errors.append(str(error))
+        raise TypeError("; or ".join(errors))
+    if origin is typing.Literal:
+        _require(value in arguments, value, kind, path)
+        return value
+    if isinstance(kind, typing.NewType):
+        return convert(value, kind.__supertype__, path)
+    if not isinstance(origin, type):
+        return value
+    if dataclasses.is_dataclass(origin) or hasattr(origin, "__required_keys__"):
+        return _convert_record(value, origin, path)
+    if origin in (list, Sequence, tuple):
+        _require(isinstance(value, list), value, origin, path)
+        is_fixed = origin is tuple and bool(arguments) and arguments[-1] is not ...
+        kinds = arguments if is_fixed else (arguments[:1] or (Any,)) * len(value)
+        _require(len(kinds) == len(value), value, kind, path)
+        items = [convert(item, kinds[index], f"{path}[{index}]") for index, item in enumerate(value)]
+        return tuple(items) if origin is tuple else items
+    if origin in (dict, Mapping):
+        _require(isinstance(value, dict), value, origin, path)
+        key_kind, item_kind = arguments or (Any, Any)
+        return {
+            _parse(int, key, int, path) if key_kind is int else convert(key, key_kind, path): convert(
+                item, item_kind, f"{path}.{key}"
+            )
+            for key, item in value.items()
+        }
+    return _convert_scalar(value, origin, path)
+
+
+def _convert_record(value: Any, kind: Any, path: str) -> Any:
+    _require(isinstance(value, dict), value, kind, path)
+    hints = _field_types(kind)
+    items = {name: convert(item, hints.get(name, Any), f"{path}.{name}") for name, item in value.items()}
+    if not dataclasses.is_dataclass(kind):
+        return items
+    # Unknown fields are ignored, so that producers can be upgraded before workers.
+    known = {field.name: items[field.name] for field in dataclasses.fields(kind) if field.init and field.name in items}
+    try:
+        return typing.cast("Any", kind)(**known)
+    except TypeError as error:
+        raise TypeError(f"{path}: {error}") from error
+
+
+def _convert_scalar(value: Any, kind: Any, path: str) -> Any:
+    if hasattr(kind, "model_validate"):
+        return _parse(kind.model_validate, value, kind, path)
+    if issubclass(kind, enum.Enum):
+        return _parse(kind, value, kind, path)
+    if kind in _FROM_STRING:
+        _require(isinstance(value, str), value, kind, path)
+        return _parse(_FROM_STRING[kind], value, kind, path)
+    if kind is float or kind is timedelta:
+        _require(type(value) in (int, float), value, kind, path)
+        return float(value) if kind is float else timedelta(seconds=value)
+    if hasattr(kind, "_fields") and isinstance(value, list):
+        kinds = [_field_types(kind).get(name, Any) for name in kind._fields]
+        return kind(*convert(value, types.GenericAlias(tuple, tuple(kinds)), path))
+    _require(type(value) is kind, value, kind, path)
+    return value
+
+
+def _parse(parse: Callable[[Any], Any], value: Any, kind: Any, path: str) -> Any:
+    try:
+        return parse(value)
+    except (ValueError, ArithmeticError) as error:
+        raise TypeError(f"{path}: not a valid {kind.__name__}: {error}") from error
+
+
+def _require(fits: bool, value: Any, kind: Any, path: str) -> None:
+    if not fits:
+        raise TypeError(f"{path}: expected {kind.__name__ if type(kind) is type else kind}, got {type(value).__name__}")

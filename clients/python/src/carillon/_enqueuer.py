@@ -1,0 +1,154 @@
+"""Gathers concurrent enqueue calls for one queue into requests. One request is in flight, which preserves order."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
+from dataclasses import dataclass
+from typing import Any
+
+from ._backend import Accepted, quote_name, settle
+from ._cluster import Cluster
+from ._errors import CarillonError, RefusedRunsError, UnavailableError, error_from_problem
+
+RUNS_MAX = 500
+BYTES_MAX = 300_000
+_ENVELOPE_BYTES = len(b'{"runs":[]}')
+# Servers close the connection on a larger body, which would look like an outage.
+_BODY_BYTES_MAX = 1024 * 1024
+_OVERLOADED_PAUSE_SECONDS = 0.5
+
+
+@dataclass(eq=False)
+class Call:
+    runs: Sequence[bytes]
+    future: Future[list[Accepted]]
+    is_bulk: bool = False
+    request_id: str | None = None
+    deadline: float = math.inf
+
+    @property
+    def is_alone(self) -> bool:
+        return self.is_bulk or self.request_id is not None
+
+
+def split(runs: Sequence[bytes]) -> Iterator[Sequence[bytes]]:
+    """Yields parts that each fit into one request."""
+    start, size = 0, _ENVELOPE_BYTES
+    for index, run in enumerate(runs):
+        if index > start and (index - start == RUNS_MAX or size + len(run) > BYTES_MAX):
+            yield runs[start:index]
+            start, size = index, _ENVELOPE_BYTES
+        size += len(run) + 1
+    if runs:
+        yield runs[start:]
+
+
+class Enqueuer:
+    """Used only on the I/O loop. It exists while it has calls, each of which has a waiting caller."""
+
+    def __init__(self, cluster: Cluster, queue: str, on_idle: Callable[[], object]) -> None:
+        self._cluster = cluster
+        self._path = f"/v1/queues/{quote_name(queue)}/runs"
+        self._waiting: deque[Call] = deque()
+        self._on_idle = on_idle
+        self._loop = asyncio.get_running_loop()
+        self.task = self._loop.create_task(self._send_all())
+
+    def add(self, call: Call) -> None:
+        call.deadline = self._loop.time() + self._cluster.settings.retry_seconds
+        self._waiting.append(call)
+
+    async def _send_all(self) -> None:
+        while self._waiting:
+            calls = self._take()
+            try:
+                if calls and calls[0].is_bulk:
+                    await self._send_bulk(calls[0])
+                elif calls:
+                    await self._send_gathered(calls)
+            except Exception as error:
+                for call in calls:
+                    settle(call.future, error=error)
+        self._on_idle()
+
+    def _take(self) -> list[Call]:
+        calls: list[Call] = []
+        size = _ENVELOPE_BYTES
+        while self._waiting and len(calls) < RUNS_MAX:
+            call = self._waiting[0]
+            if not call.future.done():
+                size += len(call.runs[0]) + 1
+                if calls and (call.is_alone or calls[0].is_alone or size > BYTES_MAX):
+                    break
+                calls.append(call)
+            self._waiting.popleft()
+        return calls
+
+    async def _send_gathered(self, calls: list[Call]) -> None:
+        def keep_trying(error: CarillonError) -> bool:
+            self._expire(calls, error)
+            return not all(call.future.done() for call in calls)
+
+        outcomes = await self._post([call.runs[0] for call in calls], calls[0].request_id, keep_trying)
+        overloaded = []
+        for call, outcome in zip(calls, outcomes, strict=True):
+            if isinstance(outcome, Accepted):
+                settle(call.future, [outcome])
+            elif outcome.code == "overloaded" and self._loop.time() < call.deadline:
+                overloaded.append(call)
+            else:
+                settle(call.future, error=outcome)
+        if overloaded:
+            self._waiting.extendleft(reversed(overloaded))
+            await asyncio.sleep(_OVERLOADED_PAUSE_SECONDS)
+
+    async def _send_bulk(self, call: Call) -> None:
+        def keep_trying(error: CarillonError) -> bool:
+            self._expire([], error)
+            return not call.future.done() and self._loop.time() < call.deadline
+
+        outcomes: list[Accepted | CarillonError] = []
+        for part in split(call.runs):
+            answers: Sequence[Accepted | CarillonError]
+            try:
+                answers = await self._post(part, None, keep_trying)
+            except CarillonError as error:
+                if not outcomes:
+                    raise
+                answers = [error] * len(part)
+            outcomes += answers
+            if call.future.done() or any(isinstance(answer, CarillonError) for answer in answers):
+                break
+            call.deadline = self._loop.time() + self._cluster.settings.retry_seconds
+        refused = {index: error for index, error in enumerate(outcomes) if isinstance(error, CarillonError)}
+        if refused:
+            ids = [outcome.id if isinstance(outcome, Accepted) else None for outcome in outcomes]
+            first, unsent = min(refused), len(call.runs) - len(outcomes)
+            summary = f"{len(refused)} of {len(call.runs)} runs were refused and {unsent} not sent"
+            raise RefusedRunsError(f"{summary}; run {first}: {refused[first]}", ids + [None] * unsent, refused)
+        settle(call.future, [outcome for outcome in outcomes if isinstance(outcome, Accepted)])
+
+    def _expire(self, sent: list[Call], error: CarillonError) -> None:
+        """Fails the calls whose retry period has passed, including those that wait behind the failing request."""
+        now = self._loop.time()
+        for call in (*sent, *self._waiting):
+            if call.deadline <= now:
+                settle(call.future, error=UnavailableError(str(error), error.code, error.status))
+        self._waiting = deque(call for call in self._waiting if not call.future.done())
+
+    async def _post(
+        self, runs: Sequence[bytes], request_id: str | None, keep_trying: Callable[[CarillonError], bool]
+    ) -> list[Accepted | CarillonError]:
+        body = b'{"runs":[%b]}' % b",".join(runs)
+        if len(body) > _BODY_BYTES_MAX:
+            return [CarillonError(f"the run has {len(body)} bytes, but a payload can be at most 64 KiB", "too-large")]
+        response = await self._cluster.request("POST", self._path, body, request_id=request_id, keep_trying=keep_trying)
+        return [_outcome(run) for run in response["runs"]]
+
+
+def _outcome(run: Any) -> Accepted | CarillonError:
+    return Accepted(run["id"], run.get("repeated", False)) if "id" in run else error_from_problem(run["problem"])

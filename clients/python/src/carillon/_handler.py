@@ -1,0 +1,126 @@
+"""Calls a handler, and turns whatever it returns or raises into an end that a server accepts."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import logging
+import re
+import traceback
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from ._codec import convert, dumps
+from ._context import Context, current_context
+from ._errors import Cancelled, Fail, Snooze
+
+logger = logging.getLogger("carillon")
+
+RESULT_BYTES_MAX = 64 * 1024
+# Servers accept 32 levels, of which the request takes three.
+_RESULT_DEPTH_MAX = 29
+_REASON_CHARACTERS_MAX = 200
+_STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"(:?)')
+
+
+@dataclass(frozen=True)
+class End:
+    """How an attempt ended. It succeeded unless `error` is set."""
+
+    result: bytes | None = None
+    error: str | None = None
+    retry: Literal[False] | str | None = None
+    snooze: str | None = None
+    hand_back: str | None = None
+    exception: BaseException | None = None
+
+
+def call_handler(handler: Callable[..., Any], payload_type: Any, payload: Any, context: Context) -> End:
+    token = current_context.set(context)
+    try:
+        context.raise_if_cancelled()
+        result = handler(convert(payload, payload_type, "payload"), context)
+        if inspect.iscoroutine(result):
+            result.close()
+            raise TypeError("the handler returned a coroutine: use AsyncClient for async handlers")
+        return _success(result, context)
+    except BaseException as error:
+        return failure(error, context)
+    finally:
+        current_context.reset(token)
+
+
+async def await_handler(handler: Callable[..., Any], payload_type: Any, payload: Any, context: Context) -> End:
+    token = current_context.set(context)
+    try:
+        context.raise_if_cancelled()
+        result = handler(convert(payload, payload_type, "payload"), context)
+        return _success(await result if inspect.isawaitable(result) else result, context)
+    except BaseException as error:
+        return failure(error, context)
+    finally:
+        current_context.reset(token)
+
+
+def _success(result: object, context: Context) -> End:
+    """Omits a result that cannot be stored. The run still succeeds, because a retry would repeat the work."""
+    if result is None:
+        return End()
+    try:
+        data = dumps(result)
+        _check_result(data)
+    except Exception as error:
+        context.log(f"carillon: the result is left out: {error}")
+        _log(logging.WARNING, "the result of run %s of %s is left out: %s", context.run_id, context.queue, error)
+        return End()
+    return End(data)
+
+
+def _check_result(data: bytes) -> None:
+    if len(data) > RESULT_BYTES_MAX:
+        raise ValueError(f"it has {len(data)} bytes of JSON, at most {RESULT_BYTES_MAX} are kept")
+    if b'"__proto__":' in data and any(match[0] == b'"__proto__":' for match in _STRING.finditer(data)):
+        raise ValueError("the key __proto__ is not allowed")
+    if data.count(b"[") + data.count(b"{") > _RESULT_DEPTH_MAX:
+        depth = 0
+        for bracket in re.sub(rb"[^][{}]+", b"", _STRING.sub(b"", data)):
+            depth += 1 if bracket in b"[{" else -1
+            if depth > _RESULT_DEPTH_MAX:
+                raise ValueError(f"it is nested more than {_RESULT_DEPTH_MAX} levels deep")
+
+
+def failure(error: BaseException, context: Context) -> End:
+    try:
+        if isinstance(error, Snooze):
+            return End(error="snoozed", snooze=error._hint, exception=error)
+        if isinstance(error, Fail):
+            return End(error=_reason(str(error)) or "failed", retry=error._hint, exception=error)
+        if context.cancelled and isinstance(error, Cancelled | asyncio.CancelledError):
+            return End(error="cancelled", exception=error)
+        context.log("".join(traceback.format_exception(error)).rstrip("\n"))
+        _log(
+            logging.ERROR,
+            "attempt %d of run %s of %s failed",
+            context.attempt,
+            context.run_id,
+            context.queue,
+            error=error,
+        )
+        return End(error=_reason(f"{type(error).__name__}: {error}").removesuffix(":"), exception=error)
+    except BaseException:
+        # The exception's own `__str__` can raise.
+        return End(error=type(error).__name__, exception=error)
+
+
+def _reason(text: str) -> str:
+    return " ".join(text.split())[:_REASON_CHARACTERS_MAX]
+
+
+def _log(level: int, message: str, *arguments: object, error: BaseException | None = None) -> None:
+    """Logs outside the attempt, so that `RunLogHandler` does not repeat what the output already has."""
+    token = current_context.set(None)
+    try:
+        logger.log(level, message, *arguments, exc_info=error)
+    finally:
+        current_context.reset(token)

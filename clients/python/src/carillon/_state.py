@@ -1,0 +1,240 @@
+"""The worker protocol as a state machine, without I/O or a clock. Streaming and polling both use it.
+
+It starts each execution at most once, and resends output and ends until a server acknowledges them.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import OrderedDict, deque
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from ._codec import dumps
+from ._context import Progress, append_output
+from ._handler import End
+
+LINE_BYTES_MAX = 700_000
+# Servers also limit the number of JSON values in a request.
+_LINE_VALUES_MAX = 90_000
+# Room for the fixed fields and, per attempt, for its ID and progress.
+_ENVELOPE_BYTES = 60_000
+_PROGRESS_BYTES = 1_300
+_ESCAPED_CHARACTER_BYTES = 6
+_REMEMBERED_MAX = 10_000
+
+
+@dataclass(eq=False)
+class _Attempt:
+    execution: str
+    is_leased: bool
+    """It is retried elsewhere if this worker is lost, so it must stop when its lease expires."""
+    lease_seconds: float
+    output: str = ""
+    progress: Progress | None = None
+    end: bytes | None = None
+    is_end_sent: bool = False
+    has_expired: bool = False
+
+
+class _Line(NamedTuple):
+    seq: int
+    sent_at: float
+    updates: list[tuple[_Attempt, str, Progress | None]]
+
+
+@dataclass
+class Effects:
+    start: list[Mapping[str, Any]] = field(default_factory=list)
+    stop: list[str] = field(default_factory=list)
+    is_stale: bool = False
+    """Tasks arrived after their lease had expired. A new stream delivers them again."""
+
+
+class WorkerState:
+    def __init__(self, identity: Mapping[str, Any]) -> None:
+        self._identity = identity
+        self._attempts: dict[str, _Attempt] = {}
+        self._pending: dict[str, _Attempt] = {}
+        self._started: OrderedDict[str, None] = OrderedDict()
+        self._place: str | None = None
+        self._lines: deque[_Line] = deque()
+        self._leaving_seq = math.inf
+        self._acknowledged_seq = 0
+        self._renewed_at = -math.inf
+        self._valid_until = -math.inf
+        self.seq = 0
+        self.is_leaving = False
+
+    @property
+    def is_idle(self) -> bool:
+        return not self._attempts
+
+    @property
+    def is_running(self) -> bool:
+        return any(attempt.end is None for attempt in self._attempts.values())
+
+    @property
+    def has_updates(self) -> bool:
+        return bool(self._pending) or (self.is_leaving and self._leaving_seq == math.inf)
+
+    @property
+    def has_left(self) -> bool:
+        """A server knows that the worker is leaving, and has acknowledged all of its attempts."""
+        return self.is_idle and self._acknowledged_seq >= self._leaving_seq
+
+    def report(self, execution: str, output: str, progress: Progress | None) -> None:
+        attempt = self._attempts.get(execution)
+        if attempt is not None and attempt.end is None and (output or progress):
+            attempt.output = append_output(attempt.output, output)
+            attempt.progress = progress or attempt.progress
+            self._pending[execution] = attempt
+
+    def finish(self, execution: str, end: End) -> None:
+        attempt = self._attempts.get(execution)
+        if attempt is None or attempt.end is not None:
+            return
+        if attempt.has_expired and end.error is not None and end.snooze is None and end.retry is None:
+            end = _hand_back("lease-expired")
+        fields = {
+            "ended": True,
+            "error": end.error,
+            "retry": end.retry,
+            "snooze": end.snooze,
+            "hand_back": end.hand_back,
+        }
+        attempt.end = dumps({name: value for name, value in fields.items() if value is not None})[1:-1]
+        if end.result is not None:
+            attempt.end += b',"result":' + end.result
+        self._pending[execution] = attempt
+
+    def hand_back_running(self) -> list[str]:
+        """Returns the executions to stop."""
+        running = [execution for execution, attempt in self._attempts.items() if attempt.end is None]
+        for execution in running:
+            self.finish(execution, _hand_back("shutdown"))
+        return running
+
+    def first_line(self, now: float, wait: str | None = None) -> bytes:
+        """Opens a stream or, with `wait`, is a whole poll. It repeats everything that is unacknowledged."""
+        while self._lines:
+            for attempt, output, progress in self._lines.pop().updates:
+                attempt.output = append_output(output, attempt.output)
+                attempt.progress = attempt.progress or progress
+        self._leaving_seq = math.inf
+        for attempt in self._attempts.values():
+            attempt.is_end_sent = False
+        self._pending = {
+            execution: attempt
+            for execution, attempt in self._attempts.items()
+            if attempt.output or attempt.progress or attempt.end
+        }
+        listed = {execution: dumps({"execution": execution}) for execution in self._attempts}
+        listed.update(self._take_updates(now, sum(len(run) + 1 for run in listed.values())))
+        mode = {"seq": self.seq} if wait is None else {"wait": "0s" if self._pending else wait}
+        return self._encode({**self._identity, "place": self._place, **mode}, listed)
+
+    def next_line(self, now: float) -> bytes:
+        runs = self._take_updates(now, 0)
+        return self._encode({"seq": self.seq}, runs)
+
+    def _encode(self, fields: dict[str, Any], runs: Mapping[str, bytes]) -> bytes:
+        if self.is_leaving:
+            fields["leaving"] = True
+            self._leaving_seq = min(self._leaving_seq, self.seq)
+        return b'%b,"runs":[%b]}\n' % (dumps(fields)[:-1], b",".join(runs.values()))
+
+    def _take_updates(self, now: float, used_bytes: int) -> dict[str, bytes]:
+        """Starts a line, and takes what fits into it. An end follows all output of its attempt."""
+        self.seq += 1
+        line = _Line(self.seq, now, [])
+        self._lines.append(line)
+        room, values = LINE_BYTES_MAX - _ENVELOPE_BYTES - used_bytes, _LINE_VALUES_MAX
+        runs = {}
+        for execution, attempt in list(self._pending.items()):
+            if room < 2 * _PROGRESS_BYTES:
+                break
+            output = attempt.output[: (room - _PROGRESS_BYTES) // _ESCAPED_CHARACTER_BYTES]
+            fields: dict[str, Any] = {"execution": execution}
+            if output:
+                fields["output"] = output
+            if attempt.progress is not None:
+                fields["progress"] = attempt.progress._asdict()
+            line.updates.append((attempt, output, attempt.progress))
+            attempt.output, attempt.progress = attempt.output[len(output) :], None
+            run = dumps(fields)
+            if attempt.end is not None and not attempt.output:
+                end_values = sum(map(attempt.end.count, (b",", b"[", b"{"))) + 6
+                if len(run) + len(attempt.end) < room and end_values <= values:
+                    run = b"%b,%b}" % (run[:-1], attempt.end)
+                    values -= end_values
+                    attempt.is_end_sent = True
+            # Output that is left over goes last, so that a noisy attempt cannot starve the others.
+            del self._pending[execution]
+            if attempt.output or (attempt.end is not None and not attempt.is_end_sent):
+                self._pending[execution] = attempt
+            if len(fields) > 1 or attempt.is_end_sent:
+                runs[execution] = run
+                room -= len(run) + 1
+        return runs
+
+    def receive(self, response: Mapping[str, Any], now: float) -> Effects:
+        """Applies a response line. A poll's response has no `seq`, and refers to the latest line."""
+        self._acknowledged_seq = response.get("seq", self.seq)
+        while len(self._lines) > 1 and self._lines[1].seq <= self._acknowledged_seq:
+            self._lines.popleft()
+        valid_until = -math.inf
+        if self._lines and self._lines[0].seq == self._acknowledged_seq:
+            # The line stays for its time, because later responses can refer to it too.
+            _, sent_at, updates = self._lines[0]
+            updates.clear()
+            if response["valid_ms"] > 0:
+                valid_until = sent_at + response["valid_ms"] / 1000
+                self._renewed_at = max(self._renewed_at, sent_at)
+                self._valid_until = max(self._valid_until, valid_until)
+        self._place = response["place"]
+        for execution in response.get("done", ()):
+            self._attempts.pop(execution, None)
+            self._pending.pop(execution, None)
+        effects = Effects(stop=list(response.get("stop", ())))
+        for task in response.get("start", ()):
+            execution = task["execution"]
+            if execution in self._started or execution in self._attempts:
+                continue
+            # A server that sends no `lease_ms` is too old to take a task back.
+            if self.is_leaving and "lease_ms" in task:
+                self._add(task)
+                self.finish(execution, _hand_back("unstarted"))
+            elif now < valid_until:
+                self._add(task)
+                effects.start.append(task)
+            else:
+                effects.is_stale = True
+        return effects
+
+    def _add(self, task: Mapping[str, Any]) -> None:
+        execution = task["execution"]
+        self._attempts[execution] = _Attempt(execution, task["again"], (task.get("lease_ms") or 0) / 1000)
+        self._started[execution] = None
+        if len(self._started) > _REMEMBERED_MAX:
+            self._started.popitem(last=False)
+
+    def expire_leases(self, now: float) -> list[str]:
+        """Returns the executions to stop, because the cluster may now retry them elsewhere."""
+        if now < self._valid_until:
+            return []
+        expired = [
+            attempt
+            for attempt in self._attempts.values()
+            if attempt.is_leased and attempt.end is None and not attempt.has_expired
+            if now >= self._renewed_at + attempt.lease_seconds
+        ]
+        for attempt in expired:
+            attempt.has_expired = True
+        return [attempt.execution for attempt in expired]
+
+
+def _hand_back(why: str) -> End:
+    # Older servers ignore `hand_back`, and record a failure because of `error`.
+    return End(error=f"its worker handed it back: {why}", hand_back=why)

@@ -1,0 +1,154 @@
+"""A scripted HTTP server on loopback. The test takes each request and decides how to respond."""
+
+import contextlib
+import json
+import logging
+import queue
+import socket
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import carillon
+
+PATIENCE = 30
+
+logging.getLogger("carillon").addHandler(logging.NullHandler())
+
+
+def task(execution, payload=None, **fields):
+    identity = {"execution": execution, "run": f"run-{execution}", "job": "mail", "attempt": 1, "fence": 7}
+    return {**identity, "input": payload, "again": True, "lease_ms": 30_000, **fields}
+
+
+def answer(**fields):
+    return {"place": "s.1", "start": [], "stop": [], "done": [], "valid_ms": 15_000, **fields}
+
+
+class Request(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def serve(self):
+        self.finished = threading.Event()
+        self.connection.settimeout(PATIENCE)
+        data = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.body = json.loads(data) if data else None
+        self.is_streaming = False
+        if self.path == "/v1/isleader":
+            self.respond({}, 200 if self.server.is_leader else 404)
+        else:
+            self.server.requests.put(self)
+            self.finished.wait(PATIENCE)
+
+    do_GET = do_POST = do_PUT = serve
+
+    def log_message(self, *_):
+        pass
+
+    def respond(self, value, status=200, headers=()):
+        data = json.dumps(value).encode()
+        self.send_response(status)
+        for name, text in {"Content-Type": "application/json", "Content-Length": len(data), **dict(headers)}.items():
+            self.send_header(name, text)
+        self.end_headers()
+        self.wfile.write(data)
+        self.finished.set()
+
+    def refuse(self, status, code, detail="refused"):
+        self.close_connection = True
+        self.respond({"code": code, "detail": detail}, status, {"Connection": "close"})
+
+    def accept(self, headers=()):
+        """Uses each payload as the ID of its run."""
+        self.respond({"runs": [{"id": str(run["payload"])} for run in self.body["runs"]]}, 202, headers)
+
+    def drop(self):
+        self.close_connection = True
+        with contextlib.suppress(OSError):
+            self.connection.shutdown(socket.SHUT_RDWR)
+        self.finished.set()
+
+    def read_line(self):
+        data = self.rfile.read(int(self.rfile.readline(), 16) + 2)
+        self.line = json.loads(data)
+        return self.line
+
+    def read_until(self, condition):
+        while not condition(self.read_line()):
+            self.write_line()
+        return self.line
+
+    def read_end(self):
+        return self.read_until(lambda line: any(run.get("ended") for run in line["runs"]))["runs"][0]
+
+    def write_line(self, **fields):
+        if not self.is_streaming:
+            self.is_streaming = True
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
+        data = json.dumps(answer(**{"seq": self.line["seq"], **fields})).encode() + b"\n"
+        # A line may span chunks.
+        self.wfile.write(b"".join(b"%x\r\n%b\r\n" % (len(part), part) for part in (data[:9], data[9:])))
+
+    def end_stream(self):
+        self.wfile.write(b"0\r\n\r\n")
+
+
+class Server(ThreadingHTTPServer):
+    request_queue_size = 64
+
+    def __init__(self, tls=None):
+        super().__init__(("127.0.0.1", 0), Request)
+        if tls is not None:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.requests = queue.Queue()
+        self.is_leader = False
+        self._taken = []
+        threading.Thread(target=self.serve_forever, args=(0.005,), daemon=True).start()
+
+    def handle_error(self, *_):
+        pass
+
+    def take(self):
+        self._taken.append(self.requests.get(timeout=PATIENCE))
+        return self._taken[-1]
+
+    def take_stream(self):
+        stream = self.take()
+        assert stream.path == "/v1/work/stream", stream.path
+        stream.read_line()
+        return stream
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()
+        while not self.requests.empty():
+            self.take()
+        for request in self._taken:
+            request.drop()
+
+
+class ServerTest(unittest.TestCase):
+    def setUp(self):
+        self.pool = ThreadPoolExecutor(8)
+        self.addCleanup(self.pool.shutdown, wait=False)
+        self.server = self.start_server()
+        self.client = self.connect(self.server.url)
+        self.mail = self.client.get_queue("mail")
+
+    def start_server(self, tls=None):
+        server = Server(tls)
+        self.addCleanup(server.stop)
+        return server
+
+    def connect(self, url, **options):
+        client = carillon.Client(url, **{"token": "", **options})
+        self.addCleanup(client._backend.close)
+        return client
+
+    def call(self, function, *arguments, **options):
+        """Calls `function` in the background. Returns a function that waits for its result."""
+        future = self.pool.submit(function, *arguments, **options)
+        return lambda: future.result(PATIENCE)

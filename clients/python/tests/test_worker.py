@@ -1,0 +1,225 @@
+import asyncio
+import os
+import queue
+import signal
+import subprocess
+import sys
+import threading
+import unittest
+from unittest import mock
+
+import carillon
+
+from . import SOURCE
+from .server import PATIENCE, ServerTest, answer, task
+
+
+def echo(payload, _context):
+    return payload
+
+
+def let_leave(stream, done=()):
+    stream.read_until(lambda line: line.get("leaving"))
+    stream.write_line(done=list(done))
+
+
+class WorkerTest(ServerTest):
+    def work(self, handler, **options):
+        worker = self.mail.work(handler, **options)
+        self.addCleanup(worker.stop, 0)
+        return worker
+
+    def test_it_survives_sys_exit_and_reuses_the_thread(self):
+        threads = set()
+
+        def handler(payload, _context):
+            threads.add(threading.current_thread())
+            return payload or sys.exit("bye")
+
+        worker = self.work(handler, slots=2, tags={"zone": "a"})
+        stream = self.server.take_stream()
+        first = stream.line
+
+        stream.write_line(start=[task("a")])
+        failed = stream.read_end()
+        stream.write_line(start=[task("b", "\ud800")], done=["a"])
+        succeeded = stream.read_end()
+        closed = self.call(worker.close)
+        let_leave(stream, ["b"])
+
+        self.assertEqual((first["jobs"], first["slots"], first["tags"]), (["mail"], 2, {"zone": "a"}))
+        self.assertEqual((failed["error"], succeeded["result"], len(threads)), ("SystemExit: bye", "\ud800", 1))
+        self.assertIsNone(closed())
+
+    def test_a_blocked_handler_reports_and_can_be_stopped(self):
+        def handler(_payload, context):
+            context.log("waiting")
+            context.sleep("1h")
+
+        self.work(handler)
+        stream = self.server.take_stream()
+
+        stream.write_line(start=[task("a")])
+        report = stream.read_until(lambda line: line["runs"])["runs"]
+        stream.write_line(stop=["a"])
+
+        self.assertEqual(report, [{"execution": "a", "output": "waiting\n"}])
+        self.assertEqual(stream.read_end()["error"], "cancelled")
+
+    def test_a_result_is_resent_after_any_kind_of_disconnect(self):
+        self.work(echo)
+        stream = self.server.take_stream()
+        stream.write_line(start=[task("a", 7)])
+        stream.read_end()
+
+        for disconnect in (
+            lambda stream: stream.drop(),
+            lambda stream: stream.end_stream(),
+            lambda stream: stream.write_line(problem={"status": 503, "code": "no-leader"}),
+            lambda stream: stream.write_line(start=[task("late")], valid_ms=0),
+        ):
+            stream.write_line()
+            disconnect(stream)
+            stream = self.server.take_stream()
+
+            self.assertEqual(stream.line["runs"], [{"execution": "a", "ended": True, "result": 7}])
+
+    def test_a_missing_job_is_logged_and_retried_but_a_bad_token_ends_the_worker(self):
+        with self.assertLogs("carillon", "WARNING") as logs:
+            worker = self.work(echo)
+            self.server.take_stream().refuse(404, "not-found", "there is no job 'mail'")
+            self.server.take_stream().refuse(409, "conflict")
+            self.server.take_stream().refuse(401, "unauthorized", "unknown token")
+
+            self.assertRaisesRegex(carillon.CarillonError, "unknown token", self.call(worker.run))
+        self.assertTrue(any("there is no job 'mail'" in line for line in logs.output))
+
+    def test_it_polls_if_the_stream_is_refused_or_fails_twice(self):
+        for act, times in ((lambda stream: stream.refuse(501, "internal"), 1), (lambda stream: stream.drop(), 2)):
+            worker = self.work(echo)
+            for _ in range(times):
+                act(self.server.take_stream())
+
+            self.server.take().respond(answer(start=[task("a", 7)]))
+            while not (poll := self.server.take()).body["runs"][0].get("ended"):
+                poll.respond(answer())
+            sent = poll.path, poll.body["runs"][0]["result"]
+            poll.respond(answer(done=["a"]))
+            self.server.take()
+            closed = self.call(worker.close)
+            self.server.take().respond(answer())
+
+            self.assertEqual((sent, closed()), (("/v1/work", 7), None))
+
+    @mock.patch("carillon._session.HAND_BACK_SECONDS", 0)
+    def test_close_with_a_timeout_returns_despite_a_stuck_handler_and_a_silent_server(self):
+        started, release = queue.Queue(), threading.Event()
+        self.addCleanup(release.set)
+        worker = self.work(lambda _, context: started.put(context) or release.wait())
+        self.server.take_stream().write_line(start=[task("a")])
+        context = started.get(timeout=PATIENCE)
+
+        self.call(worker.close, 0)()
+
+        self.assertTrue(context.cancelled)
+
+    def test_an_async_worker_sends_heartbeats_while_its_loop_is_blocked_and_cancels_tasks(self):
+        unblock = threading.Event()
+
+        async def handler(_payload, context):
+            context.log("blocking")
+            unblock.wait(PATIENCE)
+            await asyncio.sleep(3600)
+
+        async def main():
+            async with carillon.AsyncClient(self.server.url, token="") as client:
+                worker = client.get_queue("mail").work(handler)
+                workers.append(worker)
+                await worker.run()
+
+        workers = []
+        ended = self.call(asyncio.run, main())
+        stream = self.server.take_stream()
+
+        stream.write_line(start=[task("a")])
+        stream.read_until(lambda line: line["runs"])
+        heartbeat = stream.read_line()
+        unblock.set()
+        stream.write_line(stop=["a"])
+        end = stream.read_end()
+        workers[0].stop()
+        let_leave(stream, ["a"])
+
+        self.assertEqual((heartbeat["runs"], end["error"], ended()), ([], "cancelled", None))
+
+
+SYNC_WORKER = """
+import carillon, time
+def handler(payload, context):
+    context.log("started")
+    time.sleep(3600)
+with carillon.Client() as client:
+    client.get_queue("mail").work(handler)
+    client.run_workers()
+"""
+
+ASYNC_WORKER = """
+import asyncio, carillon
+async def handler(payload, context):
+    context.log("started")
+    await asyncio.sleep(3600)
+async def main():
+    await carillon.AsyncClient().get_queue("mail").work(handler).run()
+asyncio.run(main())
+"""
+
+FORKING = """
+import carillon, os, sys
+client = carillon.Client()
+mail = client.get_queue("mail")
+mail.enqueue("before")
+if os.fork() == 0:
+    mail.enqueue("child")
+    client.close()
+    sys.exit()
+assert os.wait()[1] == 0
+mail.enqueue("parent")
+"""
+
+
+@unittest.skipUnless(os.name == "posix", "needs signals and fork")
+class ProcessTest(ServerTest):
+    def spawn(self, program):
+        environment = {**os.environ, "PYTHONPATH": SOURCE, "CARILLON_URL": self.server.url, "CARILLON_TOKEN": ""}
+        process = subprocess.Popen([sys.executable, "-Wignore", "-Bc", program], env=environment)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def test_the_first_signal_starts_the_shutdown_and_the_second_hands_back(self):
+        for program in (SYNC_WORKER, ASYNC_WORKER):
+            process = self.spawn(program)
+            stream = self.server.take_stream()
+            stream.write_line(start=[task("a")])
+            stream.read_until(lambda line: line["runs"])
+
+            process.send_signal(signal.SIGTERM)
+            leaving = stream.read_until(lambda line: line.get("leaving"))
+            process.send_signal(signal.SIGINT)
+            end = stream.read_end()
+            stream.write_line(done=["a"])
+
+            self.assertEqual((leaving["runs"], end["hand_back"], process.wait(PATIENCE)), ([], "shutdown", 0))
+
+    def test_a_forked_child_has_its_own_connection_and_leaves_the_parents_alone(self):
+        process = self.spawn(FORKING)
+
+        ports = {}
+        for _ in range(3):
+            request = self.server.take()
+            ports[request.body["runs"][0]["payload"]] = request.client_address[1]
+            request.accept()
+
+        self.assertEqual(process.wait(PATIENCE), 0)
+        self.assertEqual(ports["before"], ports["parent"])
+        self.assertNotEqual(ports["before"], ports["child"])

@@ -1,0 +1,90 @@
+"""The conformance driver for `carillon.AsyncClient`. See ../README.md."""
+
+import asyncio
+import json
+import sys
+from collections.abc import Awaitable, Coroutine
+from typing import Any
+
+import python_shared as shared
+
+import carillon
+
+client = carillon.AsyncClient()
+workers: dict[str, carillon.AsyncWorker] = {}
+tasks: list[asyncio.Task[None]] = []
+released = asyncio.Event()
+
+
+def spawn(work: Coroutine[Any, Any, None]) -> None:
+    tasks.append(asyncio.create_task(work))
+
+
+async def handle(payload: Any, context: carillon.Context) -> Any:
+    if shared.begin(payload, context):
+        try:
+            await released.wait()
+        except asyncio.CancelledError:
+            shared.emit(event="aborted", queue=context.queue, run=context.run_id)
+            raise
+    return shared.finish(payload, context)
+
+
+async def outcome(call: Awaitable[Any]) -> dict[str, Any]:
+    try:
+        return {"value": await call}
+    except Exception as error:
+        return {"error": shared.describe(error)}
+
+
+async def watch(queue: str, worker: carillon.AsyncWorker) -> None:
+    shared.emit(event="ended", queue=queue, error=(await outcome(worker.wait())).get("error"))
+
+
+async def execute(command: dict[str, Any]) -> Any:
+    name = command.get("queue", "none")
+    queue = client.get_queue(name)
+
+    async def enqueue(run: dict[str, Any]) -> str:
+        return (await queue.enqueue(run.get("payload"), request_id=run.get("request_id"), **shared.run_options(run))).id
+
+    match command["op"]:
+        case "queue":
+            await client.queue(name, **shared.queue_fields(command))
+        case "put_job":
+            await client.put_job(**command["job"])
+        case "enqueue":
+            return await enqueue(command["run"])
+        case "enqueue_each":
+            return await asyncio.gather(*(outcome(enqueue(run)) for run in command["runs"]))
+        case "enqueue_many":
+            return [run.id for run in await queue.enqueue_many(shared.items(command))]
+        case "result":
+            return await queue.get_run(command["run"]).result()
+        case "cancel":
+            await queue.get_run(command["run"]).cancel()
+        case "work":
+            workers[name] = queue.work(handle, slots=command["slots"], tags=command.get("tags"))
+            spawn(watch(name, workers[name]))
+        case "close":
+            await workers[name].close(shared.duration(command, "timeout_ms"))
+        case "release":
+            released.set()
+        case unknown:
+            raise ValueError(f"unknown op {unknown}")
+    return None
+
+
+async def respond(command: dict[str, Any]) -> None:
+    shared.emit(id=command["id"], **await outcome(execute(command)))
+
+
+async def main() -> None:
+    shared.set_up_logging()
+    while line := await asyncio.to_thread(sys.stdin.buffer.readline):
+        spawn(respond(json.loads(line)))
+    await client.close(0)
+    await asyncio.gather(*tasks)
+
+
+asyncio.run(main())

@@ -1,0 +1,87 @@
+"""The conformance driver for `carillon.Client`. See ../README.md."""
+
+import json
+import sys
+import threading
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import python_shared as shared
+
+import carillon
+
+client = carillon.Client()
+workers: dict[str, carillon.Worker] = {}
+released = threading.Event()
+
+
+def handle(payload: Any, context: carillon.Context) -> Any:
+    if shared.begin(payload, context):
+        try:
+            while not released.is_set():
+                context.sleep(0.02)
+        except carillon.Cancelled:
+            shared.emit(event="aborted", queue=context.queue, run=context.run_id)
+            raise
+    return shared.finish(payload, context)
+
+
+def outcome(call: Callable[[], Any]) -> dict[str, Any]:
+    try:
+        return {"value": call()}
+    except Exception as error:
+        return {"error": shared.describe(error)}
+
+
+def watch(queue: str, worker: carillon.Worker) -> None:
+    shared.emit(event="ended", queue=queue, error=outcome(worker.wait).get("error"))
+
+
+def execute(command: dict[str, Any]) -> Any:
+    name = command.get("queue", "none")
+    queue = client.get_queue(name)
+
+    def enqueue(run: dict[str, Any]) -> str:
+        return queue.enqueue(run.get("payload"), request_id=run.get("request_id"), **shared.run_options(run)).id
+
+    match command["op"]:
+        case "queue":
+            client.queue(name, **shared.queue_fields(command))
+        case "put_job":
+            client.put_job(**command["job"])
+        case "enqueue":
+            return enqueue(command["run"])
+        case "enqueue_each":
+            with ThreadPoolExecutor(200) as pool:
+                return list(pool.map(lambda run: outcome(lambda: enqueue(run)), command["runs"]))
+        case "enqueue_many":
+            return [run.id for run in queue.enqueue_many(shared.items(command))]
+        case "result":
+            return queue.get_run(command["run"]).result()
+        case "cancel":
+            queue.get_run(command["run"]).cancel()
+        case "work":
+            workers[name] = queue.work(handle, slots=command["slots"], tags=command.get("tags"))
+            threading.Thread(target=watch, args=(name, workers[name])).start()
+        case "close":
+            workers[name].close(shared.duration(command, "timeout_ms"))
+        case "release":
+            released.set()
+        case unknown:
+            raise ValueError(f"unknown op {unknown}")
+    return None
+
+
+def respond(command: dict[str, Any]) -> None:
+    shared.emit(id=command["id"], **outcome(lambda: execute(command)))
+
+
+def main() -> None:
+    shared.set_up_logging()
+    for line in sys.stdin.buffer:
+        threading.Thread(target=respond, args=(json.loads(line),)).start()
+    client.close(0)
+
+
+main()
