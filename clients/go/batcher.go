@@ -1,0 +1,162 @@
+package carillon
+
+import (
+	"bytes"
+	"container/list"
+	"context"
+	"fmt"
+	"net/http"
+	"runtime"
+	"slices"
+	"time"
+)
+
+// The limits of an enqueue request. A single run may be larger.
+const (
+	batchRunsMax  = 500
+	batchBytesMax = 300_000 - len(`{"runs":[]}`)
+)
+
+// batch collects the encoded runs of one request.
+type batch struct {
+	runs  [][]byte
+	bytes int
+}
+
+// add reports false if the run does not fit.
+func (b *batch) add(run []byte) bool {
+	if len(b.runs) == batchRunsMax || (len(b.runs) > 0 && b.bytes+len(run) > batchBytesMax) {
+		return false
+	}
+	b.runs = append(b.runs, run)
+	b.bytes += len(run) + len(",")
+	return true
+}
+
+type runOutcome struct {
+	ID      string `json:"id"`
+	Problem *Error `json:"problem"`
+}
+
+func (o runOutcome) result() (string, error) {
+	if o.Problem != nil {
+		return "", o.Problem
+	}
+	return o.ID, nil
+}
+
+// enqueue sends one request and returns an outcome for each run.
+func (c *Client) enqueue(ctx context.Context, queue string, runs [][]byte, call request) ([]runOutcome, error) {
+	path, err := resourcePath("queues", queue)
+	if err != nil {
+		return nil, err
+	}
+	call.method, call.path = http.MethodPost, path+"/runs"
+	call.body = slices.Concat([]byte(`{"runs":[`), bytes.Join(runs, []byte(",")), []byte("]}"))
+	reply, err := c.retry(ctx, call)
+	if err != nil {
+		return nil, err
+	}
+	var answer struct {
+		Runs []runOutcome `json:"runs"`
+	}
+	if err := reply.decode(&answer); err != nil {
+		return nil, err
+	}
+	if len(answer.Runs) != len(runs) {
+		return nil, fmt.Errorf("carillon: the response has %d runs instead of %d", len(answer.Runs), len(runs))
+	}
+	return answer.Runs, nil
+}
+
+// batcher gathers the concurrent Enqueue calls for one queue. It has one request in flight, which keeps the calls in
+// order; those that arrive meanwhile share the next request. Every waiting call has a blocked caller, which bounds
+// their number. Client.mu guards all fields.
+type batcher struct {
+	waiting list.List
+}
+
+type enqueueCall struct {
+	ctx      context.Context
+	run      []byte
+	queuedAt time.Time
+	// Set once the call is part of a request. It cancels the request if no other caller is waiting for it.
+	abandon func()
+	done    chan struct{}
+	id      string
+	err     error
+}
+
+func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte) (string, error) {
+	if err := ctx.Err(); err != nil {
+		return "", err
+	}
+	call := &enqueueCall{ctx: ctx, run: run, queuedAt: time.Now(), done: make(chan struct{})}
+	c.mu.Lock()
+	b := c.batchers[queue]
+	if b == nil {
+		b = &batcher{}
+		c.batchers[queue] = b
+		go c.sendBatches(queue, b)
+	}
+	element := b.waiting.PushBack(call)
+	c.mu.Unlock()
+
+	select {
+	case <-call.done:
+		return call.id, call.err
+	case <-ctx.Done():
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if call.abandon != nil {
+			call.abandon()
+		} else {
+			b.waiting.Remove(element)
+		}
+		return "", ctx.Err()
+	}
+}
+
+func (c *Client) sendBatches(queue string, b *batcher) {
+	for {
+		// Let callers that are already runnable join this request.
+		runtime.Gosched()
+		c.mu.Lock()
+		if b.waiting.Len() == 0 {
+			delete(c.batchers, queue)
+			c.mu.Unlock()
+			return
+		}
+		// The first caller's context values, such as its trace, reach the HTTP client.
+		ctx, cancel := context.WithCancel(context.WithoutCancel(b.waiting.Front().Value.(*enqueueCall).ctx))
+		calls, runs := b.take(cancel)
+		c.mu.Unlock()
+
+		// Time spent behind a failing request counts towards the retry period.
+		outcomes, err := c.enqueue(ctx, queue, runs, request{since: calls[len(calls)-1].queuedAt})
+		cancel()
+		for index, call := range calls {
+			if call.err = err; err == nil {
+				call.id, call.err = outcomes[index].result()
+			}
+			close(call.done)
+		}
+	}
+}
+
+// take removes the calls that fit into one request. Once all of their callers have given up, cancel is called.
+func (b *batcher) take(cancel func()) (calls []*enqueueCall, runs [][]byte) {
+	var next batch
+	abandoned := 0
+	abandon := func() {
+		if abandoned++; abandoned == len(next.runs) {
+			cancel()
+		}
+	}
+	for b.waiting.Len() > 0 && next.add(b.waiting.Front().Value.(*enqueueCall).run) {
+		call := b.waiting.Remove(b.waiting.Front()).(*enqueueCall)
+		call.abandon = abandon
+		calls = append(calls, call)
+	}
+	return calls, next.runs
+}

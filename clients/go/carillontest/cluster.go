@@ -1,0 +1,284 @@
+// Package carillontest tests producers and handlers without a server.
+//
+// Give the code under test the client of a [Cluster], and inspect what it enqueued with [Enqueued]. [Run] calls a
+// handler with one payload, and [Drain] with everything that was enqueued.
+package carillontest
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"time"
+
+	"carillon.invalid/carillon"
+)
+
+const payloadBytesMax = 64 << 10
+
+// Cluster is an in-memory stand-in for a cluster. It records queues, jobs and enqueued runs, and supports waiting,
+// cancelling and deduplication by key. It has no clock and no workers: runs stay as they are until [Drain] processes
+// them. It is safe for concurrent use.
+type Cluster struct {
+	client *carillon.Client
+
+	mu   sync.Mutex
+	jobs map[string]map[string]any
+	runs []*storedRun
+	byID map[string]*storedRun
+	// The active run with each deduplication key, and the response to each idempotency key.
+	byKey     map[[2]string]*storedRun
+	responses map[string]any
+	refusal   *carillon.Error
+}
+
+type storedRun struct {
+	carillon.Run
+	fields runFields
+	output string
+	// A handler is processing it.
+	claimed  bool
+	finished chan struct{}
+}
+
+type runFields struct {
+	Payload        json.RawMessage    `json:"payload"`
+	Delay          string             `json:"delay"`
+	At             time.Time          `json:"at"`
+	Key            string             `json:"key"`
+	KeyFor         string             `json:"key_for"`
+	OnSameKey      carillon.KeyPolicy `json:"on_same_key"`
+	ConcurrencyKey string             `json:"concurrency_key"`
+	Priority       int                `json:"priority"`
+	Inputs         map[string]string  `json:"inputs"`
+}
+
+// NewCluster returns an empty cluster, which needs no closing.
+func NewCluster() *Cluster {
+	c := &Cluster{
+		jobs:      map[string]map[string]any{},
+		byID:      map[string]*storedRun{},
+		byKey:     map[[2]string]*storedRun{},
+		responses: map[string]any{},
+	}
+	routes := http.NewServeMux()
+	for pattern, handle := range map[string]func(*http.Request) any{
+		"PUT /v1/queues/{name}":       c.putQueue,
+		"POST /v1/jobs":               c.putJob,
+		"POST /v1/queues/{name}/runs": c.enqueue,
+		"GET /v1/runs/{id}":           c.withRun(func(run *storedRun) any { return run.Run }),
+		"GET /v1/runs/{id}/logs":      c.withRun(func(run *storedRun) any { return run.output }),
+		"POST /v1/runs/{id}/stop":     c.withRun(c.cancel),
+		"/":                           unsupported,
+	} {
+		routes.Handle(pattern, c.serve(handle))
+	}
+	client, err := carillon.NewClient(carillon.Config{
+		URLs:       []string{"http://carillontest.invalid"},
+		Token:      "carillontest",
+		HTTPClient: &http.Client{Transport: transport{routes}},
+		RetryFor:   -1,
+	})
+	if err != nil {
+		panic(err)
+	}
+	c.client = client
+	return c
+}
+
+// Client returns a client whose requests go to this cluster. Its Work method fails: use [Drain].
+func (c *Cluster) Client() *carillon.Client { return c.client }
+
+// Job returns the fields, by their names in the API, that were set for a queue or job. It returns nil if neither
+// OpenQueue nor PutJob was called for it.
+func (c *Cluster) Job(name string) map[string]any {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.jobs[name])
+}
+
+// Refuse makes enqueueing fail with an error response, without retries, until it is called with nil. The error's
+// Status selects its kind, such as 429 for [carillon.ErrOverloaded].
+func (c *Cluster) Refuse(err *carillon.Error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.refusal = err
+}
+
+type transport struct{ routes http.Handler }
+
+func (t transport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.Body != nil {
+		defer request.Body.Close()
+	}
+	recorder := httptest.NewRecorder()
+	t.routes.ServeHTTP(recorder, request.Clone(request.Context()))
+	if err := request.Context().Err(); err != nil {
+		return nil, err
+	}
+	return recorder.Result(), nil
+}
+
+// serve calls handle with the lock held, once the run that the request waits for has finished.
+func (c *Cluster) serve(handle func(*http.Request) any) http.HandlerFunc {
+	return func(w http.ResponseWriter, request *http.Request) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		run := c.byID[request.PathValue("id")]
+		if wait, err := time.ParseDuration(request.URL.Query().Get("wait")); run != nil && err == nil {
+			c.mu.Unlock()
+			select {
+			case <-run.finished:
+			case <-request.Context().Done():
+			case <-time.After(wait):
+			}
+			c.mu.Lock()
+		}
+		switch body := handle(request).(type) {
+		case string:
+			io.WriteString(w, body)
+		case *carillon.Error:
+			w.WriteHeader(body.Status)
+			json.NewEncoder(w).Encode(body)
+		default:
+			json.NewEncoder(w).Encode(body)
+		}
+	}
+}
+
+func invalid(format string, args ...any) *carillon.Error {
+	return &carillon.Error{Status: http.StatusBadRequest, Code: "invalid", Detail: fmt.Sprintf(format, args...)}
+}
+
+func unsupported(request *http.Request) any {
+	return invalid("carillontest does not support %s %s", request.Method, request.URL.Path)
+}
+
+func (c *Cluster) putQueue(request *http.Request) any {
+	name := request.PathValue("name")
+	fields := c.jobs[name]
+	if err := json.NewDecoder(request.Body).Decode(&fields); err != nil {
+		return invalid("%v", err)
+	}
+	c.jobs[name] = fields
+	return fields
+}
+
+func (c *Cluster) putJob(request *http.Request) any {
+	var fields map[string]any
+	err := json.NewDecoder(request.Body).Decode(&fields)
+	name, hasName := fields["name"].(string)
+	if err != nil || !hasName {
+		return invalid("the job has no name")
+	}
+	c.jobs[name] = fields
+	return fields
+}
+
+func (c *Cluster) enqueue(request *http.Request) any {
+	requestID := request.Header.Get("Idempotency-Key")
+	if response, repeated := c.responses[requestID]; repeated {
+		return response
+	}
+	var body struct{ Runs []runFields }
+	if err := json.NewDecoder(request.Body).Decode(&body); err != nil {
+		return invalid("%v", err)
+	}
+	var outcomes []map[string]any
+	for _, fields := range body.Runs {
+		if problem := c.check(fields); problem != nil {
+			outcomes = append(outcomes, map[string]any{"problem": problem})
+		} else {
+			outcomes = append(outcomes, map[string]any{"id": c.add(request.PathValue("name"), fields).ID})
+		}
+	}
+	response := map[string]any{"runs": outcomes}
+	if c.refusal == nil {
+		c.responses[requestID] = response
+	}
+	return response
+}
+
+// check applies the server's rules that do not depend on the job.
+func (c *Cluster) check(fields runFields) *carillon.Error {
+	size := len(bytes.Trim(fields.Payload, `"`))
+	switch {
+	case c.refusal != nil:
+		return c.refusal
+	case size > payloadBytesMax:
+		return invalid("the payload has %d bytes; allowed: %d", size, payloadBytesMax)
+	case fields.Delay != "" && !fields.At.IsZero():
+		return invalid("Delay cannot be used together with At")
+	case fields.Priority < 0 || fields.Priority > 9:
+		return invalid("the priority is %d; allowed: 0 to 9", fields.Priority)
+	}
+	return nil
+}
+
+func (c *Cluster) add(queue string, fields runFields) *storedRun {
+	key := [2]string{queue, fields.Key}
+	if same := c.byKey[key]; same != nil {
+		switch fields.OnSameKey {
+		case carillon.Replace:
+			c.cancel(same)
+		case carillon.Update, carillon.Postpone:
+			if same.claimed {
+				break
+			}
+			if fields.OnSameKey == carillon.Update {
+				fields.Delay, fields.At = same.fields.Delay, same.fields.At
+			}
+			same.fields, same.Payload = fields, fields.Payload
+			return same
+		default:
+			return same
+		}
+	}
+	run := &storedRun{fields: fields, finished: make(chan struct{})}
+	run.ID, run.Job, run.Payload = fmt.Sprintf("run-%d", len(c.runs)+1), queue, fields.Payload
+	run.State, run.CreatedAt = carillon.StatePending, time.Now()
+	if duration(fields.Delay) > 0 || fields.At.After(run.CreatedAt) {
+		run.State = carillon.StateDelayed
+	}
+	c.runs, c.byID[run.ID] = append(c.runs, run), run
+	if fields.Key != "" {
+		c.byKey[key] = run
+	}
+	return run
+}
+
+func (c *Cluster) withRun(handle func(*storedRun) any) func(*http.Request) any {
+	return func(request *http.Request) any {
+		id := request.PathValue("id")
+		if run := c.byID[id]; run != nil {
+			return handle(run)
+		}
+		return &carillon.Error{Status: http.StatusNotFound, Code: "not-found", Detail: "there is no run " + id}
+	}
+}
+
+func (c *Cluster) cancel(run *storedRun) any {
+	c.finish(run, carillon.StateCancelled)
+	return run.Run
+}
+
+func (c *Cluster) finish(run *storedRun, state carillon.State) {
+	if run.State.Finished() {
+		return
+	}
+	run.State, run.FinishedAt = state, time.Now()
+	if key := [2]string{run.Job, run.fields.Key}; c.byKey[key] == run {
+		delete(c.byKey, key)
+	}
+	close(run.finished)
+}
+
+// duration returns 0 for an option that is not set.
+func duration(text string) time.Duration {
+	parsed, _ := time.ParseDuration(text)
+	return parsed
+}

@@ -1,0 +1,115 @@
+package carillon_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"carillon.invalid/carillon"
+	"carillon.invalid/carillon/carillontest"
+)
+
+type Mail struct {
+	To string `json:"to"`
+}
+
+type Receipt struct {
+	MessageID string `json:"message_id"`
+}
+
+// A worker that runs until SIGTERM.
+func Example() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	client, err := carillon.Connect(ctx, carillon.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	mail, err := carillon.OpenQueue[Mail, Receipt](ctx, client, "mail", &carillon.QueueOptions{Timeout: time.Minute})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	err = mail.Work(ctx, func(ctx context.Context, task *carillon.Task[Mail]) (Receipt, error) {
+		if task.Payload.To == "" {
+			return Receipt{}, carillon.Permanent(errors.New("no address"))
+		}
+		task.Logf("sending to %s", task.Payload.To)
+		return Receipt{MessageID: task.RunID}, nil
+	}, &carillon.WorkOptions{Slots: 8})
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func ExampleQueue_Enqueue() {
+	mail := carillon.NewQueue[Mail, Receipt](carillontest.NewCluster().Client(), "mail")
+
+	// The second call finds the first run by its key.
+	for range 2 {
+		fmt.Println(mail.Enqueue(context.Background(), Mail{To: "ada@example.com"}, carillon.Delay(time.Hour), carillon.Key("ada")))
+	}
+	// Output:
+	// run-1 <nil>
+	// run-1 <nil>
+}
+
+func ExampleQueue_EnqueueMany() {
+	mail := carillon.NewQueue[Mail, Receipt](carillontest.NewCluster().Client(), "mail")
+
+	ids, err := mail.EnqueueMany(context.Background(), []carillon.Item[Mail]{
+		{Payload: Mail{To: "ada@example.com"}},
+		{Payload: Mail{To: "bob@example.com"}, Options: []carillon.Option{carillon.Priority(99)}},
+	})
+
+	var refused *carillon.EnqueueManyError
+	if errors.As(err, &refused) {
+		for index, err := range refused.Errors {
+			fmt.Printf("%q invalid: %t\n", ids[index], errors.Is(err, carillon.ErrInvalid))
+		}
+	}
+	// Output:
+	// "run-1" invalid: false
+	// "" invalid: true
+}
+
+func ExampleQueue_Wait() {
+	ctx := context.Background()
+	mail := carillon.NewQueue[Mail, Receipt](carillontest.NewCluster().Client(), "mail")
+	id, err := mail.Enqueue(ctx, Mail{To: "ada@example.com"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := mail.Cancel(ctx, id); err != nil {
+		log.Fatal(err)
+	}
+
+	_, err = mail.Wait(ctx, id)
+
+	var failed *carillon.RunError
+	if errors.As(err, &failed) {
+		fmt.Println(failed.Run.State)
+	}
+	// Output: cancelled
+}
+
+func ExampleClient_PutJob() {
+	client := carillontest.NewCluster().Client()
+
+	err := client.PutJob(context.Background(), carillon.Job{
+		Name:     "report",
+		Schedule: "0 3 * * *",
+		Timezone: "Europe/London",
+		Executor: "worker",
+		Fields:   map[string]any{"concurrency": "forbid", "jitter": 5 * time.Minute},
+	})
+
+	fmt.Println(err)
+	// Output: <nil>
+}

@@ -1,0 +1,128 @@
+package carillon
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// This file has the messages of the worker protocol, which the stream and polling share.
+
+const reasonCharactersMax = 200
+
+// workerIdentity is sent in every poll, and in the first line of a stream.
+type workerIdentity struct {
+	Worker string            `json:"worker"`
+	Jobs   []string          `json:"jobs"`
+	Name   string            `json:"name"`
+	Slots  int               `json:"slots"`
+	Tags   map[string]string `json:"tags,omitempty"`
+}
+
+type workerCall struct {
+	*workerIdentity
+	Seq   int64  `json:"seq,omitempty"`
+	Place string `json:"place,omitempty"`
+	Wait  string `json:"wait,omitempty"`
+	// Encoded values of type report.
+	Runs    []json.RawMessage `json:"runs"`
+	Leaving bool              `json:"leaving,omitempty"`
+}
+
+// report is the update for one attempt.
+type report struct {
+	Execution string    `json:"execution"`
+	Output    string    `json:"output,omitempty"`
+	Progress  *Progress `json:"progress,omitempty"`
+	Ended     bool      `json:"ended,omitempty"`
+	*ending
+}
+
+type ending struct {
+	Result json.RawMessage `json:"result,omitempty"`
+	Error  string          `json:"error,omitempty"`
+	// False, or a minimum delay.
+	Retry    any    `json:"retry,omitempty"`
+	Snooze   string `json:"snooze,omitempty"`
+	HandBack string `json:"hand_back,omitempty"`
+}
+
+type workerAnswer struct {
+	Seq     int64        `json:"seq"`
+	Place   string       `json:"place"`
+	Start   []assignment `json:"start"`
+	Stop    []string     `json:"stop"`
+	Done    []string     `json:"done"`
+	ValidMs int64        `json:"valid_ms"`
+	// In the answer to a poll: the cluster supports streams.
+	Stream  bool   `json:"stream"`
+	Problem *Error `json:"problem"`
+}
+
+type assignment struct {
+	Execution   string          `json:"execution"`
+	Run         string          `json:"run"`
+	Job         string          `json:"job"`
+	Attempt     int             `json:"attempt"`
+	Fence       int64           `json:"fence"`
+	ScheduledAt time.Time       `json:"scheduled_at"`
+	Input       json.RawMessage `json:"input"`
+	Parents     []Parent        `json:"parents"`
+	TimeoutMs   int64           `json:"timeout_ms"`
+	// The attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires.
+	Again bool `json:"again"`
+	// A number or null. It is absent if the server is too old to take attempts back.
+	LeaseMs json.RawMessage `json:"lease_ms"`
+}
+
+func (a assignment) lease() time.Duration {
+	var milliseconds int64
+	if json.Unmarshal(a.LeaseMs, &milliseconds) != nil {
+		return 0
+	}
+	return time.Duration(milliseconds) * time.Millisecond
+}
+
+// handBack also sets an error, because older servers ignore hand_back.
+func handBack(why string) *ending {
+	return &ending{HandBack: why, Error: "its worker handed it back: " + why}
+}
+
+// failure converts a handler's error, and returns the text to append to the attempt's output.
+func failure(err error, leaseExpired bool) (end *ending, output string) {
+	var snooze *SnoozeError
+	var permanent *PermanentError
+	var later *RetryAfterError
+	var panicked *PanicError
+	text := err.Error()
+	end, output = &ending{Error: truncate(strings.Join(strings.Fields(text), " "), reasonCharactersMax)}, text+"\n"
+	if end.Error == "" {
+		end.Error = "error"
+	}
+	switch {
+	case errors.As(err, &snooze):
+		end.Snooze, output = formatDuration(min(max(snooze.Delay, 0), 24*time.Hour)), ""
+	case errors.As(err, &permanent):
+		end.Retry = false
+	case errors.As(err, &later):
+		end.Retry = formatDuration(min(max(later.Delay, 0), 24*time.Hour))
+	case leaseExpired:
+		end = handBack("lease-expired")
+	}
+	if errors.As(err, &panicked) {
+		output = fmt.Sprintf("%s\n\n%s", text, panicked.Stack)
+	}
+	return end, output
+}
+
+func truncate(text string, characters int) string {
+	for offset := range text {
+		if characters == 0 {
+			return text[:offset]
+		}
+		characters--
+	}
+	return text
+}

@@ -1,0 +1,157 @@
+package carillon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// Queue is a handle to a job whose runs have payloads of type P and results of type R. Use struct{} for a queue
+// without results, and [json.RawMessage] to pass JSON through. It is safe for concurrent use and needs no closing.
+type Queue[P, R any] struct {
+	client *Client
+	name   string
+}
+
+// OpenQueue returns a handle to a queue, which it creates with the queue defaults if it does not exist. Of an existing
+// queue it changes only the fields that options sets, so every producer and worker can call it at startup. Options
+// may be nil.
+func OpenQueue[P, R any](ctx context.Context, client *Client, name string, options *QueueOptions) (*Queue[P, R], error) {
+	path, err := resourcePath("queues", name)
+	if err != nil {
+		return nil, err
+	}
+	if options == nil {
+		options = &QueueOptions{}
+	}
+	if err := client.Do(ctx, http.MethodPut, path, withDurationsAsText(options.fields()), nil); err != nil {
+		return nil, err
+	}
+	return NewQueue[P, R](client, name), nil
+}
+
+// NewQueue returns a handle to any job, without sending a request or creating anything.
+func NewQueue[P, R any](client *Client, name string) *Queue[P, R] {
+	return &Queue[P, R]{client, name}
+}
+
+// Name returns the name of the job.
+func (q *Queue[P, R]) Name() string { return q.name }
+
+// Enqueue enqueues a run, and returns its ID once the cluster has stored it. Concurrent calls share requests, but each
+// has its own result. While the queue is full, the call is retried for Config.RetryFor.
+//
+// After [ErrUnavailable] or a context error the run may exist. Use [RequestID] or [Key] to repeat such a call safely.
+func (q *Queue[P, R]) Enqueue(ctx context.Context, payload P, options ...Option) (string, error) {
+	run, requestID, err := encodeRun(payload, options)
+	if err != nil {
+		return "", err
+	}
+	if requestID != "" {
+		outcomes, err := q.client.enqueue(ctx, q.name, [][]byte{run}, request{id: requestID})
+		if err != nil {
+			return "", err
+		}
+		return outcomes[0].result()
+	}
+	started := time.Now()
+	for refusals := 1; ; refusals++ {
+		id, err := q.client.enqueueBatched(ctx, q.name, run)
+		if !errors.Is(err, ErrOverloaded) || time.Since(started) > q.client.retryFor {
+			return id, err
+		}
+		if !sleep(ctx, q.client.backoff(refusals, time.Second)) {
+			return "", fmt.Errorf("%w; last error: %w", ctx.Err(), err)
+		}
+	}
+}
+
+// Item is one run for [Queue.EnqueueMany].
+type Item[P any] struct {
+	Payload P
+	Options []Option
+}
+
+// EnqueueMany enqueues any number of runs in order, in as many requests as necessary, and returns their IDs.
+//
+// Each run is accepted or refused independently. If any is not enqueued, its ID is empty and the error is an
+// [*EnqueueManyError]. If a whole request fails, the remaining runs are not sent and get its error too. If a payload
+// cannot be encoded, nothing is sent.
+func (q *Queue[P, R]) EnqueueMany(ctx context.Context, items []Item[P]) ([]string, error) {
+	runs := make([][]byte, len(items))
+	for index, item := range items {
+		run, requestID, err := encodeRun(item.Payload, item.Options)
+		if requestID != "" {
+			err = fmt.Errorf("%w: EnqueueMany does not accept RequestID; use Key", ErrInvalid)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w (item %d)", err, index)
+		}
+		runs[index] = run
+	}
+	ids, failures := make([]string, len(runs)), make([]error, len(runs))
+	for start := 0; start < len(runs); {
+		var part batch
+		for _, run := range runs[start:] {
+			if !part.add(run) {
+				break
+			}
+		}
+		outcomes, err := q.client.enqueue(ctx, q.name, part.runs, request{})
+		if errors.Is(err, ErrTooLarge) && len(part.runs) == 1 {
+			failures[start] = err
+		} else if err != nil {
+			for index := start; index < len(runs); index++ {
+				failures[index] = err
+			}
+			break
+		}
+		for offset, outcome := range outcomes {
+			ids[start+offset], failures[start+offset] = outcome.result()
+		}
+		start += len(part.runs)
+	}
+	if slices.ContainsFunc(failures, func(err error) bool { return err != nil }) {
+		return ids, &EnqueueManyError{failures}
+	}
+	return ids, nil
+}
+
+// Wait waits until a run has finished, including its retries, and returns its result. If the run did not succeed, the
+// error is a [*RunError]. A run without a result yields the zero value. If the context ends first, the run continues.
+func (q *Queue[P, R]) Wait(ctx context.Context, id string) (R, error) {
+	var result R
+	run, err := q.client.WaitRun(ctx, id)
+	if err != nil {
+		return result, err
+	}
+	if run.State != StateSucceeded {
+		return result, &RunError{run}
+	}
+	for _, attempt := range slices.Backward(run.Attempts) {
+		if attempt.Outcome == "succeeded" && len(attempt.Result) > 0 {
+			if err := json.Unmarshal(attempt.Result, &result); err != nil {
+				return result, fmt.Errorf("carillon: decoding the result of run %s: %w", id, err)
+			}
+			break
+		}
+	}
+	return result, nil
+}
+
+// Run is [Queue.Enqueue] followed by [Queue.Wait].
+func (q *Queue[P, R]) Run(ctx context.Context, payload P, options ...Option) (R, error) {
+	id, err := q.Enqueue(ctx, payload, options...)
+	if err != nil {
+		var zero R
+		return zero, err
+	}
+	return q.Wait(ctx, id)
+}
+
+// Cancel cancels a run, and returns without waiting for a running attempt to stop.
+func (q *Queue[P, R]) Cancel(ctx context.Context, id string) error { return q.client.Cancel(ctx, id) }

@@ -1,0 +1,329 @@
+package carillon
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"time"
+
+	"carillon.invalid/carillon/internal/attempt"
+)
+
+const (
+	// Servers limit a call to 700,000 bytes and 100,000 JSON values. This leaves room for the list of attempts.
+	callWeightMax = 500_000
+	valueWeight   = 6
+	// How many attempts to remember, so that a repeated response cannot start one twice.
+	startedMax = 10_000
+)
+
+// session is a worker's state, without any I/O: it builds calls and applies answers. An attempt is started at most
+// once, and its end is reported until a server lists it as done.
+type session struct {
+	identity workerIdentity
+	// start runs an attempt's handler in the background. It is called with mu held.
+	start func(assignment, *execution)
+	// wake signals that there is something to send without waiting for the next heartbeat.
+	wake chan struct{}
+
+	mu         sync.Mutex
+	executions map[string]*execution
+	// The attempts that have something to send, in the order in which they got it.
+	updated      []*execution
+	started      map[string]bool
+	startedOrder []string
+	place        string
+	seq          int64
+	acknowledged int64
+	// When the calls from the acknowledged one on were sent. The last entry belongs to seq.
+	sentAt  []time.Time
+	leaving bool
+	// The first call that announced leaving; 0 before that.
+	leavingSeq            int64
+	renewedAt, validUntil time.Time
+	// Fires at leaseCheckAt, or is nil.
+	leaseTimer   *time.Timer
+	leaseCheckAt time.Time
+}
+
+// execution is the state of one attempt. The session's mutex guards it.
+type execution struct {
+	id     string
+	cancel context.CancelCauseFunc
+	// The attempt must stop when its lease expires.
+	leased       bool
+	lease        time.Duration
+	output       outputBuffer
+	progress     *Progress
+	progressSent bool
+	// Nil while the attempt is running.
+	end *ending
+	// It is in session.updated.
+	updated bool
+}
+
+func newSession(identity workerIdentity, start func(assignment, *execution)) *session {
+	return &session{
+		identity:   identity,
+		start:      start,
+		wake:       make(chan struct{}, 1),
+		executions: map[string]*execution{},
+		started:    map[string]bool{},
+	}
+}
+
+func (s *session) signal() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (s *session) markUpdated(e *execution) {
+	if !e.updated {
+		e.updated = true
+		s.updated = append(s.updated, e)
+	}
+}
+
+// update changes a running attempt. After the attempt has ended, it does nothing.
+func (s *session) update(e *execution, change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e.end != nil {
+		return
+	}
+	change()
+	s.markUpdated(e)
+	if e.end != nil {
+		s.signal()
+	}
+}
+
+// firstCall returns a complete call, which starts a stream or is a poll. It repeats everything unacknowledged.
+func (s *session) firstCall() workerCall {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sentAt = nil
+	for _, e := range s.executions {
+		e.output.acknowledge(s.acknowledged)
+		e.output.rewind()
+		e.progressSent = false
+		s.markUpdated(e)
+	}
+	call, reported := s.takeUpdates()
+	call.workerIdentity, call.Place = &s.identity, s.place
+	for id, e := range s.executions {
+		if !reported[e] {
+			call.Runs = append(call.Runs, mustMarshal(report{Execution: id}))
+		}
+	}
+	return call
+}
+
+// nextCall returns a later line of a stream, which has only the changes.
+func (s *session) nextCall() workerCall {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	call, _ := s.takeUpdates()
+	return call
+}
+
+// takeUpdates builds a call from as many updates as fit. An end is included only after all output of its attempt.
+func (s *session) takeUpdates() (workerCall, map[*execution]bool) {
+	select {
+	case <-s.wake:
+	default:
+	}
+	s.seq++
+	s.sentAt = append(s.sentAt, time.Now())
+	if s.leaving && s.leavingSeq == 0 {
+		s.leavingSeq = s.seq
+	}
+	call := workerCall{Seq: s.seq, Runs: []json.RawMessage{}, Leaving: s.leaving}
+	reported := map[*execution]bool{}
+	var unfinished []*execution
+	for weight := 0; len(s.updated) > 0; s.updated = s.updated[1:] {
+		e := s.updated[0]
+		if s.executions[e.id] != e {
+			continue
+		}
+		e.output.acknowledge(s.acknowledged)
+		chunk, more := e.output.next(e.end != nil)
+		update := report{Execution: e.id, Output: string(chunk)}
+		if !e.progressSent {
+			update.Progress = e.progress
+		}
+		if e.end != nil && !more {
+			update.Ended, update.ending = true, e.end
+		}
+		encoded := mustMarshal(update)
+		if weight += weightOf(encoded); weight > callWeightMax && len(call.Runs) > 0 {
+			break
+		}
+		call.Runs, reported[e] = append(call.Runs, encoded), true
+		e.output.markSent(s.seq, len(chunk))
+		e.progressSent, e.updated = true, more
+		if more {
+			unfinished = append(unfinished, e)
+		}
+	}
+	if s.updated = append(s.updated, unfinished...); len(s.updated) > 0 {
+		s.signal()
+	}
+	return call, reported
+}
+
+// weightOf returns the share of a call that a report takes: its size, or more if it has many small values.
+func weightOf(encoded []byte) int {
+	values := 1
+	for _, separator := range []string{",", "[", "{"} {
+		values += bytes.Count(encoded, []byte(separator))
+	}
+	return max(len(encoded), valueWeight*values)
+}
+
+// mustMarshal encodes a protocol message, all of whose parts are known to be valid.
+func mustMarshal(message any) []byte {
+	encoded, err := attempt.Marshal(message)
+	if err != nil {
+		panic(err)
+	}
+	return encoded
+}
+
+// apply handles an answer. It reports false if the answer had tasks but came too late to start them.
+func (s *session) apply(answer workerAnswer) (inTime bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.place = answer.Place
+	var validUntil time.Time
+	if index := int64(len(s.sentAt)) - 1 - (s.seq - answer.Seq); index >= 0 && answer.Seq <= s.seq {
+		s.acknowledged, s.sentAt = answer.Seq, s.sentAt[index:]
+		validUntil = s.sentAt[0].Add(time.Duration(answer.ValidMs) * time.Millisecond)
+		if answer.ValidMs > 0 {
+			s.renewedAt, s.validUntil = s.sentAt[0], latest(s.validUntil, validUntil)
+		}
+	}
+	for _, id := range answer.Done {
+		delete(s.executions, id)
+	}
+	for _, id := range answer.Stop {
+		if e := s.executions[id]; e != nil && e.end == nil {
+			e.cancel(ErrStopped)
+		}
+	}
+	for _, task := range answer.Start {
+		switch {
+		case s.started[task.Execution] || s.executions[task.Execution] != nil:
+		case s.leaving && task.LeaseMs != nil:
+			e := s.add(task)
+			e.end = handBack("unstarted")
+			s.markUpdated(e)
+			s.signal()
+		case time.Now().Before(validUntil):
+			e := s.add(task)
+			s.start(task, e)
+			s.watchLease(e)
+		default:
+			return false
+		}
+	}
+	return true
+}
+
+func (s *session) add(task assignment) *execution {
+	s.started[task.Execution] = true
+	if s.startedOrder = append(s.startedOrder, task.Execution); len(s.startedOrder) > startedMax {
+		delete(s.started, s.startedOrder[0])
+		s.startedOrder = s.startedOrder[1:]
+	}
+	e := &execution{id: task.Execution, leased: task.Again, lease: task.lease()}
+	s.executions[e.id] = e
+	return e
+}
+
+// watchLease stops an attempt whose lease has expired, or else makes sure that it is checked again in time.
+func (s *session) watchLease(e *execution) {
+	if !e.leased || e.end != nil {
+		return
+	}
+	expiry := latest(s.validUntil, s.renewedAt.Add(e.lease))
+	if !time.Now().Before(expiry) {
+		e.leased = false
+		e.cancel(ErrLeaseExpired)
+		return
+	}
+	if s.leaseTimer != nil {
+		if !expiry.Before(s.leaseCheckAt) {
+			return
+		}
+		s.leaseTimer.Stop()
+	}
+	s.leaseTimer, s.leaseCheckAt = time.AfterFunc(time.Until(expiry), s.checkLeases), expiry
+}
+
+func (s *session) checkLeases() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leaseTimer = nil
+	for _, e := range s.executions {
+		s.watchLease(e)
+	}
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
+
+// leave stops the worker from starting attempts.
+func (s *session) leave() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leaving = true
+	s.signal()
+}
+
+// handBackRunning cancels the running attempts and returns them to the cluster.
+func (s *session) handBackRunning() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.executions {
+		if e.end == nil {
+			e.end = handBack("shutdown")
+			e.cancel(ErrShutdown)
+			s.markUpdated(e)
+		}
+	}
+	if s.leaseTimer != nil {
+		s.leaseTimer.Stop()
+	}
+	s.signal()
+}
+
+type sessionStatus struct {
+	// The attempts whose handlers are running, and those whose ends no server has acknowledged.
+	running, ended int
+	leaving        bool
+}
+
+func (s *session) status() sessionStatus {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	status := sessionStatus{leaving: s.leaving}
+	for _, e := range s.executions {
+		if e.end == nil {
+			status.running++
+		} else {
+			status.ended++
+		}
+	}
+	return status
+}
+
+// hasLeft reports whether a server knows that the worker is leaving, and no attempts remain.
+func (s *session) hasLeft() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.leavingSeq > 0 && s.acknowledged >= s.leavingSeq && len(s.executions) == 0
+}

@@ -1,0 +1,107 @@
+package carillon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+)
+
+// Handler processes one attempt of a run. Its return value becomes the run's result. An error or a panic fails the
+// attempt, which is retried according to the job; see [Permanent], [RetryAfter] and [Snooze] for the alternatives.
+//
+// The context ends when the attempt must stop, and has the job's timeout as its deadline. [context.Cause] returns
+// [ErrStopped], [ErrLeaseExpired], [ErrShutdown] or [context.DeadlineExceeded].
+type Handler[P, R any] func(ctx context.Context, task *Task[P]) (R, error)
+
+// The causes for which a handler's context ends.
+var (
+	ErrStopped      = errors.New("carillon: the cluster stopped the attempt")
+	ErrLeaseExpired = errors.New("carillon: the lease of the attempt expired")
+	ErrShutdown     = errors.New("carillon: the worker shut down")
+)
+
+// Task is the attempt that a [Handler] processes. Its methods, Output and Progress are safe for concurrent use.
+type Task[P any] struct {
+	Payload P
+	// Queue is the name of the job.
+	Queue string
+	// RunID is the ID that Enqueue returned. All attempts of a run share it, so it can serve as an idempotency key.
+	RunID string
+	// ExecutionID identifies this attempt.
+	ExecutionID string
+	// Attempt is the number of this attempt, from 1.
+	Attempt int
+	// Fence is a fencing token, which increases with each attempt.
+	Fence int64
+	// ScheduledAt is the scheduled time of the run, or zero if it has none.
+	ScheduledAt time.Time
+	// Parents are the runs of other jobs that triggered this run.
+	Parents []Parent
+
+	// Output appends to the run's output. Writes never block or fail.
+	Output io.Writer
+	// Progress reports progress from 0 to 100, with a description that may be empty.
+	Progress func(percent int, text string)
+}
+
+// Parent is a finished run on which a run depends.
+type Parent struct {
+	Job    string          `json:"job"`
+	RunID  string          `json:"run"`
+	State  State           `json:"state"`
+	Result json.RawMessage `json:"result"`
+}
+
+// Logf appends a line to the run's output.
+func (t *Task[P]) Logf(format string, args ...any) {
+	io.WriteString(t.Output, strings.TrimSuffix(fmt.Sprintf(format, args...), "\n")+"\n")
+}
+
+// Logger returns a logger that writes text lines to the run's output.
+func (t *Task[P]) Logger() *slog.Logger { return slog.New(slog.NewTextHandler(t.Output, nil)) }
+
+// PermanentError fails a run without further retries. Create it with [Permanent].
+type PermanentError struct{ Err error }
+
+// Permanent wraps a handler's error so that the run fails without further retries. It returns nil if err is nil.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &PermanentError{err}
+}
+
+func (e *PermanentError) Error() string { return e.Err.Error() }
+func (e *PermanentError) Unwrap() error { return e.Err }
+
+// RetryAfterError fails an attempt and delays its retry. Create it with [RetryAfter].
+type RetryAfterError struct {
+	Delay time.Duration
+	Err   error
+}
+
+// RetryAfter wraps a handler's error so that the retry waits for at least the delay, up to a day. It returns nil if
+// err is nil.
+func RetryAfter(delay time.Duration, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &RetryAfterError{delay, err}
+}
+
+func (e *RetryAfterError) Error() string { return e.Err.Error() }
+func (e *RetryAfterError) Unwrap() error { return e.Err }
+
+// SnoozeError ends an attempt without using up a retry. Create it with [Snooze].
+type SnoozeError struct{ Delay time.Duration }
+
+// Snooze returns an error with which a handler ends its attempt without using up a retry. The run starts again after
+// the delay, at most a day.
+func Snooze(delay time.Duration) error { return &SnoozeError{delay} }
+
+func (e *SnoozeError) Error() string { return "snoozed" }

@@ -1,0 +1,448 @@
+package carillon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+type sentCall struct {
+	Seq                 int64
+	Worker, Place, Wait string
+	Leaving             bool
+	Runs                []sentReport
+}
+
+type sentReport struct {
+	Execution, Output, Error, Snooze string
+	Progress                         *Progress
+	Ended                            bool
+	Result                           json.RawMessage
+	Retry                            any
+	HandBack                         string `json:"hand_back"`
+}
+
+// peer plays the server for one worker.
+type peer struct {
+	*network
+	*exchange
+	t        *testing.T
+	shutDown context.CancelFunc
+	ended    <-chan result[any]
+	// The last call that was read.
+	call sentCall
+}
+
+func startWorker[P any](n *network, handler Handler[P, any], options *WorkOptions) *peer {
+	ctx, shutDown := context.WithCancel(n.t.Context())
+	finished := make(chan struct{})
+	n.t.Cleanup(func() { <-finished })
+	ended := background(func() (any, error) {
+		defer close(finished)
+		return nil, NewQueue[P, any](n.client, "q").Work(ctx, handler, options)
+	})
+	return &peer{network: n, t: n.t, shutDown: shutDown, ended: ended}
+}
+
+// streamingWorker starts a worker and reads the first line of its stream.
+func streamingWorker[P any](n *network, handler Handler[P, any], options *WorkOptions) *peer {
+	p := startWorker(n, handler, options)
+	p.poll("a", object{})
+	p.open("POST a/v1/work/stream")
+	return p
+}
+
+func (p *peer) open(route string) sentCall {
+	p.t.Helper()
+	p.exchange = p.expect(route)
+	return p.read()
+}
+
+func (p *peer) poll(host string, answer object) sentCall {
+	p.t.Helper()
+	call := p.open("POST " + host + "/v1/work")
+	full := object{"place": "p", "valid_ms": 7000, "stream": true}
+	for name, value := range answer {
+		full[name] = value
+	}
+	p.reply(200, full)
+	return call
+}
+
+// read also checks the server's limits.
+func (p *peer) read() sentCall {
+	p.t.Helper()
+	line := p.body()
+	if len(line) > 700_000 || strings.Count(line, ",") > 100_000 {
+		p.t.Fatalf("a line is too large: %d bytes", len(line))
+	}
+	p.call = decode[sentCall](p.t, line)
+	return p.call
+}
+
+// answer acknowledges the last call that was read.
+func (p *peer) answer(fields object) {
+	fields["seq"], fields["place"], fields["valid_ms"] = p.call.Seq, "p", 7000
+	p.send(fields)
+}
+
+func tasks(inputs ...any) object {
+	var start []object
+	for index, input := range inputs {
+		start = append(start, object{"execution": fmt.Sprint("e", index), "input": input, "again": true, "lease_ms": nil})
+	}
+	return object{"start": start}
+}
+
+// ends acknowledges lines until it has a number of ends, and returns them with all output.
+func (p *peer) ends(count int) map[string]sentReport {
+	reports := map[string]sentReport{}
+	for count > 0 {
+		var done []string
+		for _, report := range p.read().Runs {
+			report.Output = reports[report.Execution].Output + report.Output
+			if reports[report.Execution] = report; report.Ended {
+				count--
+				done = append(done, report.Execution)
+			}
+		}
+		p.answer(object{"done": done})
+	}
+	return reports
+}
+
+// untilCancelled returns a handler, and the causes for which its contexts end.
+func untilCancelled() (Handler[any, any], chan error) {
+	causes := make(chan error, 10)
+	return func(ctx context.Context, _ *Task[any]) (any, error) {
+		<-ctx.Done()
+		causes <- context.Cause(ctx)
+		return nil, ctx.Err()
+	}, causes
+}
+
+func echo(_ context.Context, task *Task[any]) (any, error) { return task.Payload, nil }
+
+type panicsWhenEncoded struct{}
+
+func (panicsWhenEncoded) MarshalJSON() ([]byte, error) { panic("no JSON") }
+
+func TestEachWayInWhichAHandlerEndsIsReported(t *testing.T) {
+	type end = sentReport
+	broken := errors.New("broken\nbadly")
+	returns := func(value any, err error) func() (any, error) { return func() (any, error) { return value, err } }
+	nested := func(depth int) json.RawMessage {
+		return json.RawMessage(strings.Repeat("[", depth) + strings.Repeat("]", depth))
+	}
+	for name, c := range map[string]struct {
+		do   func() (any, error)
+		want end
+	}{
+		"result":         {returns(object{"a": `"__proto__":\`}, nil), end{Result: json.RawMessage(`{"a":"\"__proto__\":\\"}`)}},
+		"deepest result": {returns(nested(29), nil), end{Result: nested(29)}},
+		"error":          {returns(1, broken), end{Error: "broken badly", Output: "broken\nbadly\n"}},
+		"empty error":    {returns(1, errors.New("")), end{Error: "error"}},
+		"long error":     {returns(1, errors.New(strings.Repeat("é", 1e6))), end{Error: strings.Repeat("é", 200)}},
+		"permanent":      {returns(1, fmt.Errorf("a: %w", Permanent(broken))), end{Error: "a: broken badly", Retry: false}},
+		"retry after":    {returns(1, RetryAfter(time.Minute, broken)), end{Error: "broken badly", Retry: "60000ms"}},
+		"snooze":         {returns(1, Snooze(-time.Second)), end{Error: "snoozed", Snooze: "0ms"}},
+		"panic":          {func() (any, error) { panic("boom") }, end{Error: "panic: boom", Output: "worker_test.go"}},
+		"Goexit": {
+			func() (any, error) { runtime.Goexit(); return 1, nil },
+			end{Error: "the handler called runtime.Goexit", Output: "worker_test.go"},
+		},
+		"nil pointer as error": {
+			returns(1, (*PermanentError)(nil)),
+			end{Error: "panic: runtime error: invalid memory address or nil pointer dereference"},
+		},
+		"oversized":        {returns(strings.Repeat("x", 65535), nil), end{Output: "left out: it has 65537 bytes"}},
+		"unserialisable":   {returns(make(chan int), nil), end{Output: "left out: json: unsupported type"}},
+		"encoding panics":  {returns(panicsWhenEncoded{}, nil), end{Output: "left out: panic: no JSON"}},
+		"too deep":         {returns(nested(30), nil), end{Output: "left out: it is nested"}},
+		"reserved key":     {returns(object{"__proto__": 1}, nil), end{Output: "left out: it has the key"}},
+		"escaped reserved": {returns(json.RawMessage(`{"\u005f_proto__" : 1}`), nil), end{Output: "left out: it has the key"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, "a", func(t *testing.T, n *network) {
+				p := streamingWorker(n, func(context.Context, *Task[any]) (any, error) { return c.do() }, nil)
+
+				p.answer(tasks(1))
+				got := p.ends(1)["e0"]
+
+				contains(t, got.Output, c.want.Output)
+				c.want.Execution, c.want.Ended, c.want.Output = "e0", true, got.Output
+				equal(t, got, c.want)
+			})
+		})
+	}
+}
+
+func TestAPayloadThatDoesNotDecodeFailsOnlyItsRun(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		p := streamingWorker(n, func(_ context.Context, task *Task[int]) (any, error) { return task.Payload, nil }, nil)
+
+		p.answer(tasks("text", 7))
+		ends := p.ends(2)
+
+		contains(t, ends["e0"].Error, "the payload does not decode")
+		equal(t, ends["e0"].Retry, any(false))
+		equal(t, string(ends["e1"].Result), "7")
+	})
+}
+
+func TestLargeResultsAndOutputAreSplitAcrossLines(t *testing.T) {
+	for _, value := range []any{strings.Repeat("x", 50_000), make([]int, 30_000)} {
+		scenario(t, "a", func(t *testing.T, n *network) {
+			output := strings.Repeat("\x01€", 20_000)
+			p := streamingWorker(n, func(_ context.Context, task *Task[any]) (any, error) {
+				io.WriteString(task.Output, output)
+				return value, nil
+			}, nil)
+
+			p.answer(tasks(make([]any, 32)...))
+
+			for _, end := range p.ends(32) {
+				equal(t, end.Output == output && string(end.Result) == string(mustMarshal(value)), true)
+			}
+		})
+	}
+}
+
+func TestOutputKeepsItsTailAndWholeCharacters(t *testing.T) {
+	var buffer outputBuffer
+	buffer.write([]byte("a\xe2\x82"))
+	chunk, _ := buffer.next(false)
+	equal(t, string(chunk), "a")
+	buffer.markSent(1, len(chunk))
+
+	buffer.write([]byte("\xac" + strings.Repeat("€", 200_000) + "end"))
+	buffer.acknowledge(1)
+
+	equal(t, string(buffer.data) == strings.Repeat("€", 85_332)+"end", true)
+	equal(t, buffer.sent, 0)
+}
+
+func TestANewStreamRepeatsWhatWasNotAcknowledgedAndStartsNothingTwice(t *testing.T) {
+	scenario(t, "a b", func(t *testing.T, n *network) {
+		var starts atomic.Int32
+		step := make(chan struct{})
+		p := streamingWorker(n, func(_ context.Context, task *Task[any]) (any, error) {
+			starts.Add(1)
+			task.Logf("first")
+			<-step
+			task.Logf("second")
+			task.Progress(140, "almost")
+			return 1, nil
+		}, nil)
+		p.answer(tasks(1))
+		equal(t, p.read().Runs, []sentReport{{Execution: "e0", Output: "first\n"}})
+		p.answer(object{})
+		close(step)
+		lost := p.read()
+
+		p.send(object{"problem": problem(503, "no-leader")})
+		first := p.open("POST b/v1/work/stream")
+
+		equal(t, first.Runs, lost.Runs)
+		equal(t, first.Runs[0].Output, "second\n")
+		equal(t, first.Runs[0].Progress, &Progress{100, "almost"})
+		equal(t, []any{first.Seq, first.Place, len(first.Worker)}, []any{lost.Seq + 1, "p", 32})
+		p.answer(object{"done": []string{"e0"}})
+		p.stream.Close()
+		equal(t, len(p.open("POST b/v1/work/stream").Runs), 0)
+		p.answer(tasks(1))
+		synctest.Wait()
+		equal(t, starts.Load(), 1)
+	})
+}
+
+func TestTasksThatArriveTooLateStartOnlyOnTheNextStream(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		p := streamingWorker(n, echo, nil)
+		late := tasks(1)
+		late["seq"], late["valid_ms"] = p.call.Seq, 400
+		p.read()
+
+		p.send(late)
+
+		equal(t, len(p.open("POST a/v1/work/stream").Runs), 0)
+		p.answer(tasks(1))
+		equal(t, string(p.ends(1)["e0"].Result), "1")
+	})
+}
+
+func TestAStopOrATimeoutEndsTheHandlersContext(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		handler, causes := untilCancelled()
+		p := streamingWorker(n, handler, nil)
+		p.answer(object{"start": []object{{"execution": "stopped"}, {"execution": "slow", "timeout_ms": 60_000}}})
+
+		p.answer(object{"stop": []string{"stopped"}})
+		p.ends(2)
+
+		equal(t, []error{<-causes, <-causes}, []error{ErrStopped, context.DeadlineExceeded})
+	})
+}
+
+func TestOnlyAttemptsThatAreRetriedElsewhereStopWhenTheirLeasesExpire(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		handler, causes := untilCancelled()
+		p := streamingWorker(n, handler, nil)
+		p.answer(object{"start": []object{
+			{"execution": "long", "again": true, "lease_ms": 30_000}, {"execution": "short", "again": true}, {"execution": "once"},
+		}})
+		p.read()
+		p.answer(object{})
+		renewed := time.Now()
+
+		n.set("", "a")
+
+		for _, lease := range []time.Duration{7 * time.Second, 30 * time.Second} {
+			equal(t, <-causes, ErrLeaseExpired)
+			equal(t, time.Since(renewed), lease)
+		}
+		n.set("")
+		handedBack := map[string]string{}
+		for _, report := range p.open("POST a/v1/work/stream").Runs {
+			handedBack[report.Execution] = report.HandBack
+		}
+		equal(t, handedBack, map[string]string{"long": "lease-expired", "short": "lease-expired", "once": ""})
+	})
+}
+
+func TestShutdownFinishesQuickAttemptsAndHandsBackTheRest(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		slow, causes := untilCancelled()
+		p := streamingWorker(n, func(ctx context.Context, task *Task[any]) (any, error) {
+			if task.Payload == "slow" {
+				return slow(ctx, task)
+			}
+			time.Sleep(24 * time.Second)
+			return "done", ctx.Err()
+		}, nil)
+		p.answer(tasks("quick", "slow"))
+		synctest.Wait()
+
+		p.shutDown()
+		equal(t, p.read().Leaving, true)
+		p.answer(tasks("quick", "slow", "late"))
+		ends := p.ends(3)
+
+		equal(t, []string{string(ends["e0"].Result), ends["e1"].HandBack, ends["e2"].HandBack}, []string{`"done"`, "shutdown", "unstarted"})
+		equal(t, <-causes, ErrShutdown)
+		must(t, (<-p.ended).err)
+	})
+}
+
+func TestAnAbortedShutdownWithoutAServerReturnsAnErrorInTime(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		handler, _ := untilCancelled()
+		abort := make(chan struct{})
+		p := streamingWorker(n, handler, &WorkOptions{Abort: abort})
+		p.answer(tasks(1))
+		synctest.Wait()
+		started := time.Now()
+
+		n.set("", "a")
+		p.shutDown()
+		close(abort)
+
+		is(t, (<-p.ended).err, ErrUnavailable)
+		equal(t, time.Since(started), 5*time.Second)
+	})
+}
+
+func TestAnIdleWorkerShutsDownAtOnceWithoutAServer(t *testing.T) {
+	scenario(t, "a b", func(t *testing.T, n *network) {
+		n.set("", "a", "b")
+		p := startWorker(n, echo, nil)
+		time.Sleep(time.Hour)
+		started := time.Now()
+
+		p.shutDown()
+
+		must(t, (<-p.ended).err)
+		equal(t, time.Since(started), 0)
+	})
+}
+
+func TestAWorkerOutlastsADeletedJobAndThenStreamsAgain(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		p := streamingWorker(n, echo, nil)
+
+		p.send(object{"problem": problem(404, "not-found")})
+		n.expect("POST a/v1/work").refuse(404, "not-found")
+		n.expect("POST a/v1/work").refuse(409, "conflict")
+		p.poll("a", object{})
+		p.open("POST a/v1/work/stream")
+
+		for _, want := range []string{"detail of not-found", "detail of conflict", "reconnected"} {
+			contains(t, n.logged(), want)
+		}
+	})
+}
+
+func TestARejectedWorkerCancelsItsHandlersAndReturnsTheError(t *testing.T) {
+	for status, want := range map[int]error{400: ErrInvalid, 401: ErrUnauthorized, 403: ErrForbidden} {
+		scenario(t, "a", func(t *testing.T, n *network) {
+			handler, causes := untilCancelled()
+			p := streamingWorker(n, handler, nil)
+			p.answer(tasks(1))
+
+			p.send(object{"problem": problem(status, "code")})
+
+			is(t, (<-p.ended).err, want)
+			equal(t, len(causes), 1)
+		})
+	}
+}
+
+func TestAWorkerPollsWhereStreamsDoNotWorkAndTriesAgainLater(t *testing.T) {
+	for name, block := range map[string]func(*peer){
+		"buffered":    func(p *peer) { p.open("POST a/v1/work/stream") },
+		"unsupported": func(p *peer) { p.reply(411, nil) },
+		"rejected":    func(p *peer) { p.reply(400, "a proxy's page") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, "a", func(t *testing.T, n *network) {
+				p := streamingWorker(n, echo, nil)
+
+				block(p)
+				p.poll("a", tasks(7))
+				reported := p.poll("a", object{"done": []string{"e0"}})
+
+				equal(t, string(reported.Runs[0].Result), "7")
+				for range 30 {
+					equal(t, p.open("POST a/v1/work").Wait, "10000ms")
+					time.Sleep(10 * time.Second)
+					p.reply(200, object{"stream": true})
+				}
+				p.open("POST a/v1/work/stream")
+				p.open("POST a/v1/work")
+			})
+		})
+	}
+}
+
+func TestShutdownInterruptsALongPollToAnOlderServer(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		p := startWorker(n, echo, nil)
+		p.poll("a", object{"stream": nil})
+		p.open("POST a/v1/work")
+
+		p.shutDown()
+
+		// It cannot take an attempt back, so the worker still runs it.
+		equal(t, p.poll("a", object{"stream": nil, "start": []object{{"execution": "e0", "input": 7}}}).Leaving, true)
+		equal(t, string(p.poll("a", object{"stream": nil, "done": []string{"e0"}}).Runs[0].Result), "7")
+		must(t, (<-p.ended).err)
+	})
+}

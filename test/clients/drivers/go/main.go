@@ -1,0 +1,203 @@
+// The conformance driver for the Go library; test/clients/README.md specifies it.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"os"
+	"sync"
+	"time"
+
+	"carillon.invalid/carillon"
+)
+
+type object = map[string]any
+
+type command struct {
+	ID      int64  `json:"id"`
+	Op      string `json:"op"`
+	Queue   string `json:"queue"`
+	Retries *int   `json:"retries"`
+	LeaseMs int    `json:"lease_ms"`
+	Job     struct{ Name, Schedule, Executor string }
+	// A run to enqueue, or an ID.
+	Run       json.RawMessage   `json:"run"`
+	Runs      []run             `json:"runs"`
+	Slots     int               `json:"slots"`
+	Tags      map[string]string `json:"tags"`
+	TimeoutMs *int              `json:"timeout_ms"`
+}
+
+type run struct {
+	Payload   json.RawMessage `json:"payload"`
+	DelayMs   *int            `json:"delay_ms"`
+	Key       string          `json:"key"`
+	RequestID string          `json:"request_id"`
+}
+
+func (r run) options() []carillon.Option {
+	options := []carillon.Option{carillon.Key(r.Key), carillon.RequestID(r.RequestID)}
+	if r.DelayMs != nil {
+		options = append(options, carillon.Delay(milliseconds(*r.DelayMs)))
+	}
+	return options
+}
+
+func milliseconds(count int) time.Duration { return time.Duration(count) * time.Millisecond }
+
+type worker struct {
+	shutDown, abort context.CancelFunc
+	ended           chan struct{}
+}
+
+func (w *worker) close(timeoutMs *int) {
+	w.shutDown()
+	if timeoutMs != nil {
+		time.AfterFunc(milliseconds(*timeoutMs), w.abort)
+	}
+	<-w.ended
+}
+
+var (
+	client  *carillon.Client
+	workers sync.Map
+	output  sync.Mutex
+
+	released, release = context.WithCancel(context.Background())
+)
+
+func emit(line object) {
+	output.Lock()
+	defer output.Unlock()
+	if err := json.NewEncoder(os.Stdout).Encode(line); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// warnings turns the library's log records into events.
+type warnings struct{}
+
+func (warnings) Write(line []byte) (int, error) {
+	emit(object{"event": "warning", "message": string(line)})
+	return len(line), nil
+}
+
+func main() {
+	logger := slog.New(slog.NewTextHandler(warnings{}, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	var err error
+	if client, err = carillon.Connect(context.Background(), carillon.Config{Logger: logger}); err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	for input := json.NewDecoder(os.Stdin); input.More(); {
+		var c command
+		if err := input.Decode(&c); err != nil {
+			log.Fatal(err)
+		}
+		go func() {
+			line := response(execute(context.Background(), c))
+			line["id"] = c.ID
+			emit(line)
+		}()
+	}
+	for _, w := range workers.Range {
+		w.(*worker).close(new(int))
+	}
+}
+
+func response(value any, err error) object {
+	if err != nil {
+		return object{"error": describe(err)}
+	}
+	return object{"value": value}
+}
+
+func describe(err error) object {
+	var problem *carillon.Error
+	var failed *carillon.RunError
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &failed):
+		return object{"code": "run-failed", "state": failed.Run.State, "message": err.Error()}
+	case errors.As(err, &problem):
+		return object{"code": problem.Code, "message": err.Error()}
+	}
+	return object{"code": "other", "message": err.Error()}
+}
+
+func execute(ctx context.Context, c command) (any, error) {
+	queue := carillon.NewQueue[json.RawMessage, json.RawMessage](client, c.Queue)
+	var id string
+	switch c.Op {
+	case "queue":
+		options := &carillon.QueueOptions{Lease: milliseconds(c.LeaseMs)}
+		if c.Retries != nil {
+			if options.Retries = *c.Retries; options.Retries == 0 {
+				options.Retries = carillon.NoRetries
+			}
+		}
+		_, err := carillon.OpenQueue[any, any](ctx, client, c.Queue, options)
+		return nil, err
+	case "put_job":
+		return nil, client.PutJob(ctx, carillon.Job{Name: c.Job.Name, Schedule: c.Job.Schedule, Executor: c.Job.Executor})
+	case "enqueue":
+		var r run
+		if err := json.Unmarshal(c.Run, &r); err != nil {
+			return nil, err
+		}
+		return queue.Enqueue(ctx, r.Payload, r.options()...)
+	case "enqueue_each":
+		responses := make([]object, len(c.Runs))
+		var calls sync.WaitGroup
+		for index, r := range c.Runs {
+			calls.Go(func() { responses[index] = response(queue.Enqueue(ctx, r.Payload, r.options()...)) })
+		}
+		calls.Wait()
+		return responses, nil
+	case "enqueue_many":
+		var items []carillon.Item[json.RawMessage]
+		for _, r := range c.Runs {
+			items = append(items, carillon.Item[json.RawMessage]{Payload: r.Payload, Options: r.options()})
+		}
+		return queue.EnqueueMany(ctx, items)
+	case "result":
+		if err := json.Unmarshal(c.Run, &id); err != nil {
+			return nil, err
+		}
+		return queue.Wait(ctx, id)
+	case "cancel":
+		if err := json.Unmarshal(c.Run, &id); err != nil {
+			return nil, err
+		}
+		return nil, queue.Cancel(ctx, id)
+	case "work":
+		startWorker(ctx, c)
+	case "close":
+		if w, found := workers.Load(c.Queue); found {
+			w.(*worker).close(c.TimeoutMs)
+		}
+	case "release":
+		release()
+	default:
+		return nil, fmt.Errorf("unknown op %q", c.Op)
+	}
+	return nil, nil
+}
+
+func startWorker(ctx context.Context, c command) {
+	ctx, shutDown := context.WithCancel(ctx)
+	aborted, abort := context.WithCancel(context.Background())
+	w := &worker{shutDown, abort, make(chan struct{})}
+	workers.Store(c.Queue, w)
+	options := &carillon.WorkOptions{Slots: c.Slots, Tags: c.Tags, ShutdownTimeout: time.Hour, Abort: aborted.Done()}
+	go func() {
+		defer close(w.ended)
+		err := carillon.NewQueue[json.RawMessage, any](client, c.Queue).Work(ctx, handle, options)
+		emit(object{"event": "ended", "queue": c.Queue, "error": describe(err)})
+	}()
+}
