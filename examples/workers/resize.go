@@ -1,49 +1,57 @@
 // A worker for the job resize-go; it runs until SIGTERM. Create the job first:
 //
 //	carillon job put --name resize-go --schedule @manually --executor worker
-//	go build -o resize resize.go worker.go
+//	go build resize.go
 //	CARILLON_URL=http://127.0.0.1:8080 ./resize
 package main
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
+	"log"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
+
+	"carillon.invalid/carillon"
 )
 
 type image struct {
 	Name    string  `json:"name"`
 	Width   int     `json:"width"`
-	Seconds float64 `json:"seconds"`
+	Seconds float64 `json:"seconds,omitempty"`
 }
 
-func resize(ctx context.Context, input json.RawMessage, run *Run) (any, error) {
-	var given image
-	if err := json.Unmarshal(input, &given); err != nil || given.Width <= 0 {
-		return nil, Failure{"an image has a width", false}
+func resize(ctx context.Context, task *carillon.Task[image]) (image, error) {
+	given := task.Payload
+	if given.Width <= 0 {
+		return image{}, carillon.Permanent(errors.New("an image has a width"))
 	}
-	run.Log("resizes " + given.Name)
+	task.Logf("resizing %s", given.Name)
 	for step := range 4 {
-		run.Progress(25*step, "pixels")
+		task.Progress(25*step, "pixels")
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return image{}, ctx.Err()
 		case <-time.After(time.Duration(given.Seconds / 4 * float64(time.Second))):
 		}
 	}
-	return map[string]any{"name": given.Name, "width": given.Width / 2}, nil
+	return image{Name: given.Name, Width: given.Width / 2}, nil
 }
 
+// nats_transport.go changes this.
+var config carillon.Config
+
 func main() {
-	worker := NewWorker("resize-go", 4, resize)
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM, os.Interrupt)
-	go func() {
-		<-signals
-		worker.Leave()
-	}()
-	worker.Serve()
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+	defer stop()
+	client, err := carillon.NewClient(config)
+	if err != nil {
+		log.Fatal(err)
+	}
+	images := carillon.NewQueue[image, image](client, "resize-go")
+	if err := images.Work(ctx, resize, &carillon.WorkOptions{Slots: 4}); err != nil {
+		log.Fatal(err)
+	}
 }

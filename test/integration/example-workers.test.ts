@@ -28,12 +28,13 @@ async function succeeds([program = '', ...args]: readonly string[], cwd = folder
 async function built(...files: readonly string[]): Promise<readonly string[] | undefined> {
   const directory = await temporaryDirectory();
   for (const file of files) await copyFile(join(folder, file), join(directory, file));
-  const needs = files.includes('ask_by_nats.go')
-    ? [
-        ['go', 'mod', 'init', 'worker'],
-        ['go', 'get', 'github.com/nats-io/nats.go'],
-      ]
-    : [['go', 'version']];
+  const library = 'carillon.invalid/carillon';
+  const replacement = `${library}=${join(projectRoot(), 'clients/go')}`;
+  const needs = [
+    ['go', 'mod', 'init', 'worker'],
+    ['go', 'mod', 'edit', '-require', `${library}@v0.0.0`, '-replace', replacement],
+    ...(files.includes('nats_transport.go') ? [['go', 'get', 'github.com/nats-io/nats.go']] : []),
+  ];
   for (const command of needs) if (!(await succeeds(command, directory))) return undefined;
   // What does not compile is a fault of the example.
   assert.ok(await succeeds(['go', 'build', '-o', 'resize', ...files], directory), `${files.join()} does not compile`);
@@ -50,8 +51,8 @@ for (const [name, job, find] of [
   ['resize.ts by NATS', 'resize-ts', typescript],
   ['resize.py', 'resize-py', () => python('resize.py', 'json')],
   ['resize_by_nats.py', 'resize-py', () => python('resize_by_nats.py', 'nats')],
-  ['resize.go', 'resize-go', () => built('resize.go', 'worker.go')],
-  ['resize.go by NATS', 'resize-go', () => built('resize.go', 'worker.go', 'ask_by_nats.go')],
+  ['resize.go', 'resize-go', () => built('resize.go')],
+  ['resize.go by NATS', 'resize-go', () => built('resize.go', 'nats_transport.go')],
 ] as const) {
   test(`${name} does the work of its job, says why it cannot, and ends when it is told to`, async (t) => {
     const command = await find();

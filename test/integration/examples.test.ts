@@ -1,7 +1,7 @@
 /** The programs in `examples/`, each as a reader would run it, on a way that loses answers. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { findOnPath } from '../helpers/debian-package.ts';
 import { type Ended, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
@@ -10,10 +10,10 @@ import { projectRoot } from '../helpers/project-root.ts';
 
 const node = await startDevNode();
 
-for (const { job, program, needs } of [
+for (const { job, program, needs, enqueue = `/v1/jobs/${job}/run` } of [
   { job: 'example-ts', program: [process.execPath, 'dist/examples/run-job.js'], needs: [] },
   { job: 'example-py', program: ['python3', 'examples/run_job.py'], needs: ['python3'] },
-  { job: 'example-go', program: ['examples/run-job.go'], needs: ['go'] },
+  { job: 'example-go', program: ['examples/run-job.go'], needs: ['go'], enqueue: '/v1/queues/example-go/runs' },
   { job: 'example-sh', program: ['bash', 'examples/run-job.sh'], needs: ['bash', 'curl', 'jq'] },
 ]) {
   test(`${program.at(-1)} runs its job once, prints the output and ends as the job does`, async (t) => {
@@ -29,7 +29,7 @@ for (const { job, program, needs } of [
     const { items: runs } = await node.call('GET', `/v1/jobs/${job}/runs`);
     assert.deepEqual([failed.code, failed.out], [3, 'hello 42\n'], failed.error);
     assert.deepEqual([succeeded.code, succeeded.out], [0, 'done\n'], succeeded.error);
-    assert.ok(way.lost.includes(`POST /v1/jobs/${job}/run`), way.lost.join());
+    assert.ok(way.lost.includes(`POST ${enqueue}`), way.lost.join());
     assert.equal(runs.length, 2);
   });
 }
@@ -37,7 +37,7 @@ for (const { job, program, needs } of [
 /** `go run` would end with 1 whatever the code of its program is. */
 async function buildGo([source = '']: readonly string[]): Promise<string> {
   const binary = join(await temporaryDirectory(), 'run-job');
-  const { code, error } = await run(['go', 'build', '-o', binary, source], node.url);
+  const { code, error } = await run(['go', 'build', '-C', dirname(source), '-o', binary, basename(source)], node.url);
   assert.equal(code, 0, error);
   return binary;
 }

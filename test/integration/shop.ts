@@ -40,10 +40,7 @@ export class Shop {
     if ((await findOnPath('python3')) !== undefined) commands.set('python', ['python3', source('work.py')]);
     if ((await findOnPath('go')) !== undefined) {
       const binary = join(directory, 'work');
-      // Files of one package lie in one directory.
-      const files = [source('work.go'), join(root, 'examples/workers/worker.go')];
-      for (const file of files) writeFileSync(join(directory, file.split('/').at(-1) ?? ''), readFileSync(file));
-      const build = spawn('go', ['build', '-o', binary, 'work.go', 'worker.go'], { cwd: directory, stdio: 'inherit' });
+      const build = spawn('go', ['build', '-o', binary, 'work.go'], { cwd: source(''), stdio: 'inherit' });
       const [code] = await once(build, 'close');
       assert.equal(code, 0, 'go build');
       commands.set('go', [binary]);

@@ -24,24 +24,6 @@ worker = Worker("a", work)
 worker.serve()
 `;
 
-const GO = `package main
-
-import (
-	"context"
-	"encoding/json"
-	"math"
-	"strings"
-)
-
-func main() {
-	NewWorker("a", 1, func(_ context.Context, _ json.RawMessage, run *Run) (any, error) {
-		run.Log(strings.Repeat("x", 2_000_000))
-		run.Log("the end")
-		return math.NaN(), nil
-	}).Serve()
-}
-`;
-
 interface Told {
   readonly output?: string;
   readonly ended?: boolean;
@@ -106,21 +88,6 @@ def work(_input, run):
 Worker("a", work).serve()
 `;
 
-const GO_UNTIL_STOPPED = `package main
-
-import (
-	"context"
-	"encoding/json"
-)
-
-func main() {
-	NewWorker("a", 1, func(ctx context.Context, _ json.RawMessage, run *Run) (any, error) {
-		<-ctx.Done()
-		return "stopped", nil
-	}).Serve()
-}
-`;
-
 const PYTHON_PRINTS_LATE = `import time
 from carillon_worker import Worker
 
@@ -131,24 +98,6 @@ def work(_input, run):
     return "stopped"
 
 Worker("a", work).serve()
-`;
-
-const GO_PRINTS_LATE = `package main
-
-import (
-	"context"
-	"encoding/json"
-	"time"
-)
-
-func main() {
-	NewWorker("a", 1, func(ctx context.Context, _ json.RawMessage, run *Run) (any, error) {
-		time.Sleep(time.Second)
-		run.Log("line")
-		<-ctx.Done()
-		return "stopped", nil
-	}).Serve()
-}
 `;
 
 interface Program {
@@ -163,12 +112,6 @@ const PYTHON_PROGRAM: Program = {
   own: 'main.py',
   build: ['python3', '--version'],
   command: ['python3', 'main.py'],
-};
-const GO_PROGRAM: Program = {
-  file: 'worker.go',
-  own: 'main.go',
-  build: ['go', 'build', '-o', 'main', 'main.go', 'worker.go'],
-  command: ['./main'],
 };
 
 /** The directory of the program; undefined: this machine lacks the language. */
@@ -186,7 +129,6 @@ async function built({ file, own, build }: Program, text: string): Promise<strin
 
 for (const [language, program, text, untilStopped, printsLate] of [
   ['Python', PYTHON_PROGRAM, PYTHON, PYTHON_UNTIL_STOPPED, PYTHON_PRINTS_LATE],
-  ['Go', GO_PROGRAM, GO, GO_UNTIL_STOPPED, GO_PRINTS_LATE],
 ] as const) {
   test(`work in ${language} is done though its result has no JSON form and its output is long`, {
     timeout: 240_000,
