@@ -111,6 +111,26 @@ class WorkerTest(ServerTest):
 
             self.assertEqual((sent, closed()), (("/v1/work", 7), None))
 
+    @mock.patch("carillon._session.FULL_PAUSE_SECONDS", 3600)
+    def test_a_polling_worker_without_a_free_slot_reports_a_result_in_its_next_request(self):
+        self.work(echo)
+        self.server.take_stream().refuse(501, "internal")
+
+        self.server.take().respond(answer(start=[task("a", 7)]))
+
+        self.assertEqual(self.server.take().body["runs"], [{"execution": "a", "ended": True, "result": 7}])
+
+    def test_a_busy_worker_tries_a_refused_stream_again(self):
+        self.work(lambda _, context: context.sleep("1h"))
+        stream = self.server.take_stream()
+        stream.write_line(start=[task("a")])
+        stream.end_stream()
+
+        with mock.patch("carillon._session.POLLING_SECONDS", 0):
+            self.server.take_stream().refuse(501, "internal")
+
+            self.assertEqual(self.server.take_stream().line["runs"], [{"execution": "a"}])
+
     @mock.patch("carillon._session.HAND_BACK_SECONDS", 0)
     def test_close_with_a_timeout_returns_despite_a_stuck_handler_and_a_silent_server(self):
         started, release = queue.Queue(), threading.Event()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import math
 import os
@@ -26,9 +27,14 @@ TICK_SECONDS = 0.25
 HEARTBEAT_SECONDS = 0.7
 SILENCE_SECONDS = 5.0
 HAND_BACK_SECONDS = 5.0
-_POLLING_SECONDS = 300.0
+# How long to poll before trying the stream again. A silent stream costs more to try than a refused one.
+POLLING_SECONDS = 30.0
+_POLLING_AFTER_SILENCE_SECONDS = 300.0
 _IDLE_WAIT_SECONDS = 10.0
 _BUSY_WAIT_SECONDS = 0.1
+# An open poll delays results, so a busy worker first waits for its handlers: briefly if it has a free slot.
+_BUSY_PAUSE_SECONDS = 0.02
+FULL_PAUSE_SECONDS = 0.5
 _WARNING_INTERVAL_SECONDS = 60.0
 # What an older server or a proxy answers if it cannot carry the stream.
 _NO_STREAM_STATUSES = frozenset({404, 405, 411, 413, 415, 501})
@@ -55,7 +61,9 @@ class Session:
         self._hand_back_at = math.inf
         self._polling_until = -math.inf
         self._silent_streams = 0
+        self._was_silent = False
         self._has_polled = False
+        self._has_news = asyncio.Event()
         self._failures = 0
         self._warned: tuple[str, float] | None = None
         self._interruptible: asyncio.Future[Any] | None = None
@@ -103,6 +111,7 @@ class Session:
         if self._loop.time() >= self._hand_back_at:
             self._collect_updates()
             self._cancel(self._state.hand_back_running())
+            self._flush_soon()
 
     def _tick(self) -> None:
         self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
@@ -168,8 +177,8 @@ class Session:
     async def _serve(self) -> None:
         state = self._state
         while not state.has_left:
-            # A stream that fails again stays silent for long enough to endanger the leases of running attempts.
-            if self._loop.time() >= self._polling_until and not state.is_running:
+            # Another silent stream would endanger the leases of running attempts.
+            if self._loop.time() >= self._polling_until and not (self._was_silent and state.is_running):
                 self._polling_until = -math.inf
             try:
                 await (self._run_stream() if self._polling_until == -math.inf else self._poll())
@@ -222,7 +231,7 @@ class Session:
                 self._stream = None
                 error = error_from_response(address, head, await connection.read_body(head))
                 if head.status in _NO_STREAM_STATUSES and not str(error).startswith("there is no job"):
-                    return self._fall_back()
+                    return self._fall_back(was_silent=False)
                 raise error
             async for line in connection.read_lines(head):
                 response = loads(line)
@@ -243,7 +252,7 @@ class Session:
             if not has_line:
                 self._silent_streams += 1
                 if self._silent_streams >= 2:
-                    self._fall_back()
+                    self._fall_back(was_silent=isinstance(cause, TimeoutError))
             raise cluster.on_failure(address, cause) from cause
         finally:
             self._stream = None
@@ -253,6 +262,7 @@ class Session:
         """Waits for the rest of this loop iteration, so that ends that arrive together share a line."""
         if self._flush_handle is None and self._state.has_updates:
             self._flush_handle = self._loop.call_soon(self._flush)
+            self._has_news.set()
 
     def _flush(self) -> None:
         self._flush_handle = None
@@ -263,15 +273,24 @@ class Session:
             self._sent_at = now
             stream.send_chunk(self._state.next_line(now))
 
-    def _fall_back(self) -> None:
+    def _fall_back(self, *, was_silent: bool) -> None:
         logger.info("the worker for %s cannot open a stream, and polls instead", self._spec.queue)
-        self._polling_until = self._loop.time() + _POLLING_SECONDS
-        self._has_polled = False
+        self._polling_until = self._loop.time() + (_POLLING_AFTER_SILENCE_SECONDS if was_silent else POLLING_SECONDS)
+        self._was_silent, self._has_polled = was_silent, False
+
+    @property
+    def _is_full(self) -> bool:
+        return self._state.is_running and len(self._contexts) >= self._spec.slots
 
     async def _poll(self) -> None:
         state = self._state
+        if self._has_polled and state.is_running and not state.has_updates:
+            pause = FULL_PAUSE_SECONDS if self._is_full else _BUSY_PAUSE_SECONDS
+            self._has_news.clear()
+            with contextlib.suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(self._has_news.wait(), pause)
         is_long = state.is_idle and not state.is_leaving
-        wait = _IDLE_WAIT_SECONDS if is_long else _BUSY_WAIT_SECONDS
+        wait = _IDLE_WAIT_SECONDS if is_long else 0 if self._is_full else _BUSY_WAIT_SECONDS
         body = state.first_line(self._loop.time(), f"{wait}s")
         request = self._cluster.request_once("POST", "/v1/work", body, {}, wait + 3.5)
         try:
