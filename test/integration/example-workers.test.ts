@@ -1,11 +1,10 @@
 /** The programs in `examples/workers/`, each as a reader would run it, by HTTP and by NATS. */
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { promisify } from 'node:util';
 import { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
@@ -41,16 +40,15 @@ async function built(...files: readonly string[]): Promise<readonly string[] | u
   return [join(directory, 'resize')];
 }
 
-const python = async (file: string, needs: string) =>
-  (await succeeds(['python3', '-c', `import ${needs}`])) ? ['python3', join(folder, file)] : undefined;
+const python = async () =>
+  (await succeeds(['python3', '--version'])) ? ['python3', join(folder, 'resize.py')] : undefined;
 
 const typescript = async () => [process.execPath, join(projectRoot(), 'dist/examples/workers/resize.js')];
 
 for (const [name, job, find] of [
   ['resize.ts', 'resize-ts', typescript],
   ['resize.ts by NATS', 'resize-ts', typescript],
-  ['resize.py', 'resize-py', () => python('resize.py', 'json')],
-  ['resize_by_nats.py', 'resize-py', () => python('resize_by_nats.py', 'nats')],
+  ['resize.py', 'resize-py', python],
   ['resize.go', 'resize-go', () => built('resize.go')],
   ['resize.go by NATS', 'resize-go', () => built('resize.go', 'nats_transport.go')],
 ] as const) {
@@ -62,7 +60,7 @@ for (const [name, job, find] of [
     const [program = '', ...args] = command;
     const url = name === 'resize.ts by NATS' ? cluster.nats.url : cluster.anyServer.url;
     const own = { CARILLON_URL: url, NATS_URL: cluster.nats.url, CARILLON_CLUSTER: cluster.name };
-    const env = { ...process.env, ...own, CARILLON_TOKEN: '', PYTHONDONTWRITEBYTECODE: '1' };
+    const env = { ...process.env, ...own, CARILLON_TOKEN: '', PYTHONPATH: join(projectRoot(), 'clients/python/src') };
     const worker = spawn(program, args, { env, stdio: ['ignore', 'inherit', 'inherit'] });
     t.after(() => worker.kill('SIGKILL'));
     const resize = async (width: number) => {
@@ -83,30 +81,3 @@ for (const [name, job, find] of [
     assert.deepEqual(await once(worker, 'close'), [0, null]);
   });
 }
-
-/** Its function prints while other threads tell a server what there is. */
-const PRINTING = `
-import sys, threading
-from carillon_worker import Worker
-sys.setswitchinterval(1e-6)
-heard, ended = [], threading.Event()
-def ask(call, _timeout):
-    for run in call["runs"]:
-        heard.append(run.get("output", ""))
-        if run.get("ended"):
-            ended.set()
-    start = [{"execution": "1", "input": None, "again": False}]
-    return {"place": "", "start": start, "stop": [], "done": [], "valid_ms": 15000}
-def work(_input, run):
-    for number in range(40000):
-        run.log(str(number % 10))
-worker = Worker("print", work, ask=ask)
-threading.Thread(target=worker.serve, daemon=True).start()
-assert ended.wait(60)
-assert "".join(heard) == "0\\n1\\n2\\n3\\n4\\n5\\n6\\n7\\n8\\n9\\n" * 4000`;
-
-test('each line that a worker in Python prints is told once', async (t) => {
-  if ((await python('resize.py', 'json')) === undefined) return t.skip('this machine has no Python');
-
-  await promisify(execFile)('python3', ['-B', '-c', PRINTING], { cwd: folder, timeout: 120_000 });
-});

@@ -12,7 +12,12 @@ const node = await startDevNode();
 
 for (const { job, program, needs, enqueue = `/v1/jobs/${job}/run` } of [
   { job: 'example-ts', program: [process.execPath, 'dist/examples/run-job.js'], needs: [] },
-  { job: 'example-py', program: ['python3', 'examples/run_job.py'], needs: ['python3'] },
+  {
+    job: 'example-py',
+    program: ['python3', 'examples/run_job.py'],
+    needs: ['python3'],
+    enqueue: '/v1/queues/example-py/runs',
+  },
   { job: 'example-go', program: ['examples/run-job.go'], needs: ['go'], enqueue: '/v1/queues/example-go/runs' },
   { job: 'example-sh', program: ['bash', 'examples/run-job.sh'], needs: ['bash', 'curl', 'jq'] },
 ]) {
@@ -43,7 +48,7 @@ async function buildGo([source = '']: readonly string[]): Promise<string> {
 }
 
 function run([program = '', ...args]: readonly string[], url: string): Promise<Omit<Ended, 'signal'>> {
-  const env = { ...process.env, CARILLON_URL: url, CARILLON_TOKEN: '' };
+  const env = { ...process.env, CARILLON_URL: url, CARILLON_TOKEN: '', PYTHONPATH: 'clients/python/src' };
   const child = spawn(program, args, { cwd: projectRoot(), env, stdio: ['ignore', 'pipe', 'pipe'] });
   let [out, error] = ['', ''];
   child.stdout.setEncoding('utf8').on('data', (text: string) => {

@@ -58,7 +58,7 @@ export class Shop {
 
   begin(language: Language, job: string, url: string): ChildProcess {
     const [program = '', ...args] = this.#commands.get(language) ?? [];
-    const own = { SHOP_JOB: job, SHOP_LEDGER: this.#ledger, SHOP_LIBRARY: join(projectRoot(), 'examples/workers') };
+    const own = { SHOP_JOB: job, SHOP_LEDGER: this.#ledger, PYTHONPATH: join(projectRoot(), 'clients/python/src') };
     const env = { ...process.env, ...own, CARILLON_URL: url, CARILLON_TOKEN: '' };
     const worker = spawn(program, args, { env, stdio: ['ignore', 'inherit', 'pipe'] });
     worker.stderr.on('data', (text: Buffer) => process.stderr.write(`${language}: ${text.toString()}`));

@@ -9,6 +9,7 @@ import unittest
 from unittest import mock
 
 import carillon
+from carillon._state import WorkerState
 
 from . import SOURCE
 from .server import PATIENCE, ServerTest, answer, task
@@ -65,6 +66,34 @@ class WorkerTest(ServerTest):
 
         self.assertEqual(report, [{"execution": "a", "output": "waiting\n"}])
         self.assertEqual(stream.read_end()["error"], "cancelled")
+
+    def test_each_line_of_output_is_sent_once_while_the_handler_keeps_logging(self):
+        def handler(_payload, context):
+            for number in range(40_000):
+                context.log(number % 10)
+
+        self.addCleanup(sys.setswitchinterval, sys.getswitchinterval())
+        sys.setswitchinterval(1e-6)
+        with mock.patch("carillon._session.TICK_SECONDS", 0.001):
+            self.work(handler)
+            stream = self.server.take_stream()
+            stream.write_line(start=[task("a")])
+            runs = []
+            stream.read_until(lambda line: runs.extend(line["runs"]) or (runs and runs[-1].get("ended")))
+
+        self.assertTrue("".join(run.get("output", "") for run in runs) == "0\n1\n2\n3\n4\n5\n6\n7\n8\n9\n" * 4000)
+
+    def test_a_handler_is_cancelled_and_handed_back_when_its_lease_expires(self):
+        self.work(lambda _, context: context.log("started") or context.sleep("1h"))
+        stream = self.server.take_stream()
+        stream.write_line(start=[task("a")])
+        stream.read_until(lambda line: line["runs"])
+        expire = WorkerState.expire_leases
+
+        with mock.patch.object(WorkerState, "expire_leases", lambda state, now: expire(state, now + 3600)):
+            end = stream.read_end()
+
+        self.assertEqual(end["hand_back"], "lease-expired")
 
     def test_a_result_is_resent_after_any_kind_of_disconnect(self):
         self.work(echo)
