@@ -1,5 +1,5 @@
 /**
- * The Carillon client library.
+ * The Carillon client library, which the packages `carillon` and `@carillon/client` both export.
  *
  *   import { connect } from 'carillon';
  *
@@ -19,6 +19,7 @@ import type { OptionNames } from './client.ts';
 import { Connection, emitWarning } from './connection.ts';
 import { openClient } from './open-client.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
+import { RunFailedError } from './run-failed-error.ts';
 
 export type { Member } from '../api/cluster/schemas.ts';
 export type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/failures/schemas.ts';
@@ -28,11 +29,12 @@ export type { Execution, ListedRun, Run, WholeRun } from '../api/runs/schemas.ts
 export type { ErrorCode } from '../base/errors.ts';
 export type { BatchRun } from './connection.ts';
 export type { FailureFilter } from './failures.ts';
-export type { EnqueueOptions, Queue, QueueOptions } from './queue.ts';
+export type { Duration, EnqueueOptions, JobOptions, QueueOptions, RetryOptions, RunOptions } from './options.ts';
+export type { Queue, QueueRun } from './queue.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
 export type { CloseOptions, Work, WorkContext, Worker, WorkOptions } from './worker.ts';
-/** `CodedError` is thrown for every failure that an application can handle; its `code` identifies the failure. */
-export { CodedError, type Connection, RefusedRunsError };
+/** `CodedError` is thrown for every failed request; its `code` identifies the failure. */
+export { CodedError, type Connection, RefusedRunsError, RunFailedError };
 
 export interface ConnectOptions {
   /** The API token. Default: `CARILLON_TOKEN`. Pass an empty string to send none. */

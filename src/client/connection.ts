@@ -21,8 +21,9 @@ import {
 } from './client.ts';
 import { type FailureFilter, settleFailures } from './failures.ts';
 import { Gatherer } from './gatherer.ts';
+import { type JobOptions, type QueueOptions, type RequestOptions, serializeJob, serializeRun } from './options.ts';
 import { everyItem, fetchList } from './pagination.ts';
-import { Queue, type QueueOptions } from './queue.ts';
+import { Queue } from './queue.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
 import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
 import {
@@ -83,8 +84,8 @@ export class Connection {
   }
 
   /** Creates a job, or replaces the job with the same name. */
-  put(job: BodyOf<'put'>): Promise<Job> {
-    return this.call('put', { body: job });
+  put(job: JobOptions): Promise<Job> {
+    return this.call('put', { body: serializeJob(job) as BodyOf<'put'> });
   }
 
   /**
@@ -92,14 +93,22 @@ export class Connection {
    * the fields in `options` are changed. Every producer and worker can call this when it starts: unless something
    * changes, the role `runner` is enough.
    */
-  async queue(name: string, options: QueueOptions = {}): Promise<Queue> {
-    await this.call('queue-put', { name, body: { ...options, name } });
+  async queue<Payload = unknown, Result = unknown>(
+    name: string,
+    options: QueueOptions = {},
+  ): Promise<Queue<Payload, Result>> {
+    await this.call('queue-put', { name, body: serializeJob({ ...options, name }) });
+    return this.getQueue(name);
+  }
+
+  /** Returns a handle to an existing queue or any other job, without a request. */
+  getQueue<Payload = unknown, Result = unknown>(name: string): Queue<Payload, Result> {
     return new Queue(this, name);
   }
 
   /** Runs a job and waits for the run to finish. `given` overrides the job's settings for this run. */
-  async run(job: string, given?: BodyOf<'run'>): Promise<EndedRun> {
-    const call = { name: job, requestId: randomUUID(), ...(given === undefined ? {} : { body: given }) };
+  async run(job: string, given?: BodyOf<'run'>, { requestId = randomUUID() }: RequestOptions = {}): Promise<EndedRun> {
+    const call = { name: job, requestId, ...(given === undefined ? {} : { body: serializeRun(given) }) };
     const { ephemeral, run } = await this.call('run', { ...call, query: { timeout: FIRST_WAIT } });
     if (hasEnded(run)) return run;
     if (ephemeral) {
@@ -115,22 +124,22 @@ export class Connection {
   }
 
   /** Enqueues a run and returns its id, for use with `logs` and `wait`. Concurrent calls for a job share a request. */
-  async start(job: string, given?: BodyOf<'run'>): Promise<string> {
-    return isBatchRun(given ?? {})
-      ? this.#gatherer.add(job, JSON.stringify(given ?? {}))
-      : this.#startAlone(job, given);
+  async start(job: string, given?: BodyOf<'run'>, { requestId }: RequestOptions = {}): Promise<string> {
+    const body = serializeRun(given ?? {});
+    return requestId === undefined && isBatchRun(body)
+      ? this.#gatherer.add(job, JSON.stringify(body))
+      : this.#startAlone(job, body, requestId);
   }
 
-  async #startAlone(job: string, given?: BodyOf<'run'>): Promise<string> {
-    const body = given === undefined ? {} : { body: given };
-    const { run } = await this.call('run', { name: job, ...body, query: { wait: false } });
+  async #startAlone(job: string, body: BodyOf<'run'>, requestId: string = randomUUID()): Promise<string> {
+    const { run } = await this.call('run', { name: job, body, requestId, query: { wait: false } });
     return run.id;
   }
 
   /** Enqueues up to 10,000 runs as one batch. If any is refused, throws a `RefusedRunsError`; the others still run. */
   async startMany(job: string, runs: readonly BatchRun[]): Promise<{ batch: string; ids: readonly string[] }> {
     if (runs.length === 0) return { batch: '', ids: [] };
-    const answer = await this.call('run-many', { name: job, body: { runs } });
+    const answer = await this.call('run-many', { name: job, body: { runs: runs.map(serializeRun) } });
     const ids = answer.runs.flatMap(({ id }) => id ?? []);
     if (ids.length < runs.length) throw new RefusedRunsError(answer);
     return { batch: answer.batch, ids };
@@ -170,12 +179,16 @@ export class Connection {
    * Starts a worker for a job whose executor is `worker`, and keeps it running until it is closed. `work` is called for
    * each attempt, and its return value becomes the result.
    */
-  work(job: string, work: Work, options: WorkOptions = {}): Worker {
+  work<Payload = unknown, Result = unknown>(
+    job: string,
+    work: Work<Payload, Result>,
+    options: WorkOptions = {},
+  ): Worker {
     const call = async (body: BodyOf<'work'>, timeoutMs: number): Promise<AnswerOf<'work'>> => {
       const reply = throwIfError(await this.#client.call(serializeCall('work', { body, timeoutMs })), this.#client);
       return JSON.parse(reply.text) as AnswerOf<'work'>;
     };
-    const worker = new Worker({ call, note: this.#note }, job, work, options);
+    const worker = new Worker({ call, note: this.#note }, job, work as Work, options);
     this.#workers.add(worker);
     return worker;
   }

@@ -5,17 +5,19 @@ import type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import { withNearestName } from '../base/text/nearest-name.ts';
 import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
-import type { BatchRun, Connection, EndedRun } from './connection.ts';
+import { parseDuration } from '../jobs/schedule/time/duration.ts';
+import type { BatchRun, Connection } from './connection.ts';
 import type { FailureFilter } from './failures.ts';
+import { type Duration, type EnqueueOptions, type RunOptions, serializeRun } from './options.ts';
 import { RefusedRunsError } from './refused-runs-error.ts';
-import type { AnswerOf, BodyOf, CallOf } from './typed-call.ts';
+import { resultOf } from './run-failed-error.ts';
+import type { AnswerOf, CallOf } from './typed-call.ts';
 import type { Work, Worker, WorkOptions } from './worker.ts';
 
-/** Job fields, such as `retries` or `limits`. */
-export type QueueOptions = Partial<Omit<BodyOf<'put'>, 'name'>>;
-
-/** Options of one run, such as `delay`, `key` or `priority`. */
-export type EnqueueOptions = Omit<BodyOf<'run'>, 'payload'>;
+/** One run for `enqueueMany`. */
+export interface QueueRun<Payload = unknown> extends RunOptions {
+  readonly payload: Payload;
+}
 
 type Outcome = AnswerOf<'run-many'>['runs'][number];
 
@@ -25,7 +27,7 @@ const BYTES_MAX = 900_000;
 
 const NOT_SENT: RunProblem = { code: 'stopped', detail: 'not sent, because an earlier run was refused' };
 
-const RUN_OPTIONS = Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload');
+const RUN_OPTIONS = [...Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload'), 'requestId'];
 const WORK_OPTIONS: readonly (keyof WorkOptions)[] = ['slots', 'tags', 'name'];
 
 /** Advice for options that other queue libraries have. */
@@ -40,7 +42,8 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ['timeout', 'set it on the queue'],
 ]);
 
-export class Queue {
+/** The types of payloads and results are not checked at run time, and both travel as JSON. */
+export class Queue<Payload = unknown, Result = unknown> {
   readonly name: string;
   readonly #connection: Connection;
 
@@ -50,21 +53,22 @@ export class Queue {
   }
 
   /** Enqueues a run and returns its ID. If an active run has the same `key`, returns the ID of that run. */
-  async enqueue(payload?: unknown, options: EnqueueOptions = {}): Promise<string> {
+  async enqueue(payload: Payload, options: EnqueueOptions = {}): Promise<string> {
     checkOptions('enqueue(payload, options)', options, RUN_OPTIONS);
-    return this.#connection.start(this.name, { ...options, payload });
+    const { requestId, ...given } = options;
+    return this.#connection.start(this.name, { ...given, payload }, { requestId });
   }
 
   /**
    * Enqueues any number of runs, in as many requests as needed, and returns their IDs. If only some are accepted, stops
    * and throws a `RefusedRunsError`, which says which.
    */
-  async enqueueMany(runs: readonly BatchRun[]): Promise<readonly string[]> {
+  async enqueueMany(runs: readonly QueueRun<Payload>[]): Promise<readonly string[]> {
     const outcomes: Outcome[] = [];
     let batch = '';
     const refused = (problem: RunProblem): RefusedRunsError =>
       new RefusedRunsError({ batch, runs: runs.map((_, at) => outcomes[at] ?? { problem }) });
-    for (const part of partsOf(runs)) {
+    for (const part of partsOf(runs.map(serializeRun))) {
       const answer = await this.#connection
         .call('run-many', { name: this.name, body: { runs: part } })
         .catch((error: unknown) => {
@@ -78,14 +82,32 @@ export class Queue {
     return outcomes.flatMap(({ id }) => id ?? []);
   }
 
-  /** Enqueues a run and waits until it has finished, including its retries. The result is in its last execution. */
-  async run(payload?: unknown, options: EnqueueOptions = {}): Promise<EndedRun> {
+  /** Enqueues a run and waits for its result, as `result` does. */
+  async run(payload: Payload, options: EnqueueOptions = {}): Promise<Result> {
     checkOptions('run(payload, options)', options, RUN_OPTIONS);
-    return this.#connection.run(this.name, { ...options, payload });
+    const { requestId, ...given } = options;
+    return resultOf(await this.#connection.run(this.name, { ...given, payload }, { requestId })) as Result;
+  }
+
+  /**
+   * Waits until a run has finished, including its retries, and returns its result: null if it has none. Throws a
+   * `RunFailedError` unless it succeeded, and `deadline` after `timeout` (default: no limit), while the run continues.
+   */
+  async result(run: string, options: { readonly timeout?: Duration | undefined } = {}): Promise<Result> {
+    checkOptions('result(run, options)', options, ['timeout']);
+    const { timeout = Number.POSITIVE_INFINITY } = options;
+    const timeoutMs = typeof timeout === 'number' ? timeout : (parseDuration(timeout) ?? Number.NaN);
+    if (!(timeoutMs >= 0)) throw new TypeError(`result(): timeout must be a duration such as 30s, not ${timeout}`);
+    return resultOf(await this.#connection.wait(run, timeoutMs)) as Result;
+  }
+
+  /** Cancels a run. If it is running, its handler's `signal` is aborted; this call does not wait for that. */
+  async cancel(run: string): Promise<void> {
+    await this.#connection.call('run-stop', { id: run, query: { wait: false } });
   }
 
   /** Starts a worker that calls `work` with the payload of each run; see `Connection.work`. */
-  work(work: Work, options: WorkOptions = {}): Worker {
+  work(work: Work<Payload, Result>, options: WorkOptions = {}): Worker {
     if (typeof work !== 'function') throw new TypeError('work(handler, options): the handler must be a function');
     checkOptions('work(handler, options)', options, WORK_OPTIONS);
     return this.#connection.work(this.name, work, options);
@@ -121,8 +143,11 @@ export class Queue {
   }
 
   /** Running attempts finish. New runs are accepted, and wait until `resume` or `until`. */
-  async pause(options: { readonly reason?: string; readonly until?: string } = {}): Promise<void> {
-    await this.#connection.call('pause', { name: this.name, query: options });
+  async pause(options: { readonly reason?: string; readonly until?: Date | string } = {}): Promise<void> {
+    const { until, ...others } = options;
+    const query =
+      until === undefined ? others : { ...others, until: typeof until === 'string' ? until : until.toISOString() };
+    await this.#connection.call('pause', { name: this.name, query });
   }
 
   async resume(): Promise<void> {

@@ -33,12 +33,15 @@ export interface WorkContext extends Omit<Task, 'input' | 'again' | 'timeout_ms'
   readonly progress: (percent: number, text?: string) => void;
   /** Fails the attempt with the given reason. */
   readonly fail: (reason: string, options?: FailOptions) => never;
-  /** Ends the attempt without using up a retry. The run starts again after `delay`, such as `5m`. */
-  readonly snooze: (delay: string) => never;
+  /** Ends the attempt without using up a retry. The run starts again after `delay`, such as `5m` or milliseconds. */
+  readonly snooze: (delay: string | number) => never;
 }
 
 /** A worker's handler. Its return value becomes the run's result; if it throws, the attempt fails with that error. */
-export type Work = (input: unknown, context: WorkContext) => unknown;
+export type Work<Payload = unknown, Result = unknown> = (
+  input: Payload,
+  context: WorkContext,
+) => Result | PromiseLike<Result>;
 
 export interface WorkOptions {
   /** Maximum number of concurrent attempts. Default: 1. */

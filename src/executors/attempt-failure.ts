@@ -1,5 +1,5 @@
 import { REASON_CHARACTERS_MAX, type RetryHint, SNOOZED } from '../jobs/execution.ts';
-import { RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
+import { capRetryDelayMs, RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
 
 /** An expected failure of an attempt, as opposed to a bug. The output shows the message without a stack trace. */
 export class AttemptFailure extends Error {
@@ -30,13 +30,13 @@ export class AttemptFailure extends Error {
 }
 
 export interface FailOptions {
-  /** `false` prevents retries; a duration such as `5m` sets the retry delay. Default: the job's retry policy. */
-  readonly retry?: false | string;
+  /** `false` prevents retries; a duration such as `5m`, or milliseconds, sets the retry delay. Default: the job's retry policy. */
+  readonly retry?: false | string | number;
 }
 
 /** Implements `fail()`, with which job code fails its attempt deliberately. */
 export function failWork(reason: string, { retry }: FailOptions = {}): never {
-  const retryInMs = readRetryHint(retry);
+  const retryInMs = readDelay(retry);
   if (retry !== undefined && retryInMs === undefined) {
     throw new TypeError(`fail(): retry must be ${RETRY_HINT_SYNTAX}, not ${JSON.stringify(retry)}`);
   }
@@ -45,10 +45,14 @@ export function failWork(reason: string, { retry }: FailOptions = {}): never {
 }
 
 /** Implements `snooze()`, with which job code ends its attempt and runs again later without using up a retry. */
-export function snoozeWork(delay: string): never {
-  const retryInMs = readRetryHint(delay);
+export function snoozeWork(delay: string | number): never {
+  const retryInMs = readDelay(delay);
   if (typeof retryInMs !== 'number') {
     throw new TypeError(`snooze(): the delay must be a duration such as 5m, not ${JSON.stringify(delay)}`);
   }
   throw new AttemptFailure(SNOOZED, '', null, 'snoozed', retryInMs);
+}
+
+function readDelay(delay: unknown): RetryHint | undefined {
+  return typeof delay === 'number' && delay >= 0 ? capRetryDelayMs(delay) : readRetryHint(delay);
 }

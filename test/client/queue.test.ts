@@ -79,3 +79,63 @@ test('options of other queue libraries are refused instead of dropped', async ()
   assert.throws(() => queue.work(() => {}, { concurrency: 4 } as never), /concurrency \(use slots\)/);
   assert.throws(() => queue.work('welcome' as never), /the handler must be a function/);
 });
+
+/** A server that responds to everything with `run`, and records the requests. */
+function finished(run: object) {
+  const calls: ClientCall[] = [];
+  const call = async (one: ClientCall) => {
+    calls.push(one);
+    const body = one.operation === 'run' ? { run } : { ...run, runs: [run] };
+    return { status: 200, header: () => undefined, text: JSON.stringify(body) };
+  };
+  return { calls, queue: new Connection({ call } as unknown as Client).getQueue('mail') };
+}
+
+test('the result is that of the attempt that succeeded, even if it is not the last', async () => {
+  const executions = [
+    { success: true, result: 0 },
+    { success: false, result: null },
+  ];
+  const { queue } = finished({ id: 'r', state: 'succeeded', reason: '', executions });
+
+  assert.deepEqual([await queue.run('a'), await queue.result('r')], [0, 0]);
+});
+
+test('a run that did not succeed throws its state and the error of its last attempt', async () => {
+  const executions = [{ reason: 'first' }, { reason: 'no address' }];
+  const failed = finished({ id: 'r', state: 'failed', reason: '', executions });
+  const cancelled = finished({ id: 'r', state: 'cancelled', reason: 'purged', executions });
+
+  await assert.rejects(failed.queue.run('a'), { name: 'RunFailedError', message: 'run r failed: no address' });
+  await assert.rejects(cancelled.queue.result('r'), { code: 'run-failed', state: 'cancelled', reason: 'purged' });
+});
+
+test('waiting for a result ends at its timeout, which must be a duration', async () => {
+  const { queue } = finished({ id: 'r', state: 'pending' });
+
+  for (const timeout of [0, '0s']) await assert.rejects(queue.result('r', { timeout }), { code: 'deadline' });
+  for (const timeout of [-1, 'soon']) await assert.rejects(queue.result('r', { timeout }), TypeError);
+});
+
+test('milliseconds, dates and request IDs reach the server in its format', async () => {
+  const { queue, calls } = finished({ id: 'r', state: 'succeeded', reason: '', executions: [] });
+  const at = new Date(0);
+
+  await queue.enqueue(1, { delay: 1_500 });
+  await queue.enqueue(2, { at, requestId: 'own' });
+  await queue.run(3, { key: 'k', key_for: 60_000, requestId: 'other' });
+  await queue.enqueueMany([{ payload: 4, delay: 20 }]);
+  await queue.pause({ until: at });
+
+  assert.deepEqual(
+    calls.map(({ body, query }) => (body === undefined ? query : JSON.parse(body))),
+    [
+      { runs: [{ payload: 1, delay: '1500ms' }] },
+      { payload: 2, at: '1970-01-01T00:00:00.000Z' },
+      { payload: 3, key: 'k', key_for: '60000ms' },
+      { runs: [{ payload: 4, delay: '20ms' }] },
+      { until: '1970-01-01T00:00:00.000Z' },
+    ],
+  );
+  assert.deepEqual([calls[1]?.requestId, calls[2]?.requestId], ['own', 'other']);
+});

@@ -1,0 +1,126 @@
+/** The typed options of jobs and runs, and their conversion to the API's form, in which a duration needs a unit. */
+import type { JobDocument } from '../api/job-schemas.ts';
+import type { ON_SAME_KEY } from '../jobs/runs/enqueue-options.ts';
+import type { RetryPolicy } from '../jobs/runs/retry.ts';
+import type { BodyOf } from './typed-call.ts';
+
+/** Milliseconds, or a text with units, such as `30s`, `1h30m` or `3d`. */
+export type Duration = number | string;
+
+type Labels = Readonly<Record<string, string>>;
+
+/** The options that every run can have, also in `enqueueMany`. */
+export interface RunOptions {
+  /** How long to delay the run. Cannot be combined with `at`. */
+  readonly delay?: Duration | undefined;
+  /** The start time: a date, or a text such as `Monday 06:00` in the job's time zone. */
+  readonly at?: Date | string | undefined;
+  /** From 0 to 9; higher goes first. */
+  readonly priority?: number | undefined;
+  /** Deduplication key: a job has at most one active run per key. */
+  readonly key?: string | undefined;
+  /** What to do if an active run has the key. Default: `keep`. */
+  readonly on_same_key?: (typeof ON_SAME_KEY)[number] | undefined;
+  /** The minimum time for which the key stays reserved, even after its run has finished. */
+  readonly key_for?: Duration | undefined;
+  /** Runs with the same concurrency key start in order (FIFO). */
+  readonly concurrency_key?: string | undefined;
+  /** Values for the `inputs` of the job. */
+  readonly inputs?: Labels;
+}
+
+export interface RequestOptions {
+  /** Idempotency key: repeating the call within ten minutes returns the same run. Default: random. */
+  readonly requestId?: string | undefined;
+}
+
+/** `tags`, `command` and `env` need the role `operator`. */
+export interface EnqueueOptions extends RunOptions, RequestOptions {
+  /** Replaces the job's tags, which select workers. */
+  readonly tags?: Labels;
+  /** The name of the node or worker to run on. */
+  readonly node?: string | undefined;
+  /** For a `shell` job. */
+  readonly command?: string | undefined;
+  /** For a `shell` job. */
+  readonly env?: Labels;
+  /** A past scheduled time to backfill. */
+  readonly scheduled_at?: Date | string | undefined;
+}
+
+export interface RetryOptions {
+  /** The delay before the first retry. */
+  readonly delay?: Duration | null | undefined;
+  /** Each further delay is this many times longer. */
+  readonly factor?: number | null | undefined;
+  readonly max_delay?: Duration | null | undefined;
+  /** The outcomes that are retried. */
+  readonly on?: RetryPolicy['on'] | null | undefined;
+  /** Where the retry runs. */
+  readonly node?: RetryPolicy['node'] | null | undefined;
+}
+
+/** The fields of jobs and runs that can be durations. A test compares them with the server's tables. */
+const DURATIONS = [
+  'catch_up_within',
+  'delay',
+  'gather',
+  'grace',
+  'jitter',
+  'keep_failures_for',
+  'keep_results_for',
+  'keep_runs_for',
+  'key_for',
+  'lease',
+  'must_start_within',
+  'must_succeed_by',
+  'start_within',
+  'timeout',
+] as const;
+const NESTED_DURATIONS = { retry: ['delay', 'max_delay'], notify: ['slower_than'] } as const;
+
+type DurationField = (typeof DURATIONS)[number];
+
+/** A job document, in which durations can be milliseconds. */
+export type JobOptions = {
+  readonly [Name in keyof BodyOf<'put'>]: BodyOf<'put'>[Name] | (Name extends DurationField ? number : never);
+};
+
+type MapField = 'tags' | 'metadata' | 'limits' | 'env';
+type QueueField<Name extends keyof JobOptions> = Name extends 'retry'
+  ? RetryOptions
+  : Name extends MapField
+    ? Readonly<Record<string, NonNullable<JobDocument[Name]>[string] | null>>
+    : JobOptions[Name];
+
+/** Job fields, such as `retries` or `limits`. Null resets a field, or removes an entry of a map. */
+export type QueueOptions = {
+  readonly [Name in Exclude<keyof JobOptions, 'name'>]?: QueueField<Name> | null | undefined;
+};
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export function durationText(duration: Duration): string {
+  return typeof duration === 'number' ? `${Math.ceil(duration)}ms` : duration;
+}
+
+export function serializeRun(run: BodyOf<'run'>): BodyOf<'run'> {
+  return withUnits(run, ['delay', 'key_for']);
+}
+
+export function serializeJob(job: Fields): Fields {
+  let fields = withUnits(job, DURATIONS);
+  for (const [name, parts] of Object.entries(NESTED_DURATIONS))
+    if (fields?.[name]) fields = { ...fields, [name]: withUnits(fields[name] as Fields, parts) };
+  return fields;
+}
+
+/** Copies `fields` only if necessary, and leaves a value that is not an object for the server to reject. */
+function withUnits(fields: Fields, names: readonly string[]): Fields {
+  let converted = fields;
+  for (const name of names) {
+    const value = fields?.[name];
+    if (typeof value === 'number') converted = { ...converted, [name]: durationText(value) };
+  }
+  return converted;
+}

@@ -1,0 +1,146 @@
+/** The conformance driver for the TypeScript library; see `../README.md`. */
+import { once } from 'node:events';
+import { writeSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { connect, type JobOptions, type WorkContext, type Worker } from '../../../src/client/connect.ts';
+
+interface Run {
+  readonly payload: unknown;
+  readonly delay_ms?: number;
+  readonly key?: string;
+  readonly request_id?: string;
+}
+
+interface Command {
+  readonly id: number;
+  readonly op: string;
+  readonly queue: string;
+  readonly retries?: number;
+  readonly lease_ms?: number;
+  readonly job: JobOptions;
+  readonly run: Run & string;
+  readonly runs: readonly Run[];
+  readonly slots: number;
+  readonly tags?: Readonly<Record<string, string>>;
+  readonly timeout_ms?: number;
+}
+
+interface Task {
+  readonly do?: string;
+  readonly log?: string;
+  readonly percent?: number;
+  readonly text?: string;
+  readonly wait?: boolean;
+  readonly bytes: number;
+  readonly ms: number;
+  readonly message: string;
+}
+
+const carillon = await connect(undefined, { note: (message) => emit({ event: 'warning', message }) });
+const workers = new Map<string, Worker>();
+let release = (): void => {};
+const released = new Promise<void>((resolve) => {
+  release = resolve;
+});
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const command = JSON.parse(line) as Command;
+  void outcomeOf(execute(command)).then((outcome) => emit({ id: command.id, ...outcome }));
+}
+await carillon.close({ timeout: 0 });
+
+async function execute(command: Command): Promise<unknown> {
+  const queue = carillon.getQueue(command.queue);
+  const enqueue = ({ payload, delay_ms: delay, key, request_id: requestId }: Run) =>
+    queue.enqueue(payload, { delay, key, requestId });
+  switch (command.op) {
+    case 'queue':
+      return void (await carillon.queue(queue.name, { retries: command.retries, lease: command.lease_ms }));
+    case 'put_job':
+      return void (await carillon.put(command.job));
+    case 'enqueue':
+      return enqueue(command.run);
+    case 'enqueue_each':
+      return Promise.all(command.runs.map((run) => outcomeOf(enqueue(run))));
+    case 'enqueue_many':
+      return queue.enqueueMany(command.runs.map(({ payload, delay_ms: delay, key }) => ({ payload, delay, key })));
+    case 'result':
+      return queue.result(command.run);
+    case 'cancel':
+      return queue.cancel(command.run);
+    case 'work': {
+      const worker = queue.work(handle, { slots: command.slots, tags: command.tags ?? {} });
+      workers.set(queue.name, worker);
+      void outcomeOf(worker.ended).then(({ error = null }) => emit({ event: 'ended', queue: queue.name, error }));
+      return;
+    }
+    case 'close':
+      return workers.get(queue.name)?.close(command.timeout_ms === undefined ? {} : { timeout: command.timeout_ms });
+    case 'release':
+      return release();
+    default:
+      throw new Error(`unknown command ${command.op}`);
+  }
+}
+
+async function handle(payload: unknown, context: WorkContext): Promise<unknown> {
+  const { job: queue, run, attempt } = context;
+  emit({ event: 'started', queue, run, attempt });
+  const task = Object(payload) as Task;
+  switch (task.do) {
+    case 'wait':
+      if (task.log !== undefined) context.log(task.log);
+      if (task.percent !== undefined) context.progress(task.percent, task.text);
+      await waitForRelease(context);
+      return 'released';
+    case 'big':
+      if (task.wait) await waitForRelease(context);
+      return 'x'.repeat(task.bytes);
+    case 'unserializable': {
+      const cycle: unknown[] = [];
+      cycle.push(cycle);
+      return cycle;
+    }
+    case 'snooze':
+      return attempt === 1 ? context.snooze(task.ms) : attempt;
+    case 'throw':
+      if (attempt === 1) throw new Error(task.message);
+      return attempt;
+    case 'fail':
+      return context.fail(task.message, { retry: false });
+    case 'panic':
+      throw task.message;
+    case 'block':
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, task.ms);
+      return 'unblocked';
+    default:
+      return payload;
+  }
+}
+
+async function waitForRelease({ job: queue, run, signal }: WorkContext): Promise<void> {
+  if (!signal.aborted) await Promise.race([released, once(signal, 'abort')]);
+  if (signal.aborted) emit({ event: 'aborted', queue, run });
+  signal.throwIfAborted();
+}
+
+async function outcomeOf(promise: Promise<unknown>): Promise<{ value?: unknown; error?: object }> {
+  try {
+    return { value: (await promise) ?? null };
+  } catch (error) {
+    const { code, name, message, state } = error as Error & { readonly code?: string; readonly state?: string };
+    return { error: { code: code ?? name, message, state } };
+  }
+}
+
+/** Synchronous, because a handler may block the thread next. */
+function emit(line: object): void {
+  const bytes = Buffer.from(`${JSON.stringify(line)}\n`);
+  for (let written = 0; written < bytes.length; ) {
+    try {
+      written += writeSync(1, bytes, written);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
+    }
+  }
+}
