@@ -4,13 +4,14 @@
  */
 import { startCluster } from './cluster.ts';
 import { findDkron, startDkron } from './dkron-cluster.ts';
-import { putEcho, runEcho } from './echo.ts';
+import { fetchEcho, putEcho, runEcho } from './echo.ts';
 import type { Figure } from './figure.ts';
 import { type BenchContext, clientsText, closedLoop, pause, type Target, warmUp, watchCosts } from './harness.ts';
 import { type Measures, Rounds } from './rounds.ts';
 import { startShortestWay } from './shortest-cluster.ts';
 
 const CLIENTS = [32, 1] as const;
+const FETCH = '32 clients using fetch';
 const SHORTEST = 'the shortest way';
 const IDLE = 'nothing to do, each second';
 /** After work the runtimes of both tidy up their memory for a while. */
@@ -54,6 +55,7 @@ export async function dkron(context: BenchContext): Promise<Figure[]> {
     );
   const sharesOfRuns = (other: string): Figure[] => [
     ...CLIENTS.map((clients) => share(other, clientsText(clients))),
+    share(other, FETCH),
     share(other, clientsText(1), 'p50Ms'),
   ];
   return [...rounds.medians(), ...sharesOfRuns('Dkron'), share('Dkron', IDLE, 'nodeCpuUs'), ...sharesOfRuns(SHORTEST)];
@@ -66,6 +68,10 @@ async function measureRuns(context: BenchContext, target: Target, add: Add): Pro
   await warmUp(context, target, runEcho);
   for (const clients of CLIENTS)
     add(clientsText(clients), await closedLoop({ target, clients, seconds, call: runEcho }));
+  // `fetch` needs a warm-up of its own, and new connections.
+  const fetching = { target, clients: CLIENTS[0], seconds, call: fetchEcho };
+  await closedLoop(fetching);
+  add(FETCH, await closedLoop(fetching));
 }
 
 async function measureIdle({ scale }: BenchContext, target: Target, add: Add): Promise<void> {

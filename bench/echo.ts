@@ -36,6 +36,14 @@ export async function putEcho(target: Target, job = ECHO): Promise<void> {
   }
 }
 
+/** The same as `runEcho`, through Node's `fetch`. */
+export async function fetchEcho({ url }: HttpConnection): Promise<void> {
+  const response = await fetch(`${url}/v1/jobs/${ECHO.name}/run`, { method: 'POST' });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`a run was answered with ${response.status}: ${text}`);
+  JSON.parse(text);
+}
+
 /** Runs a job of `putEcho` and waits for its end. */
 export async function runEcho(connection: HttpConnection, job = ECHO): Promise<void> {
   const { status, body } = await connection.call('POST', `/v1/jobs/${job.name}/run`);

@@ -44,6 +44,9 @@ export interface Floor {
   readonly value: number;
 }
 
+/** The resident memory of a server under steady load. */
+export const SERVER_MEGABYTES_MAX = 210;
+
 /** Of `web/pages`. */
 const PAGES = ['overview', 'jobs', 'runs', 'job', 'run', 'upcoming', 'nodes', 'cluster', 'editor'];
 
@@ -73,6 +76,9 @@ export const CLUSTER_FLOORS: readonly Floor[] = [
   floor('herd', 'no-op function, nominal to start', 'sharePercent', 'at least', 100),
   floor('herd', 'no-op function, nominal to start', 'p99Ms', 'at most', 1_000),
   ...['s1', 's2', 's3'].map((name) => floor('herd', `resident at most, ${name}`, 'megabytes', 'at most', 250)),
+  ...['s1', 's2', 's3'].map((name) =>
+    floor('steady', `resident at most, ${name}`, 'megabytes', 'at most', SERVER_MEGABYTES_MAX),
+  ),
   floor('file', 'job put FILE', 'maxMs', 'at most', 10_000),
   floor('put', 'put a new job, 32 clients', 'perSecond', 'at least', 2_000),
   ...['s1', 's2', 's3'].map((name) => floor('idle', `resident, ${name}`, 'megabytes', 'at most', 150)),
@@ -154,6 +160,6 @@ export function judge(figures: readonly Figure[], floors = FLOORS): readonly Jud
   });
 }
 
-function floor(question: string, label: string, measure: Measure, bound: Floor['bound'], value: number): Floor {
+export function floor(question: string, label: string, measure: Measure, bound: Floor['bound'], value: number): Floor {
   return { question, label, measure, bound, value };
 }

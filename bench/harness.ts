@@ -35,7 +35,7 @@ export interface Scale {
   readonly pageJobs: number;
   /** Each page is asked for so often, with other words each time. */
   readonly pageRounds: number;
-  /** Stored, and not due: the question `jobs` asks the same of each, and `queues` has as many delayed runs as the last says. */
+  /** Stored, and not due: the question `jobs` asks the same of each, and `delayed` has as many delayed runs as the last says. */
   readonly jobCounts: readonly number[];
   /** So many more are put together, and fall due together. */
   readonly jobsAtOnce: number;

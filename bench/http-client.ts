@@ -18,6 +18,7 @@ interface Waiting {
 }
 
 export class HttpConnection {
+  readonly url: string;
   readonly #socket: Socket;
   readonly #host: string;
   readonly #open: Promise<void>;
@@ -32,6 +33,7 @@ export class HttpConnection {
 
   constructor(url: string) {
     const { hostname, port, host } = new URL(url);
+    this.url = url;
     this.#host = host;
     this.#socket = connect({ host: hostname, port: Number(port), noDelay: true });
     this.#open = new Promise((resolve, reject) => {

@@ -29,7 +29,7 @@ import { startNode } from './node.ts';
 import { page } from './page.ts';
 import { createProgress } from './progress.ts';
 import { put } from './put.ts';
-import { queues } from './queues.ts';
+import { delayed, QUEUE_FLOORS, queues } from './queues.ts';
 import { raft, raftSlowDisk } from './raft.ts';
 import { failover } from './raft-failover.ts';
 import { jobPut } from './raft-job-put.ts';
@@ -61,6 +61,7 @@ const QUESTIONS: ReadonlyMap<string, Question> = new Map([
   ['cost', cost],
   ['dkron', dkron],
   ['queues', queues],
+  ['delayed', delayed],
   ['way', way],
 ]);
 
@@ -108,6 +109,7 @@ const floors = [
   ...JOBS_FLOORS,
   ...backlogFloors(scale.isFillOnly ? [] : scale.backlogs),
   ...DKRON_FLOORS,
+  ...QUEUE_FLOORS,
 ];
 const asked = floors.filter((floor) => sections.some(({ question }) => question === floor.question));
 const report = makeReport(machine, scale, sections, asked);

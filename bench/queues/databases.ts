@@ -39,6 +39,8 @@ export async function startPostgres({ path, environment }: Program): Promise<Dat
   const settings = [
     `port=${port}`,
     ...['listen_addresses=127.0.0.1', 'unix_socket_directories=', 'fsync=on', 'synchronous_commit=on'],
+    // Each of the separate producers has a pool of its own.
+    'max_connections=200',
   ];
   const stdio = ['ignore', 'ignore', 'pipe'] as const;
   group.start('postgres', [path, '-D', data, ...settings.flatMap((setting) => ['-c', setting])], {

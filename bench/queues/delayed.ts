@@ -7,7 +7,7 @@ import { type BenchContext, pause, type Target, watchCosts } from '../harness.ts
 import { startNode } from '../node.ts';
 import { memoryOf } from '../study/memory-parts.ts';
 import { type Database, untilReady } from './databases.ts';
-import { type Kind, nowMs, openQueue } from './queue.ts';
+import { type Kind, nowMs, openQueue, payloadOf } from './queue.ts';
 
 /** A body of Carillon's API may have 1 MiB. */
 const RUNS_PER_CALL = 5_000;
@@ -21,16 +21,21 @@ export interface DelayedSide {
   readonly start: (() => Promise<Database>) | null;
 }
 
-export async function delayed({ scale, progress }: BenchContext, { name, kind, start }: DelayedSide) {
+export async function measureDelayed({ scale, progress }: BenchContext, { name, kind, start }: DelayedSide) {
   const runs = scale.jobCounts.at(-1) ?? 0;
   const figures: Figure[] = [];
   const add = (label: string, measures: Figure['measures'], note?: string) =>
-    figures.push({ question: 'queues', label: `${name}: ${label}`, measures, ...(note === undefined ? {} : { note }) });
+    figures.push({
+      question: 'delayed',
+      label: `${name}: ${label}`,
+      measures,
+      ...(note === undefined ? {} : { note }),
+    });
   const directory = await mkdtemp(join(tmpdir(), 'carillon-bench-'));
   const database = start === null ? null : await start();
   let target: Target = database ?? (await startNode({ directory }));
   try {
-    progress.step(`queues: ${runs} delayed runs, ${name}`);
+    progress.step(`delayed: ${runs} delayed runs, ${name}`);
     const { count, ...costs } = await submitDelayed(kind, target, runs);
     const all = count.toLocaleString('en');
     const isCut = count < runs;
@@ -42,7 +47,7 @@ export async function delayed({ scale, progress }: BenchContext, { name, kind, s
       target = node;
       add(`start with ${all} delayed runs`, { maxMs: node.firstAnswerMs });
     } else add(`start with ${all} delayed runs`, { maxMs: await restart(database) });
-    progress.step(`queues: ${name} has restarted within ${Math.round(nowMs() - beganMs)} ms`);
+    progress.step(`delayed: ${name} has restarted within ${Math.round(nowMs() - beganMs)} ms`);
     await pause(scale.idleSettleMs);
     const parts = target.processes.flatMap((process) => Object.values(memoryOf(process, [])));
     const bytes = parts.reduce((sum, part) => sum + part, 0);
@@ -55,7 +60,7 @@ export async function delayed({ scale, progress }: BenchContext, { name, kind, s
 }
 
 async function submitDelayed(kind: Kind, target: Target, runs: number) {
-  const queue = await openQueue(kind, target.urls[0] ?? '', 'later');
+  const queue = await openQueue(kind, target.urls, 'later');
   const costs = watchCosts(target);
   const beganMs = nowMs();
   const endMs = beganMs + SUBMIT_MS_MAX;
@@ -64,10 +69,8 @@ async function submitDelayed(kind: Kind, target: Target, runs: number) {
     while (count < runs && nowMs() < endMs) {
       const first = count;
       count += Math.min(RUNS_PER_CALL, runs - first);
-      const payloads = Array.from({ length: count - first }, (_none, number) => ({
-        ...{ customer: first + number, template: 'reminder', submittedMs: nowMs() },
-      }));
-      await queue.submitLater(payloads);
+      const payloads = Array.from({ length: count - first }, (_none, number) => payloadOf(first + number));
+      await queue.submitMany(payloads, 'delayed');
     }
   };
   await Promise.all(Array.from({ length: CALLERS }, caller));

@@ -14,18 +14,20 @@ export interface Payload {
 export interface Queue {
   /** Fulfilled once the run is stored durably. */
   submit(payload: Payload): Promise<unknown>;
-  /** All at once, for times that are days ahead. */
-  submitLater(payloads: readonly Payload[]): Promise<unknown>;
+  /** Submits all runs in one call. Delayed runs are due in three days. */
+  submitMany(payloads: readonly Payload[], due: 'now' | 'delayed'): Promise<unknown>;
   /** Begins to work, `slots` runs at a time. */
   work(work: (payload: Payload) => void, slots: number): Promise<void>;
   close(): Promise<void>;
 }
 
+type Role = 'producer' | 'worker';
+
 export type Kind = 'carillon' | 'bullmq' | 'pg-boss';
 
-/** `name`: of the queue, or of the job. It is created unless it is there. */
-export function openQueue(kind: Kind, url: string, name: string): Promise<Queue> {
-  return OPEN[kind](url, name);
+/** Creates the queue unless it exists. Each call returns a client instance with connections of its own. */
+export function openQueue(kind: Kind, urls: readonly string[], name: string, role: Role = 'producer'): Promise<Queue> {
+  return OPEN[kind](urls, name, role);
 }
 
 /** The same clock in all processes of this machine. */
@@ -33,21 +35,24 @@ export function nowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
+export function payloadOf(customer: number): Payload {
+  return { customer, template: 'reminder', submittedMs: nowMs() };
+}
+
 const DELAY_DAYS = 3;
 const DELAY_MS = DELAY_DAYS * 86_400_000;
 
-const OPEN: Readonly<Record<Kind, (url: string, name: string) => Promise<Queue>>> = {
-  async carillon(url, name) {
+const OPEN: Readonly<Record<Kind, (urls: readonly string[], name: string, role: Role) => Promise<Queue>>> = {
+  async carillon([url = ''], name) {
     const carillon = await connect(url);
     await carillon.put({ name, schedule: '@manually', executor: 'worker' });
     const workers: { close(): Promise<void> }[] = [];
     return {
       submit: (payload) => carillon.start(name, { payload }),
-      submitLater: (payloads) =>
-        carillon.call('run-many', {
-          name,
-          body: { runs: payloads.map((payload) => ({ payload, delay: `${DELAY_DAYS}d` })) },
-        }),
+      submitMany: (payloads, due) => {
+        const delay = due === 'now' ? {} : { delay: `${DELAY_DAYS}d` };
+        return carillon.call('run-many', { name, body: { runs: payloads.map((payload) => ({ payload, ...delay })) } });
+      },
       async work(work, slots) {
         workers.push(carillon.work(name, (input) => work(input as Payload), { slots }));
       },
@@ -58,7 +63,7 @@ const OPEN: Readonly<Record<Kind, (url: string, name: string) => Promise<Queue>>
     };
   },
 
-  async bullmq(url, name) {
+  async bullmq([url = ''], name) {
     const { Queue: BullQueue, Worker } = await importClients();
     const { hostname: host, port } = new URL(url);
     const connection = { host, port: Number(port), maxRetriesPerRequest: null };
@@ -66,8 +71,10 @@ const OPEN: Readonly<Record<Kind, (url: string, name: string) => Promise<Queue>>
     const workers: Closing[] = [];
     return {
       submit: (payload) => queue.add('remind', payload),
-      submitLater: (payloads) =>
-        queue.addBulk(payloads.map((data) => ({ name: 'remind', data, opts: { delay: DELAY_MS } }))),
+      submitMany: (payloads, due) => {
+        const opts = due === 'now' ? {} : { delay: DELAY_MS };
+        return queue.addBulk(payloads.map((data) => ({ name: 'remind', data, opts })));
+      },
       async work(work, concurrency) {
         workers.push(new Worker(name, async ({ data }) => work(data), { connection, concurrency }));
       },
@@ -77,20 +84,21 @@ const OPEN: Readonly<Record<Kind, (url: string, name: string) => Promise<Queue>>
     };
   },
 
-  async 'pg-boss'(url, name) {
+  async 'pg-boss'([url = ''], name, role) {
     const { PgBoss } = await importClients();
-    // Workers hear of a job at once, instead of asking each half second.
-    const boss = new PgBoss({ connectionString: url, useListenNotify: true });
+    // Workers hear of a job at once, instead of asking each half second. Producers neither listen nor do maintenance.
+    const settings = role === 'worker' ? { useListenNotify: true } : { supervise: false, schedule: false };
+    const boss = new PgBoss({ connectionString: url, ...settings });
     boss.on('error', () => {});
     await boss.start();
     await boss.createQueue(name, { notify: true });
     return {
       submit: (payload) => boss.send(name, payload),
-      submitLater: (payloads) => {
-        const startAfter = new Date(Date.now() + DELAY_MS);
+      submitMany: (payloads, due) => {
+        const delay = due === 'now' ? {} : { startAfter: new Date(Date.now() + DELAY_MS) };
         return boss.insert(
           name,
-          payloads.map((data) => ({ data, startAfter })),
+          payloads.map((data) => ({ data, ...delay })),
         );
       },
       async work(work, batchSize) {
