@@ -5,12 +5,15 @@
 import { startCluster } from './cluster.ts';
 import { findDkron, startDkron } from './dkron-cluster.ts';
 import { fetchEcho, putEcho, runEcho } from './echo.ts';
-import type { Figure } from './figure.ts';
+import { DKRON_MEMORY, type Figure } from './figure.ts';
 import { type BenchContext, clientsText, closedLoop, pause, type Target, warmUp, watchCosts } from './harness.ts';
+import { peakResidentBytes } from './processes.ts';
 import { type Measures, Rounds } from './rounds.ts';
+import { nodeNames, USUAL_SHAPE } from './shape.ts';
 import { startShortestWay } from './shortest-cluster.ts';
 
 const CLIENTS = [32, 1] as const;
+const SERVERS = nodeNames(USUAL_SHAPE).servers;
 const FETCH = '32 clients using fetch';
 const SHORTEST = 'the shortest way';
 const IDLE = 'nothing to do, each second';
@@ -27,6 +30,7 @@ export async function dkron(context: BenchContext): Promise<Figure[]> {
     return [{ question, label: 'not compared', measures: {}, note }];
   }
   const rounds = new Rounds(question);
+  const peakBytes = new Map<string, number>();
   for (let round = 1; round <= context.scale.rounds; round += 1) {
     for (const [side, start] of [
       ['Carillon', () => startCluster()],
@@ -40,7 +44,10 @@ export async function dkron(context: BenchContext): Promise<Figure[]> {
         // It knows one job only, and does nothing by itself.
         if (side !== SHORTEST) await putEcho(target);
         await measureRuns(context, target, add);
-        if (side !== SHORTEST) await measureIdle(context, target, add);
+        if (side === SHORTEST) continue;
+        const servers = target.processes.filter(({ name }) => SERVERS.includes(name));
+        peakBytes.set(side, Math.max(peakBytes.get(side) ?? 0, ...servers.map(({ pid }) => peakResidentBytes(pid))));
+        await measureIdle(context, target, add);
       } finally {
         await target.close();
       }
@@ -58,7 +65,13 @@ export async function dkron(context: BenchContext): Promise<Figure[]> {
     share(other, FETCH),
     share(other, clientsText(1), 'p50Ms'),
   ];
-  return [...rounds.medians(), ...sharesOfRuns('Dkron'), share('Dkron', IDLE, 'nodeCpuUs'), ...sharesOfRuns(SHORTEST)];
+  const memory = [...peakBytes].map(([side, bytes]) => ({
+    question,
+    label: `${side}, ${DKRON_MEMORY}`,
+    measures: { megabytes: bytes / 1e6 },
+    note: 'the largest server in any round',
+  }));
+  return [...rounds.medians(), ...memory, ...sharesOfRuns('Dkron'), share('Dkron', IDLE, 'nodeCpuUs'), ...sharesOfRuns(SHORTEST)];
 }
 
 type Add = (label: string, measures: Measures) => void;

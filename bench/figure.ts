@@ -46,6 +46,7 @@ export interface Floor {
 
 /** The resident memory of a server under steady load. */
 export const SERVER_MEGABYTES_MAX = 210;
+export const DKRON_MEMORY = 'peak resident memory under load';
 
 /** Of `web/pages`. */
 const PAGES = ['overview', 'jobs', 'runs', 'job', 'run', 'upcoming', 'nodes', 'cluster', 'editor'];
@@ -142,6 +143,7 @@ export const DKRON_FLOORS: readonly Floor[] = [
   floor('dkron', "1 client: p50Ms as a share of Dkron's", 'sharePercent', 'at most', 50),
   floor('dkron', "nothing to do, each second: nodeCpuUs as a share of Dkron's", 'sharePercent', 'at most', 100),
   floor('dkron', "32 clients: per second as a share of the shortest way's", 'sharePercent', 'at least', 50),
+  floor('dkron', `Carillon, ${DKRON_MEMORY}`, 'megabytes', 'at most', SERVER_MEGABYTES_MAX),
 ];
 
 export interface Judged {

@@ -24,14 +24,16 @@ const CALLERS = 32;
 const AHEAD_MAX = 1_000;
 const PACE_MS = 5;
 const WARM_UP_SECONDS_MAX = 5;
-const BACKLOG_RUNS = 20_000;
+const BACKLOG_RUNS_MAX = 20_000;
+/** Trials shorter than the default get a smaller backlog. */
+const BACKLOG_RUNS_PER_SECOND = 10_000;
 
 const CLUSTER = 'Carillon, three servers';
 const NODE = 'Carillon, one node';
 const PACED = `submit to start, ${1_000 / PACE_MS} a second`;
 const SHARED = `submit until begun, ${CALLERS} callers`;
 const SEPARATE = `submit until begun, ${CALLERS} separate producers`;
-const DRAIN = `drain a backlog of ${BACKLOG_RUNS.toLocaleString('en')}`;
+const DRAIN = 'drain a prepared backlog';
 const MEMORY = 'peak resident memory under load';
 
 export const QUEUE_FLOORS: readonly Floor[] = [
@@ -137,8 +139,9 @@ async function measure({ name, kind, start }: Side, rounds: Rounds, scale: Scale
       await add(SHARED, () => load(false));
       await add(SEPARATE, () => load(true));
       const peakBytes = Math.max(...target.processes.map(({ pid }) => peakResidentBytes(pid)));
-      const drain = await worked.prepareBacklog(BACKLOG_RUNS);
-      await add(DRAIN, () => drain().then(() => ({ count: BACKLOG_RUNS, measures: () => ({}) })));
+      const count = Math.min(BACKLOG_RUNS_MAX, Math.ceil(seconds * BACKLOG_RUNS_PER_SECOND));
+      const drain = await worked.prepareBacklog(count);
+      await add(DRAIN, () => drain().then(() => ({ count, measures: () => ({ count }) })));
       const idle = await openQueue(kind, target.urls, 'idle');
       await add(`submit, ${CALLERS} callers`, () => submitOnly(idle, seconds, CALLERS));
       await idle.close();

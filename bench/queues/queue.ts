@@ -43,18 +43,18 @@ const DELAY_DAYS = 3;
 const DELAY_MS = DELAY_DAYS * 86_400_000;
 
 const OPEN: Readonly<Record<Kind, (urls: readonly string[], name: string, role: Role) => Promise<Queue>>> = {
-  async carillon([url = ''], name) {
-    const carillon = await connect(url);
-    await carillon.put({ name, schedule: '@manually', executor: 'worker' });
-    const workers: { close(): Promise<void> }[] = [];
+  async carillon(urls, name) {
+    const carillon = await connect(urls);
+    const queue = await carillon.queue(name);
+    const workers: Closing[] = [];
     return {
-      submit: (payload) => carillon.start(name, { payload }),
+      submit: (payload) => queue.enqueue(payload),
       submitMany: (payloads, due) => {
         const delay = due === 'now' ? {} : { delay: `${DELAY_DAYS}d` };
-        return carillon.call('run-many', { name, body: { runs: payloads.map((payload) => ({ payload, ...delay })) } });
+        return queue.enqueueMany(payloads.map((payload) => ({ payload, ...delay })));
       },
       async work(work, slots) {
-        workers.push(carillon.work(name, (input) => work(input as Payload), { slots }));
+        workers.push(queue.work((payload) => work(payload as Payload), { slots }));
       },
       async close() {
         await Promise.all(workers.map((worker) => worker.close()));

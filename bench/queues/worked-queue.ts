@@ -10,7 +10,7 @@ const NAME = 'worked';
 const BACKLOG_NAME = 'backlog';
 const SLOTS = 32;
 const START_MS_MAX = 30_000;
-const DRAIN_MS_MAX = 60_000;
+const DRAIN_MS_MAX = 180_000;
 const POLL_MS = 1;
 const RUNS_PER_CALL = 1_000;
 
