@@ -71,7 +71,13 @@ export async function dkron(context: BenchContext): Promise<Figure[]> {
     measures: { megabytes: bytes / 1e6 },
     note: 'the largest server in any round',
   }));
-  return [...rounds.medians(), ...memory, ...sharesOfRuns('Dkron'), share('Dkron', IDLE, 'nodeCpuUs'), ...sharesOfRuns(SHORTEST)];
+  return [
+    ...rounds.medians(),
+    ...memory,
+    ...sharesOfRuns('Dkron'),
+    share('Dkron', IDLE, 'nodeCpuUs'),
+    ...sharesOfRuns(SHORTEST),
+  ];
 }
 
 type Add = (label: string, measures: Measures) => void;
