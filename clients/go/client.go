@@ -109,6 +109,8 @@ func httpClient(config Config) *http.Client {
 			MaxIdleConnsPerHost: 64,
 			// Servers close idle connections after 72 s.
 			IdleConnTimeout: time.Minute,
+			// Over HTTP/2 a cancelled request leaves its connection open, so retries would reuse a dead one.
+			HTTP2: &http.HTTP2Config{SendPingTimeout: silenceTimeout, PingTimeout: silenceTimeout},
 		}
 	}
 	client.Timeout = 0
