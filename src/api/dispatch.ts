@@ -55,7 +55,8 @@ import { countRefusedRun } from './runs/refused-runs.ts';
 import { WEBHOOK_HANDLERS } from './runs/start-by-event.ts';
 import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
-import { handleWorkerPoll } from './workers/handlers.ts';
+import { handleWorkerHeartbeat, handleWorkerPoll } from './workers/handlers.ts';
+import { handleWorkerStream } from './workers/stream-handler.ts';
 
 /** Never rejects: errors become problem responses. */
 export async function dispatchRequest(
@@ -116,6 +117,8 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   check: checkDocument,
   openapi: describeApi,
   work: handleWorkerPoll,
+  'work-stream': handleWorkerStream,
+  'work-heartbeat': handleWorkerHeartbeat,
 };
 
 export const API: readonly Operation[] = OPERATION_ENTRIES.map(([name, row]) => ({

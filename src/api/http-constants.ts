@@ -6,3 +6,4 @@ export const UNTIL_HEADER = 'Carillon-Until';
 /** `true` if the responding server is the leader, which clients with several addresses prefer. */
 export const LEADER_HEADER = 'Carillon-Leader';
 export const EVENTS_TYPE = 'text/event-stream';
+export const LINES_TYPE = 'application/x-ndjson';

@@ -2,6 +2,7 @@
 import type { Schema } from '../base/json/shape.ts';
 import { AS_OF_HEADER, STALE_HEADER } from '../jobs/staleness.ts';
 import { PROBLEM } from './common-schemas.ts';
+import { LINES_TYPE } from './http-constants.ts';
 import type { JsonOut } from './json.ts';
 import type { OperationDefinition, Params } from './operation-definition.ts';
 
@@ -96,10 +97,11 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
   const names = [...url.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
   const inPath = names.map((name) => ({ name, in: 'path', required: true, schema: { type: 'string' } }));
   const answered = { schema: reference(answer.schema, components) };
-  const content = { [file ?? (isStream === true ? 'text/event-stream' : 'application/json')]: answered };
+  const type = definition.isDuplex === true ? LINES_TYPE : 'application/json';
+  const content = { [file ?? (isStream === true ? 'text/event-stream' : type)]: answered };
   const sent =
     body !== undefined
-      ? { required: true, content: { 'application/json': { schema: reference(body.schema, components) } } }
+      ? { required: true, content: { [type]: { schema: reference(body.schema, components) } } }
       : fields !== undefined
         ? { content: { 'application/json': { schema: fieldsSchema(fields) } } }
         : undefined;

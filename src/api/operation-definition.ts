@@ -55,6 +55,8 @@ export interface OperationDefinition {
   readonly status?: number;
   /** The response is an event stream or streamed text. */
   readonly isStream?: true;
+  /** The request and the response are JSON lines, which are exchanged concurrently. HTTP only. */
+  readonly isDuplex?: true;
   /** The response is a file of this type. HTTP only. */
   readonly file?: 'application/gzip';
   /** What the operation modifies, if anything. */

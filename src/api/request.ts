@@ -135,6 +135,30 @@ export interface ApiRequest {
   readonly isCommandLine?: boolean;
   /** Resolves when the connection closes or the response has been sent. Only for a worker's poll over HTTP. */
   readonly closed?: Promise<void>;
+  /** Replaces the body and the response of a full-duplex operation. */
+  readonly channel?: LineChannel;
+}
+
+export interface LineChannel {
+  listen(listener: ChannelListener): void;
+  /** Stops reading the request until `resume`. */
+  pause(): void;
+  resume(): void;
+  /** Sends the status 200. What the handler returns is then ignored. */
+  start(headers: Readonly<Record<string, string>>): void;
+  /** Returns false if the client is not keeping up; `onDrain` then follows. */
+  write(line: string): boolean;
+  end(): void;
+}
+
+export interface ChannelListener {
+  readonly onData: (chunk: Uint8Array) => void;
+  /** The client has ended its request, and is still reading. */
+  readonly onEnd: () => void;
+  readonly onDrain: () => void;
+  readonly onShutdown: () => void;
+  /** The connection has closed, or the response has been sent. */
+  readonly onClose: () => void;
 }
 
 /** The wall clock for reading local times such as `03:00`. Defaults to the cluster's time zone. */

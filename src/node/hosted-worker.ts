@@ -12,7 +12,8 @@
  * attempt that the worker has started, so the remaining attempts can be reassigned.
  *
  * A worker that closes its connection or falls silent is *away*: it gets no new work, and its undelivered attempts are
- * refused. It is gone once its delivered attempts are lost too. If it returns after that, it is taken over again.
+ * refused. So is one that only sends heartbeats. It is gone once its delivered attempts are lost too. If it returns
+ * after that, it is taken over again.
  */
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import { ActorSystem, type Turns } from '../actors/system.ts';
@@ -95,6 +96,8 @@ export class HostedWorker {
   readonly #openCalls = new Set<WorkerCall>();
   /** The connection of the worker's last open request has closed. */
   #hasDisconnected = false;
+  /** Monotonic time from which the worker takes no new work, until a call that it sent later; otherwise null. */
+  #pausedMs: number | null = null;
   #isAway: boolean;
   #hasExpired = false;
   #isLeaving = false;
@@ -167,8 +170,12 @@ export class HostedWorker {
 
   /** Returns the attempts in the request that are unknown here, and so may have come from another server. */
   unknownAttempts({ runs }: WorkerCall): readonly string[] {
-    const known = [this.#runs, this.#uncommitted, this.#acknowledged];
-    return runs.flatMap(({ execution }) => (known.some((some) => some.has(execution)) ? [] : [execution]));
+    const unknown: string[] = [];
+    for (const { execution } of runs) {
+      if (this.#runs.has(execution) || this.#uncommitted.has(execution) || this.#acknowledged.has(execution)) continue;
+      unknown.push(execution);
+    }
+    return unknown;
   }
 
   /** Returns how long this server may hold the request open. */
@@ -193,6 +200,8 @@ export class HostedWorker {
 
   /** Handles a long poll, responding as soon as there is something to report. */
   async call(call: WorkerCall): Promise<WorkerAnswer> {
+    if (call.isHeartbeat === true) return this.#heartbeat();
+    if (call.stream !== undefined) this.#replaceCallsOf(call.stream.id);
     this.#openCalls.add(call);
     try {
       return await this.#respond(call);
@@ -208,32 +217,52 @@ export class HostedWorker {
     this.#onChange();
   }
 
+  #replaceCallsOf(stream: string): void {
+    for (const open of this.#openCalls) if (open.stream?.id === stream) this.#openCalls.delete(open);
+    this.#wake();
+  }
+
+  #heartbeat(): WorkerAnswer {
+    this.#lastSeenMs = this.#options.clock.monotonic();
+    this.#pausedMs = this.#lastSeenMs;
+    this.#updatePresence();
+    return { ...this.#buildResponse([], new Set(), this.#lastSeenMs), start: [] };
+  }
+
   async #respond(call: WorkerCall): Promise<WorkerAnswer> {
     const { clock, isAbandoned } = this.#options;
     const calledMs = clock.monotonic();
-    this.#lastSeenMs = calledMs;
+    const sentMs = calledMs - (call.stream?.ageMs ?? 0);
+    this.#lastSeenMs = Math.max(this.#lastSeenMs, sentMs);
+    if (this.#pausedMs !== null && sentMs > this.#pausedMs) this.#pausedMs = null;
     this.#hasDisconnected = [...this.#openCalls].every(isAbandoned);
     this.#jobs = call.jobs;
+    const known = new Set<string>();
     for (const run of call.runs) {
+      known.add(run.execution);
       if (this.#runs.has(run.execution)) this.#uncommitted.add(run.execution);
       this.#runs.applyReport(run);
     }
     const place = encodeLocation(this.place);
     // A request with a different `place` token may have been sent before the resumed attempts started.
-    if (call.place === place || call.place === place + SETTLED) this.#runs.loseForgotten(call.runs);
+    if (call.place === place || call.place === place + SETTLED) this.#runs.loseForgotten(known);
     this.#isFullyResumed ||= call.place === place + SETTLED;
     // A worker that returned attempts unstarted and stayed would get them again, without end.
     if (call.isLeaving || call.runs.some(({ end }) => end?.isUnstarted === true)) this.#leave();
+    const isReleased = call.stream?.wantsMove === true && this.#runs.canMove(known);
+    if (isReleased) this.#pausedMs = calledMs;
     this.#updatePresence();
+    if (isReleased) return { ...this.#buildResponse(call.runs, known, sentMs), start: [], isReleased };
     const untilMs = Math.min(calledMs + this.heldMs(call), calledMs < this.#settledMs ? this.#settledMs : Infinity);
     // The worker aborts its leased attempts unless it learns soon that the lease was renewed.
     const isLeaseExpired = call.runs.length > 0 && this.#runs.keptUntilMs <= calledMs;
     for (;;) {
-      const answer = this.#buildResponse(call, calledMs);
-      if (isAbandoned(call)) return { ...answer, start: [] };
+      const answer = this.#buildResponse(call.runs, known, sentMs);
+      if (isAbandoned(call) || !this.#openCalls.has(call)) return { ...answer, start: [] };
       const leftMs = untilMs - clock.monotonic();
       const hasUpdate =
-        answer.start.length + answer.done.length > 0 ||
+        answer.start.length > 0 ||
+        (answer.done.length > 0 && call.stream?.awaitsDone !== false) ||
         answer.stop.some((one) => !this.#sentStops.has(one)) ||
         (isLeaseExpired && answer.validMs > 0);
       const isOver = this.#isDropped || (this.#isLeaving && call.runs.length === 0);
@@ -260,19 +289,22 @@ export class HostedWorker {
     return REMEMBERED_PER_SLOT * this.#options.call.slots;
   }
 
-  #buildResponse({ runs }: WorkerCall, calledMs: number): WorkerAnswer {
-    const known = new Set(runs.map(({ execution }) => execution));
-    const untilMs = Math.min(this.#runs.keptUntilMs, calledMs + WORKER_TIMEOUT_MS);
+  #buildResponse(runs: WorkerCall['runs'], known: ReadonlySet<string>, sentMs: number): WorkerAnswer {
+    const untilMs = Math.min(this.#runs.keptUntilMs, sentMs + WORKER_TIMEOUT_MS);
     const nowMs = this.#options.clock.monotonic();
     const hasLease = untilMs > nowMs;
-    const unknown = runs.filter(({ execution, end }) => end === null && !this.#runs.has(execution));
+    const stop: string[] = [];
+    const done: string[] = [];
+    for (const run of runs) {
+      if (this.#runs.mustStop(run)) stop.push(run.execution);
+      if (run.end !== null && !this.#uncommitted.has(run.execution)) done.push(run.execution);
+    }
     return {
       place: encodeLocation(this.place) + (nowMs < this.#settledMs ? '' : SETTLED),
-      start: hasLease ? firstTasks(this.#runs.tasks.filter(({ execution }) => !known.has(execution))) : [],
-      // The cluster considers attempts that are unknown here to be finished.
-      stop: [...this.#runs.stopped, ...unknown.map(({ execution }) => execution)].filter((one) => known.has(one)),
-      done: runs.flatMap(({ execution, end }) => (end === null || this.#uncommitted.has(execution) ? [] : [execution])),
-      validMs: Math.max(0, Math.round(untilMs - calledMs)),
+      start: hasLease ? firstTasks(this.#runs.tasksExcept(known)) : [],
+      stop,
+      done,
+      validMs: Math.max(0, Math.round(untilMs - sentMs)),
     };
   }
 
@@ -298,7 +330,8 @@ export class HostedWorker {
    * late attempts is away too: they occupy its slots, and their retries would make their results worthless.
    */
   #updatePresence(): void {
-    const isAway = this.#hasDisconnected || this.#silentMs > WORKER_TIMEOUT_MS || this.#late.size > 0;
+    const isAway =
+      this.#hasDisconnected || this.#pausedMs !== null || this.#silentMs > WORKER_TIMEOUT_MS || this.#late.size > 0;
     if (isAway !== this.#isAway) {
       this.#isAway = isAway;
       this.#executor.send({ type: 'beat' });
@@ -311,7 +344,7 @@ export class HostedWorker {
   }
 
   #wake(): void {
-    for (const wake of [...this.#waiters]) wake();
+    for (const wake of this.#waiters) wake();
   }
 
   /** Schedules the next liveness check. A disk failure during the check stops the process, as in an actor. */

@@ -2,6 +2,7 @@
  * The registry of the workers (external programs that poll for work) that this server hosts. Any server forwards a
  * worker's request to the hosting server, or takes the worker over if that server is gone.
  */
+import { pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
 import { lruSet } from '../base/lru-map.ts';
@@ -36,6 +37,9 @@ interface ForwardedRequest {
 
 /** Upper bound for a round trip between servers. */
 const ROUND_TRIP_MS = 2_000;
+/** Time for a server that has released a worker to report its results and refusals to the leader. */
+const RELEASE_MS = 250;
+const NOT_HOSTED: WorkerAnswer = { place: '', start: [], stop: [], done: [], validMs: 0 };
 const NODE_ID_LENGTH = 32;
 /** Guards against a program that sends a new worker id with every request. */
 const WORKERS_MAX = 10_000;
@@ -49,6 +53,8 @@ export class WorkerRegistry {
   /** The latest `boot` number given to each worker here. Each takeover assigns a higher one. */
   readonly #boots = new Map<string, number>();
   readonly #forwarded = new Map<number, ForwardedRequest>();
+  /** Saves a hash per call. */
+  readonly #nodeIds = new Map<string, string>();
   readonly #abandoned = new Map<string, true>();
   #lastRequestId = 0;
   #isClosed = false;
@@ -58,21 +64,40 @@ export class WorkerRegistry {
   }
 
   async call(call: WorkerCall): Promise<WorkerAnswer> {
-    const node = workerNodeId(call.worker);
+    const node = this.#nodeIdOf(call);
     for (let asked: WorkerLocation | null = null; ; ) {
       const own = await this.#localWorker(node, call, parseLocation(call.place)?.boot ?? 0);
-      if (own !== undefined) return own.call(call);
+      if (own !== undefined) return own.call(withoutMove(call));
       if (this.#isAbandoned(call)) throw new CodedError('no-leader', 'the worker has closed its connection');
       const place = this.#latestLocation(node, call);
       if (place === null || place.server === this.#options.server || place.boot === asked?.boot) {
+        // A heartbeat does not list the worker's attempts, so they could not be resumed.
+        if (call.isHeartbeat === true) return NOT_HOSTED;
         await this.#takeOverOnce(node, call, place);
         continue;
       }
       const answer = await this.#forward(place, call);
+      if (answer?.isReleased === true) return this.#moveHere(node, withoutMove(withoutOutput(call)), place);
       if (answer !== null) return answer;
       // Retry, since another server may have taken the worker over in the meantime.
       asked = place;
     }
+  }
+
+  async #moveHere(node: string, call: WorkerCall, from: WorkerLocation): Promise<WorkerAnswer> {
+    await pauseOn(this.#options.clock, RELEASE_MS);
+    const hasStayed = !this.#workers.has(node) && this.#latestLocation(node, call)?.boot === from.boot;
+    if (hasStayed && !this.#isAbandoned(call)) await this.#takeOverOnce(node, call, from);
+    return this.call(call);
+  }
+
+  #nodeIdOf({ worker }: WorkerCall): string {
+    let node = this.#nodeIds.get(worker);
+    if (node === undefined) {
+      node = workerNodeId(worker);
+      lruSet(this.#nodeIds, worker, node, WORKERS_MAX);
+    }
+    return node;
   }
 
   /** Reports that the response to `call` is not sent, whether or not it has been returned yet. */
@@ -155,7 +180,7 @@ export class WorkerRegistry {
     boot,
     call,
   }: Extract<WorkerRelayMessage, { readonly type: 'worker-call' }>): Promise<void> {
-    const worker = await this.#localWorker(workerNodeId(call.worker), call, boot).catch(() => undefined);
+    const worker = await this.#localWorker(this.#nodeIdOf(call), call, boot).catch(() => undefined);
     if (worker !== undefined) this.#send(server, { type: 'worker-heard', question, heldMs: worker.heldMs(call) });
     this.#send(server, { type: 'worker-answer', question, answer: (await worker?.call(call)) ?? null });
   }
@@ -222,6 +247,10 @@ export class WorkerRegistry {
     const remainder = servers.indexOf(this.#options.server) + 1;
     return least + ((remainder - (least % count) + count) % count);
   }
+}
+
+function withoutMove(call: WorkerCall): WorkerCall {
+  return call.stream?.wantsMove === true ? { ...call, stream: { ...call.stream, wantsMove: false } } : call;
 }
 
 /** Derives a worker's node id by hashing, so that a worker cannot impersonate an existing node. */

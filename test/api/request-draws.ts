@@ -102,6 +102,7 @@ export class RequestDraws {
       [5, () => this.#runMany(this.#name(), this.#one(1, 2, 5, 5, 40))],
       [2, () => this.#read()],
       ['executor' in this.#jobFields ? 12 : 0, () => this.#workerCall()],
+      ['executor' in this.#jobFields ? 1 : 0, () => this.#workerHeartbeat()],
     ];
   }
 
@@ -176,6 +177,10 @@ export class RequestDraws {
       wait: this.#one('0s', '200ms'),
       leaving: chance(this.#random, 0.05),
     });
+  }
+
+  #workerHeartbeat(): ApiRequest {
+    return post('/v1/work/heartbeat', { worker: WORKER_ID, jobs: [this.#name()], place: this.#work.place });
   }
 
   #read(): ApiRequest {

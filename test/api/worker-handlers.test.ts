@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readWorkerCall } from '../../src/api/workers/handlers.ts';
+import { readWorkerCall as readBytes } from '../../src/api/workers/read-call.ts';
 import type { WorkerCall } from '../../src/executors/workers/worker-call.ts';
 import { jobView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 
 const CALL = { worker: '0'.repeat(32), jobs: ['resize'] };
+const readWorkerCall = (call: object) => readBytes(Buffer.from(JSON.stringify(call)));
 
 test('the tags of a worker are an object of texts, or none', () => {
   assert.deepEqual(readWorkerCall({ ...CALL, tags: { gpu: 'yes' } }).tags, { gpu: 'yes' });

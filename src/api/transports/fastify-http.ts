@@ -8,6 +8,7 @@ import { jobPath } from '../job-json.ts';
 import { OPERATION_ENTRIES } from '../operation-table.ts';
 import { type ApiContext, type ApiRequest, type HookHeaders, type Operation, warningHeader } from '../request.ts';
 import { EXEC_JOB } from '../runs/start-handlers.ts';
+import { addDuplexRoute } from './fastify-duplex.ts';
 import {
   createBaseServer,
   type HttpServerOptions,
@@ -61,6 +62,12 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
   const routes = context.operations.flatMap((operation) => operation.http.map((route) => ({ operation, route })));
   for (const { operation, route } of routes) {
     const [method = '', url = ''] = route.split(' ');
+    if (operation.isDuplex === true) {
+      addDuplexRoute(instance, url, (request, channel) =>
+        dispatchRequest(context, 'http', operation, { ...readHttpRequest(operation, request), channel }),
+      );
+      continue;
+    }
     instance.route({
       method,
       url,

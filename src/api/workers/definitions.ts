@@ -8,6 +8,7 @@ import {
   listOf,
   mapOf,
   object,
+  oneOf,
   optional,
   orNull,
   text,
@@ -15,6 +16,7 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
+import { PROBLEM } from '../common-schemas.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
 import { PROGRESS } from '../runs/schemas.ts';
 
@@ -39,17 +41,22 @@ const RUN_OF_WORKER = object(
   'RunOfWorker',
 );
 
+const CALL_FIELDS = {
+  worker: text('32 random lowercase hex digits, regenerated each time the worker starts'),
+  jobs: listOf(text(), 'the names of the jobs that it handles'),
+  name: optional(text('a display name; default: `worker`')),
+  slots: optional(integer('the maximum number of concurrent attempts; default: 1')),
+  tags: optional(mapOf(text(), 'tags that jobs match, as for nodes; at most 100, and 8 KiB in total')),
+  place: optional(orNull(text('the `place` from the last response; required with `runs`'))),
+  runs: optional(listOf(RUN_OF_WORKER, 'all running attempts, and finished ones that no response has acknowledged')),
+};
+const LEAVING = optional(bool('`true`: the worker is shutting down and accepts no more work'));
+
 export const WORKER_CALL = object(
   {
-    worker: text('32 random lowercase hex digits, regenerated each time the worker starts'),
-    jobs: listOf(text(), 'the names of the jobs that it handles'),
-    name: optional(text('a display name; default: `worker`')),
-    slots: optional(integer('the maximum number of concurrent attempts; default: 1')),
-    tags: optional(mapOf(text(), 'tags that jobs match, as for nodes; at most 100, and 8 KiB in total')),
-    place: optional(orNull(text('the `place` from the last response; required with `runs`'))),
-    runs: optional(listOf(RUN_OF_WORKER, 'all running attempts, and finished ones that no response has acknowledged')),
+    ...CALL_FIELDS,
     wait: optional(text('the long-poll timeout; default and maximum: `10s`')),
-    leaving: optional(bool('`true`: the worker is shutting down and accepts no more work')),
+    leaving: LEAVING,
   },
   'WorkerCall',
 );
@@ -88,19 +95,49 @@ const WORK = object(
   'Work',
 );
 
+const ANSWER_FIELDS = {
+  place: text('send this with the next request'),
+  start: listOf(WORK, 'attempts to start, unless already started: a response may be repeated'),
+  stop: listOf(text(), 'attempts to cancel'),
+  done: listOf(text(), 'finished attempts that are acknowledged and need not be reported again'),
+  valid_ms: integer(
+    'the lease, counted from when the request was sent; once it expires, start nothing from this response and stop attempts marked `again`',
+  ),
+};
+
 export const WORKER_ANSWER = object(
   {
-    place: text('send this with the next request'),
-    start: listOf(WORK, 'attempts to start, unless already started: a response may be repeated'),
-    stop: listOf(text(), 'attempts to cancel'),
-    done: listOf(text(), 'finished attempts that are acknowledged and need not be reported again'),
-    valid_ms: integer(
-      'the lease, counted from when the request was sent; once it expires, start nothing from this response and stop attempts marked `again`',
-    ),
+    ...ANSWER_FIELDS,
+    stream: optional(bool('`true`: the cluster also offers `work-stream` and `work-heartbeat`')),
   },
   'WorkerAnswer',
 );
 export type WrittenWorkerAnswer = ValueOf<typeof WORKER_ANSWER>;
+
+const WORKER_LINE = object(
+  {
+    seq: integer('the line number, which grows by one per line, also across streams'),
+    ...CALL_FIELDS,
+    worker: optional(text('required in the first line, as in `WorkerCall`')),
+    jobs: optional(listOf(text(), 'required in the first line, as in `WorkerCall`')),
+    runs: optional(
+      listOf(RUN_OF_WORKER, 'the first line lists all attempts, later lines those with new output, progress or an end'),
+    ),
+    leaving: LEAVING,
+  },
+  'WorkerLine',
+);
+
+const ANSWER_LINE = object(
+  {
+    seq: integer('the newest request line that the server has applied; `valid_ms` counts from when it was sent'),
+    ...ANSWER_FIELDS,
+  },
+  'WorkerAnswerLine',
+);
+export type WrittenAnswerLine = ValueOf<typeof ANSWER_LINE>;
+
+const STREAM_LINE = oneOf(ANSWER_LINE, object({ problem: as(PROBLEM, 'the error that ends the stream') }));
 
 export const WORKER_OPERATIONS = {
   work: {
@@ -112,5 +149,25 @@ export const WORKER_OPERATIONS = {
     answer: WORKER_ANSWER,
     changes: 'runs',
     level: 9,
+  },
+  'work-stream': {
+    does: 'exchanges the messages of `work` over one full-duplex request, as JSON lines that carry only changes',
+    role: 'runner',
+    http: ['POST /v1/work/stream'],
+    nats: null,
+    body: WORKER_LINE,
+    answer: STREAM_LINE,
+    isDuplex: true,
+    changes: 'runs',
+  },
+  'work-heartbeat': {
+    does: 'renews the lease of a worker that is too busy to report. It gets no new work until its next report',
+    role: 'runner',
+    http: ['POST /v1/work/heartbeat'],
+    nats: null,
+    body: object({ worker: CALL_FIELDS.worker, jobs: CALL_FIELDS.jobs, place: CALL_FIELDS.place }, 'WorkerHeartbeat'),
+    answer: object({ valid_ms: integer('the lease, counted from when the request was sent; 0 if it was not renewed') }),
+    changes: 'runs',
+    level: 10,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -32,6 +32,8 @@ interface RemoteRun {
   /** The requests whose responses carried the task; `received` once the attempt can no longer count as undelivered. */
   deliveries: Set<string> | 'received';
   hasTimeLimit: boolean;
+  /** The worker has sent output or progress, which only this server has. */
+  hasReported: boolean;
   /** The worker had other attempts when it fell silent. */
   hadNeighbours: boolean;
 }
@@ -66,24 +68,35 @@ export class RemoteRuns implements Executor {
     this.#onChange = onChange;
   }
 
-  /** The tasks that the worker may have. A suspect waits until the suspects before it have ended. */
-  get tasks(): readonly WorkerTask[] {
-    const runs = [...this.#runs.values()];
-    const suspect = runs.find(({ terms }) => terms.isSuspect === true);
-    return runs.flatMap((run) =>
-      run.task === null || run.stop !== null || (run.terms.isSuspect === true && run !== suspect) ? [] : [run.task],
-    );
+  /** The tasks to offer a worker that has the attempts `known`. A suspect waits until the suspects before it have ended. */
+  tasksExcept(known: ReadonlySet<string>): readonly WorkerTask[] {
+    const tasks: WorkerTask[] = [];
+    let hasSuspect = false;
+    for (const { task, stop, terms } of this.#runs.values()) {
+      const mustWait = hasSuspect && terms.isSuspect === true;
+      hasSuspect ||= terms.isSuspect === true;
+      if (task !== null && stop === null && !mustWait && !known.has(task.execution)) tasks.push(task);
+    }
+    return tasks;
   }
 
-  get stopped(): readonly string[] {
-    return [...this.#runs].flatMap(([execution, { stop, terms }]) =>
-      stop === null && terms.isLate !== true ? [] : [execution],
+  /** Whether the worker should stop the attempt. The cluster considers attempts that are unknown here to be finished. */
+  mustStop({ execution, end }: WorkerRun): boolean {
+    const run = this.#runs.get(execution);
+    return run === undefined ? end === null : run.stop !== null || run.terms.isLate === true;
+  }
+
+  /** Whether another server could resume the attempts `known` without losing their output or delaying other tasks. */
+  canMove(known: ReadonlySet<string>): boolean {
+    return [...this.#runs].every(
+      ([execution, run]) => !run.hasReported && run.stop === null && (known.has(execution) || !isDelivered(run)),
     );
   }
 
   /** True if a running attempt would be retried elsewhere should the worker become unreachable. */
   get isTriedAgain(): boolean {
-    return [...this.#runs.values()].some(({ task }) => task?.isTriedAgain ?? true);
+    for (const { task } of this.#runs.values()) if (task?.isTriedAgain ?? true) return true;
+    return false;
   }
 
   get size(): number {
@@ -101,9 +114,22 @@ export class RemoteRuns implements Executor {
       return queueMicrotask(() => ended(failedEnding('bad configuration', text)));
     }
     const { execution, run, job, attempt, fence, scheduledAtMs, parents = [], isTriedAgain = false } = task;
-    const work = { execution, run, job, attempt, fence, scheduledAtMs, parents, isTriedAgain, ...read.options };
-    const terms = { ...task, startedAtMs: this.#clock.now(), timeoutMs: read.options.timeoutMs };
-    this.#add(terms, { ...work, leaseMs: task.leaseMs ?? null }, ended);
+    const { input, timeoutMs } = read.options;
+    const leaseMs = task.leaseMs ?? null;
+    const work = {
+      execution,
+      run,
+      job,
+      attempt,
+      fence,
+      scheduledAtMs,
+      parents,
+      isTriedAgain,
+      input,
+      timeoutMs,
+      leaseMs,
+    };
+    this.#add({ ...task, startedAtMs: this.#clock.now(), timeoutMs }, work, ended);
     this.#onChange();
   }
 
@@ -166,6 +192,7 @@ export class RemoteRuns implements Executor {
     if (run === undefined) return;
     if (end?.isUnstarted === true) return this.#finish(execution, run, UNDELIVERED);
     run.deliveries = 'received';
+    run.hasReported ||= output !== '' || progress !== null;
     if (output !== '') run.tail.write(Buffer.from(output));
     if (progress !== null) run.tail.progress = { ...progress, text: run.mask.text(progress.text) };
     if (end === null) return;
@@ -181,10 +208,9 @@ export class RemoteRuns implements Executor {
   }
 
   /** Ends resumed attempts that the worker no longer lists. Another server took their results; this frees the slots. */
-  loseForgotten(named: readonly WorkerRun[]): void {
-    for (const [execution, { task }] of this.#runs) {
-      if (task === null && !named.some((run) => run.execution === execution)) this.#end(execution, FORGOTTEN);
-    }
+  loseForgotten(known: ReadonlySet<string>): void {
+    for (const { task, terms } of this.#runs.values())
+      if (task === null && !known.has(terms.execution)) this.#end(terms.execution, FORGOTTEN);
   }
 
   /** Ends the attempts whose leases have expired as lost, and returns true if there were any. */
@@ -201,9 +227,16 @@ export class RemoteRuns implements Executor {
   #add(terms: Resuming, task: WorkerTask | null, ended: RemoteRun['ended']): RemoteRun {
     const mask = new Mask(terms.masked ?? []);
     const run: RemoteRun = {
-      ...{ task, terms, tail: new Tail(terms.outputBytesMax, mask), mask, ended, stop: null, timers: [] },
+      task,
+      terms,
+      tail: new Tail(terms.outputBytesMax, mask),
+      mask,
+      ended,
+      stop: null,
+      timers: [],
       deliveries: task === null ? 'received' : new Set(),
       hasTimeLimit: false,
+      hasReported: false,
       hadNeighbours: false,
     };
     this.#runs.set(terms.execution, run);

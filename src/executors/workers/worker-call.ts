@@ -22,6 +22,21 @@ export interface WorkerCall {
   readonly waitMs: number;
   /** The worker accepts no new work and exits once its attempts finish. */
   readonly isLeaving: boolean;
+  /** Only renews the lease: `runs` means nothing, and the worker gets no new work until its next ordinary call. */
+  readonly isHeartbeat?: true;
+  /** Present if a server makes the call on behalf of the worker's stream. */
+  readonly stream?: StreamTerms;
+}
+
+export interface StreamTerms {
+  /** A call replaces the open calls of the same stream, which are then answered without tasks. */
+  readonly id: string;
+  /** How long ago the server received the worker's newest line in this call. The lease counts from then. */
+  readonly ageMs: number;
+  /** Otherwise `done` alone is no reason to answer. */
+  readonly awaitsDone: boolean;
+  /** The calling server is the leader, and would host the worker itself. */
+  readonly wantsMove: boolean;
 }
 
 export interface WorkerRun {
@@ -55,6 +70,8 @@ export interface WorkerAnswer {
    * stops those with `isTriedAgain`, since another worker may have them by then.
    */
   readonly validMs: number;
+  /** The reply to `wantsMove`: this server has stopped giving work to the worker, and a takeover loses nothing. */
+  readonly isReleased?: true;
 }
 
 export interface WorkerTask {

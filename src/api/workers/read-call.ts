@@ -1,0 +1,179 @@
+/** Validates what a worker sends: the body of a poll, or a line of a stream. All functions throw `invalid`. */
+import type { ValidationError } from '../../base/errors.ts';
+import { membersOf, partsOf } from '../../base/json/json-parts.ts';
+import { decodeText } from '../../base/text/decode.ts';
+import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
+import { SNOOZED } from '../../jobs/execution.ts';
+import type { Json } from '../../jobs/job.ts';
+import { progressOf } from '../../jobs/runs/progress.ts';
+import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
+import { parseDuration } from '../../jobs/schedule/time/duration.ts';
+import { isJsonMap } from '../../jobs/values/field-types.ts';
+import { checkJson, parseBody, shortenValue } from '../json.ts';
+import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
+import type { HandBack } from './definitions.ts';
+import type { StreamLine } from './stream-session.ts';
+
+const JOBS_MAX = 100;
+const SLOTS_MAX = 1_000;
+export const RUNS_MAX = 2 * SLOTS_MAX;
+const WAIT_MS_MAX = 10_000;
+const TAGS_MAX = 100;
+/** Maximum size of all tag names and values together. Tags are stored in the replicated state. */
+const TAGS_BYTES_MAX = 8 * 1024;
+/** Maximum length of the IDs that the server issues and the worker sends back: `place` and `execution`. */
+const ID_LENGTH_MAX = 200;
+
+const HAND_BACKS: Readonly<Record<HandBack, WorkerEnd>> = {
+  unstarted: { result: null, error: 'its worker did not start it', isUnstarted: true },
+  shutdown: { result: null, error: 'its worker was closed', excuse: 'shutdown' },
+  'lease-expired': { result: null, error: 'its lease expired', excuse: 'shared-loss' },
+};
+
+type Document = Readonly<Record<string, Json>>;
+
+type Wrong = (field: string, found: Json | undefined, allowed: string) => void;
+
+export function readWorkerCall(bytes: Uint8Array): WorkerCall {
+  return validate(bytes, readCall);
+}
+
+export function readFirstLine(bytes: Uint8Array): WorkerCall & StreamLine {
+  return validate(bytes, (document, wrong) => ({
+    ...readCall(document, wrong, bytes),
+    seq: readSeq(document, wrong),
+    bytes: bytes.byteLength,
+  }));
+}
+
+export function readLaterLine(bytes: Uint8Array): StreamLine {
+  return validate(bytes, (document, wrong) => ({
+    seq: readSeq(document, wrong),
+    runs: readRuns(document, wrong, bytes),
+    isLeaving: document['leaving'] === true,
+    bytes: bytes.byteLength,
+  }));
+}
+
+function validate<Value>(
+  bytes: Uint8Array,
+  read: (document: Document, wrong: Wrong, bytes: Uint8Array) => Value,
+): Value {
+  const faults: ValidationError[] = [];
+  const wrong: Wrong = (field, found, allowed) => {
+    faults.push({ field, value: shortenValue(checkJson(found ?? null)), allowed, message: `must be ${allowed}` });
+  };
+  const value = read(documentOf(parseBody(bytes)), wrong, bytes);
+  if (faults.length > 0) throw invalid('the worker request', faults.slice(0, VALIDATION_ERRORS_MAX));
+  return value;
+}
+
+function readSeq({ seq }: Document, wrong: Wrong): number {
+  if (typeof seq === 'number' && Number.isSafeInteger(seq) && seq >= 0) return seq;
+  wrong('seq', seq, 'a whole number');
+  return 0;
+}
+
+function readCall(document: Document, wrong: Wrong, bytes: Uint8Array): WorkerCall {
+  // Results are exempt: they are kept as text, and one that exceeds a limit is omitted without failing the request.
+  checkJson({ ...document, runs: null });
+  const { worker, jobs, name = 'worker', slots = 1, place = null, wait = '10s' } = document;
+  if (typeof worker !== 'string' || !/^[0-9a-f]{32}$/.test(worker))
+    wrong('worker', worker, '32 random lowercase hex digits');
+  const names = textsIn(jobs);
+  if (names === undefined || names.length === 0 || names.length > JOBS_MAX)
+    wrong('jobs', jobs, `a list of 1 to ${JOBS_MAX} names of jobs`);
+  if (typeof name !== 'string' || !/^[\w.-]{1,60}$/.test(name)) wrong('name', name, '1 to 60 letters, digits, . _ -');
+  if (typeof slots !== 'number' || !Number.isInteger(slots) || slots < 1 || slots > SLOTS_MAX)
+    wrong('slots', slots, `a whole number from 1 to ${SLOTS_MAX}`);
+  const tags = document['tags'] ?? {};
+  const tagTexts = isJsonMap(tags) ? textsIn(Object.values(tags)) : undefined;
+  const tagBytes = Buffer.byteLength([...Object.keys(documentOf(tags)), ...(tagTexts ?? [])].join(''));
+  if (tagTexts === undefined || tagTexts.length > TAGS_MAX || tagBytes > TAGS_BYTES_MAX)
+    wrong('tags', tags, `an object with at most ${TAGS_MAX} string values and ${TAGS_BYTES_MAX} bytes in total`);
+  const waitMs = typeof wait === 'string' ? (parseDuration(wait) ?? -1) : -1;
+  if (waitMs < 0 || waitMs > WAIT_MS_MAX) wrong('wait', wait, 'a duration from 0s to 10s');
+  const runs = readRuns(document, wrong, bytes);
+  // A worker with attempts must echo `place`, an ID from the last response, so that unstarted attempts can be found.
+  if (!isId(place) && (place !== null || runs.length > 0)) wrong('place', place, '`place` of the last answer');
+  return {
+    worker: worker as string,
+    name: name as string,
+    jobs: names ?? [],
+    slots: slots as number,
+    tags: tags as Readonly<Record<string, string>>,
+    place: place as string | null,
+    runs,
+    waitMs,
+    isLeaving: document['leaving'] === true,
+  };
+}
+
+function readRuns({ runs = [] }: Document, wrong: Wrong, bytes: Uint8Array): readonly WorkerRun[] {
+  if (!Array.isArray(runs) || runs.length > RUNS_MAX) {
+    wrong('runs', runs, `a list of at most ${RUNS_MAX} attempts`);
+    return [];
+  }
+  let texts: readonly string[] | undefined;
+  return (runs as readonly Json[]).map((run, index) => {
+    // A result is taken from the original text, since parsing may round its numbers.
+    const written = (): string => {
+      texts ??= partsOf(membersOf(decodeText(bytes, 'the body')).get('runs') ?? '');
+      return texts[index] ?? '';
+    };
+    return readRun(documentOf(run), written, `runs[${index}]`, wrong);
+  });
+}
+
+function readRun(run: Document, written: () => string, field: string, wrong: Wrong): WorkerRun {
+  const { execution, output = '', progress, ended } = run;
+  if (!isId(execution)) wrong(`${field}.execution`, execution, 'the attempt');
+  if (typeof output !== 'string') wrong(`${field}.output`, output, 'a string');
+  const { percent, text } = documentOf(progress);
+  return {
+    execution: typeof execution === 'string' ? execution : '',
+    output: typeof output === 'string' ? output : '',
+    progress: progress === undefined || progress === null ? null : progressOf(percent, text),
+    end: ended === true ? readEnd(run, written, field, wrong) : null,
+  };
+}
+
+function readEnd(
+  { result, error = null, retry, snooze = null, hand_back: handBack = null }: Document,
+  written: () => string,
+  field: string,
+  wrong: Wrong,
+): WorkerEnd {
+  if (error !== null && typeof error !== 'string') wrong(`${field}.error`, error, 'a string');
+  if (snooze !== null) {
+    const delayMs = readRetryHint(snooze);
+    if (typeof delayMs !== 'number') wrong(`${field}.snooze`, snooze, 'a duration such as 5m');
+    return { result: null, error: SNOOZED, retryInMs: delayMs ?? 0, excuse: 'snooze' };
+  }
+  if (handBack !== null) {
+    if (typeof handBack === 'string' && Object.hasOwn(HAND_BACKS, handBack)) return HAND_BACKS[handBack as HandBack];
+    wrong(`${field}.hand_back`, handBack, Object.keys(HAND_BACKS).join(', '));
+  }
+  const retryInMs = readRetryHint(retry);
+  if (retry !== undefined && retry !== null && retryInMs === undefined)
+    wrong(`${field}.retry`, retry, RETRY_HINT_SYNTAX);
+  return {
+    result: result === undefined || result === null ? null : (membersOf(written()).get('result') ?? null),
+    error: typeof error === 'string' ? error || 'failed' : null,
+    ...(retryInMs === undefined ? {} : { retryInMs }),
+  };
+}
+
+function isId(value: Json | undefined): boolean {
+  return typeof value === 'string' && value.length <= ID_LENGTH_MAX;
+}
+
+function documentOf(value: Json | undefined): Document {
+  return isJsonMap(value) ? value : {};
+}
+
+function textsIn(value: Json | undefined): readonly string[] | undefined {
+  if (!Array.isArray(value)) return undefined;
+  const texts = value.filter((one) => typeof one === 'string');
+  return texts.length === value.length ? texts : undefined;
+}
