@@ -1,0 +1,195 @@
+/** An in-memory stand-in for a cluster. It replaces the transport, so an application uses the real `Connection`. */
+import { CodedError, noSuch } from '../base/errors.ts';
+import { RUN_OVERRIDES_BYTES_MAX } from '../jobs/run.ts';
+import type { Client, ClientCall } from './client.ts';
+import { Connection } from './connection.ts';
+import type { EnqueueOptions } from './options.ts';
+import { type HandlerOutcome, runHandler } from './run-handler.ts';
+import type { Work, Worker } from './worker.ts';
+
+export interface FakeRun<Payload = unknown> {
+  readonly id: string;
+  readonly queue: string;
+  readonly payload: Payload;
+  /** As sent to a server: 5000 milliseconds are `5000ms`, and a date is a string. */
+  readonly options: EnqueueOptions;
+  readonly state: 'pending' | 'running' | 'succeeded' | 'failed' | 'cancelled';
+  /** One per finished attempt. */
+  readonly outcomes: readonly HandlerOutcome[];
+}
+
+interface StoredRun extends FakeRun {
+  state: FakeRun['state'];
+  readonly outcomes: HandlerOutcome[];
+  readonly abort: AbortController;
+  /** Its latest attempt. */
+  attempt?: Promise<unknown>;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Records every run. It does not apply delays, keys, priorities, limits or retries, and any queue exists. */
+export class FakeCluster {
+  readonly #runs = new Map<string, StoredRun>();
+  readonly #workers = new Set<{ readonly job: string; readonly work: Work }>();
+  readonly #requests = new Map<string, StoredRun>();
+
+  /** Its workers process a run only in `drain`, or when a caller waits for that run. */
+  connect(): Connection {
+    const unsupported = (): never => {
+      throw new Error('FakeCluster has no event streams');
+    };
+    const client: Client = {
+      url: 'fake://',
+      names: { url: '', cluster: '', natsCreds: '', token: '' },
+      call: async (call) => ({ status: 200, header: () => undefined, text: JSON.stringify(await this.#respond(call)) }),
+      events: unsupported,
+      download: unsupported,
+      close: async () => void (await Promise.all(workers.map((worker) => worker.close()))),
+    };
+    const workers: Worker[] = [];
+    const connection = new Connection(client);
+    connection.work = (job, work) => {
+      const worker = this.#addWorker(job, work as Work);
+      workers.push(worker);
+      return worker;
+    };
+    return connection;
+  }
+
+  /** The runs of a queue, or of all queues, in the order in which they were enqueued. */
+  enqueued<Payload = unknown>(queue?: string): FakeRun<Payload>[] {
+    return [...this.#runs.values()]
+      .filter((run) => queue === undefined || run.queue === queue)
+      .map(
+        ({ abort: _abort, attempt: _attempt, ...run }) => ({ ...run, outcomes: [...run.outcomes] }) as FakeRun<Payload>,
+      );
+  }
+
+  payloads<Payload = unknown>(queue: string): Payload[] {
+    return this.enqueued<Payload>(queue).map(({ payload }) => payload);
+  }
+
+  /** Gives one attempt to each pending run that has a worker, in order. Runs enqueued meanwhile need another call. */
+  async drain(): Promise<HandlerOutcome[]> {
+    const outcomes: HandlerOutcome[] = [];
+    for (const run of [...this.#runs.values()]) {
+      const outcome = await this.#attempt(run);
+      if (outcome !== undefined) outcomes.push(outcome);
+    }
+    return outcomes;
+  }
+
+  #addWorker(job: string, work: Work): Worker {
+    const entry = { job, work };
+    this.#workers.add(entry);
+    let end = (): void => {};
+    const ended = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    const close = async (): Promise<void> => {
+      this.#workers.delete(entry);
+      end();
+    };
+    return { ended, close } satisfies Pick<Worker, keyof Worker> as unknown as Worker;
+  }
+
+  async #attempt(run: StoredRun): Promise<HandlerOutcome | undefined> {
+    const worker = [...this.#workers].find(({ job }) => job === run.queue);
+    if (worker === undefined || run.state !== 'pending') return undefined;
+    run.state = 'running';
+    const facts = { job: run.queue, run: run.id, attempt: run.outcomes.length + 1, signal: run.abort.signal };
+    const attempt = runHandler(worker.work, run.payload, facts).then((outcome) => {
+      run.outcomes.push(outcome);
+      if (run.state === 'running') run.state = outcome.state === 'snoozed' ? 'pending' : outcome.state;
+      return outcome;
+    });
+    run.attempt = attempt;
+    return attempt;
+  }
+
+  async #respond({
+    operation,
+    name = '',
+    id = '',
+    query = {},
+    body = '{}',
+    requestId = '',
+  }: ClientCall): Promise<unknown> {
+    const fields = JSON.parse(body) as Fields;
+    switch (operation) {
+      case 'put':
+      case 'queue-put':
+        return fields;
+      case 'enqueue':
+      case 'run-many':
+        return { batch: 'batch', runs: (fields['runs'] as readonly Fields[]).map((one) => this.#tryAdd(name, one)) };
+      case 'run': {
+        const run = this.#requests.get(`${name} ${requestId}`) ?? this.#add(name, fields);
+        this.#requests.set(`${name} ${requestId}`, run);
+        return { run: query['wait'] === 'false' ? describe(run) : await this.#finish(run) };
+      }
+      case 'run-get':
+        return query['wait'] === undefined ? describe(this.#find(id)) : this.#finish(this.#find(id));
+      case 'run-stop': {
+        const run = this.#find(id);
+        if (run.state === 'pending' || run.state === 'running') run.state = 'cancelled';
+        run.abort.abort();
+        return { run: describe(run) };
+      }
+      default:
+        throw new Error(`FakeCluster does not support the operation ${operation}: test it against carillon dev`);
+    }
+  }
+
+  #tryAdd(queue: string, fields: Fields): Fields {
+    try {
+      return { id: this.#add(queue, fields).id };
+    } catch (error) {
+      return { problem: { code: 'invalid', detail: (error as CodedError).message } };
+    }
+  }
+
+  #add(queue: string, { payload, ...options }: Fields): StoredRun {
+    const bytes = Buffer.byteLength(JSON.stringify(payload) ?? '');
+    if (bytes > RUN_OVERRIDES_BYTES_MAX)
+      throw new CodedError('invalid', `payload: has ${bytes} bytes; allowed: ${RUN_OVERRIDES_BYTES_MAX} bytes`);
+    const id = `run-${this.#runs.size + 1}`;
+    const run: StoredRun = {
+      id,
+      queue,
+      payload,
+      options,
+      state: 'pending',
+      outcomes: [],
+      abort: new AbortController(),
+    };
+    this.#runs.set(id, run);
+    return run;
+  }
+
+  #find(id: string): StoredRun {
+    const run = this.#runs.get(id);
+    if (run === undefined) throw new CodedError('not-found', noSuch('run', id));
+    return run;
+  }
+
+  /** Throws where a real caller would keep waiting, so that the test does not hang. */
+  async #finish(run: StoredRun): Promise<Fields> {
+    await (run.state === 'running' ? run.attempt : this.#attempt(run));
+    if (run.state !== 'pending') return describe(run);
+    const why = run.outcomes.length > 0 ? 'its handler snoozed it' : `the queue ${run.queue} has no worker`;
+    throw new Error(`FakeCluster cannot finish ${run.id}: ${why}`);
+  }
+}
+
+function describe({ id, queue, payload, state, outcomes }: StoredRun): Fields {
+  const executions = outcomes.map(({ state: end, result = null, error = '', output }, index) => ({
+    attempt: index + 1,
+    success: end === 'succeeded',
+    reason: error,
+    result,
+    output,
+  }));
+  return { id, job: queue, payload, state, reason: '', executions };
+}

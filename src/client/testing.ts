@@ -1,0 +1,7 @@
+/** Helpers for testing an application without a server: `@carillon/client/testing`, or `carillon/testing`. */
+import { FakeCluster } from './fake-cluster.ts';
+import { runHandler } from './run-handler.ts';
+
+export type { FakeRun } from './fake-cluster.ts';
+export type { AttemptOptions, HandlerOutcome } from './run-handler.ts';
+export { FakeCluster, runHandler };

@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { RefusedRunsError } from '../../src/client/connect.ts';
+import { FakeCluster, runHandler } from '../../src/client/testing.ts';
+
+async function world() {
+  const cluster = new FakeCluster();
+  const carillon = cluster.connect();
+  return { cluster, carillon, queue: await carillon.queue('mail', { retries: 3 }) };
+}
+
+test('a fake cluster records runs as a server receives them, however they were enqueued', async () => {
+  const { cluster, carillon, queue } = await world();
+
+  const id = await queue.enqueue({ since: new Date(0) }, { delay: 5_000 });
+  await queue.enqueueMany([{ payload: 2 }, { payload: 3, key: 'k' }]);
+  await carillon.start('report');
+  for (const payload of [4, 5]) await queue.enqueue(payload, { requestId: 'same' });
+
+  const payload = { since: '1970-01-01T00:00:00.000Z' };
+  const first = { id, queue: 'mail', payload, options: { delay: '5000ms' }, state: 'pending', outcomes: [] };
+  assert.deepEqual(cluster.enqueued('mail')[0], first);
+  assert.deepEqual(cluster.payloads('mail'), [payload, 2, 3, 4]);
+  assert.equal(cluster.enqueued().length, 5);
+});
+
+test('a fake cluster refuses an oversized payload, an unknown run and what it cannot simulate', async () => {
+  const { cluster, queue } = await world();
+  const payload = 'x'.repeat(70_000);
+
+  await assert.rejects(queue.enqueue(payload), { code: 'invalid' });
+  await assert.rejects(queue.enqueueMany([{ payload }, { payload: 1 }]), RefusedRunsError);
+  await assert.rejects(queue.result('none'), { code: 'not-found' });
+  await assert.rejects(queue.counts(), /does not support the operation queue/);
+
+  assert.deepEqual(cluster.payloads('mail'), [1]);
+});
+
+test('draining gives each pending run with a worker one attempt', async () => {
+  const { cluster, carillon, queue } = await world();
+  queue.work(async (payload, { attempt, snooze, fail }) => {
+    if (payload === 'chain') await queue.enqueue('next');
+    if (payload === 'later' && attempt === 1) snooze('1h');
+    return payload === 'bad' ? fail('no') : attempt;
+  });
+  const ids = await queue.enqueueMany(['chain', 'later', 'bad', 'unwanted'].map((payload) => ({ payload })));
+  await carillon.start('other');
+  await queue.cancel(ids[3] ?? '');
+
+  const rounds = [await cluster.drain(), await cluster.drain(), await cluster.drain()];
+
+  assert.deepEqual(
+    rounds.map((outcomes) => outcomes.map(({ state, result }) => result ?? state)),
+    [[1, 'snoozed', 'failed'], [2, 1], []],
+  );
+  assert.deepEqual(
+    cluster.enqueued().map(({ state }) => state),
+    ['succeeded', 'succeeded', 'failed', 'cancelled', 'pending', 'succeeded'],
+  );
+});
+
+test('waiting for a run processes it inline, and throws instead of hanging', async () => {
+  const { carillon, queue } = await world();
+  const worker = queue.work((payload, { fail, snooze }) => (payload === 0 ? fail('zero') : (payload ?? snooze(1))));
+
+  assert.equal(await queue.run(1), 1);
+  assert.equal(await queue.result(await queue.enqueue(2)), 2);
+  await assert.rejects(queue.run(0), { name: 'RunFailedError', reason: 'zero' });
+  await assert.rejects(queue.run(null), /its handler snoozed it/);
+  await carillon.close();
+  await worker.ended;
+  await assert.rejects(queue.run(1), /the queue mail has no worker/);
+});
+
+test('cancelling a running run of a fake cluster aborts its handler', async () => {
+  const { cluster, queue } = await world();
+  queue.work((_payload, { signal }) => once(signal, 'abort'));
+  const id = await queue.enqueue(1);
+  const [drained, result] = [cluster.drain(), queue.result(id)];
+
+  await queue.cancel(id);
+
+  await assert.rejects(result, { state: 'cancelled' });
+  assert.equal((await drained).length, 1);
+});
+
+test('a handler runs inline with JSON values, and its output and progress are recorded', async () => {
+  const outcome = await runHandler(
+    (date: unknown, { log, progress, attempt }) => {
+      log('attempt %d', attempt);
+      progress(140, 'late');
+      return { type: typeof date, at: new Date(0) };
+    },
+    new Date(),
+    { attempt: 3 },
+  );
+
+  assert.deepEqual(outcome, {
+    state: 'succeeded',
+    result: { type: 'string', at: '1970-01-01T00:00:00.000Z' },
+    output: 'attempt 3\n',
+    progress: [{ percent: 100, text: 'late' }],
+  });
+});
+
+test('an inline attempt shows how the handler ended', async () => {
+  const thrown = new Error('broken');
+
+  const outcomes = await Promise.all([
+    runHandler(() => Promise.reject(thrown), null),
+    runHandler((_, { fail }) => fail('gone', { retry: false }), null),
+    runHandler((_, { fail }) => fail('busy', { retry: '1s' }), null),
+    runHandler((_, { snooze }) => snooze(20), null),
+    runHandler(() => 1n, null),
+  ]);
+
+  assert.deepEqual(
+    outcomes.map(({ output: _output, progress: _progress, ...end }) => end),
+    [
+      { state: 'failed', error: 'broken', thrown, retry: true },
+      { state: 'failed', error: 'gone', retry: false },
+      { state: 'failed', error: 'busy', retry: true, delayMs: 1_000 },
+      { state: 'snoozed', delayMs: 20 },
+      { state: 'succeeded', result: null },
+    ],
+  );
+  assert.match(outcomes[4].output, /the result is left out/);
+});
