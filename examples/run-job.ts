@@ -8,9 +8,8 @@
 import { connect } from 'carillon';
 
 const [command = 'date; uptime'] = process.argv.slice(2);
-const { CARILLON_URL: url = 'http://127.0.0.1:8080', CARILLON_TOKEN: token } = process.env;
 
-const carillon = await connect(url, { token });
+const carillon = await connect();
 await carillon.put({ name: 'example-ts', schedule: '@manually', command, targets: 1 });
 const id = await carillon.start('example-ts');
 for await (const event of carillon.logs(id)) {

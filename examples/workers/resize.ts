@@ -6,19 +6,16 @@
  */
 import { connect } from 'carillon';
 
-const { CARILLON_URL = 'http://127.0.0.1:8080', CARILLON_TOKEN: token } = process.env;
-
 interface Image {
   readonly name: string;
   readonly width: number;
   readonly seconds?: number;
 }
 
-const carillon = await connect(CARILLON_URL, { token, caller: 'resize.ts', note: console.error });
+const carillon = await connect(process.env['CARILLON_URL'], { caller: 'resize.ts', note: console.error });
 const worker = carillon.work(
   'resize-ts',
-  async (input, { signal, log, progress, fail }) => {
-    const { name, width, seconds = 0 } = input as Image;
+  async ({ name, width, seconds = 0 }: Image, { signal, log, progress, fail }) => {
     log(`resizes ${name}`);
     if (width <= 0) fail('an image has a width', { retry: false });
     for (let step = 0; step < 4; step += 1) {

@@ -9,17 +9,19 @@ import { projectRoot } from '../helpers/project-root.ts';
 
 const PAGE = await readFile(join(projectRoot(), 'docs', 'bullmq.md'), 'utf8');
 const PORT = 'http://127.0.0.1:8080';
+const TYPE_ARGUMENTS = /(?<=\.queue)<.*>(?=\()/;
 const AsyncFunction = (async () => {}).constructor as new (...names: string[]) => (...values: unknown[]) => unknown;
 
 test('the example and the calls on the page for users of BullMQ work', { timeout: 120_000 }, async () => {
   const node = await startDevNode({});
-  const [, example = ''] = /^```js\nimport \{ connect \} from 'carillon';\n([\s\S]*?)^```/m.exec(PAGE) ?? [];
+  const [, example = ''] = /^```ts\nimport \{ connect \} from '@carillon\/client';\n([\s\S]*?)^```/m.exec(PAGE) ?? [];
   const calls = [...PAGE.matchAll(/`(\(?(?:await )?(?:carillon|queue)\.(?!events|retryJobs)[^`]*)`/g)].map(
     ([, call = '']) => call,
   );
   assert.ok(calls.length >= 9, calls.join('\n'));
 
-  const run = new AsyncFunction('connect', `${example.replace(PORT, node.url)}\nreturn { carillon, queue, worker };`);
+  const program = example.replace(PORT, node.url).replace(TYPE_ARGUMENTS, '');
+  const run = new AsyncFunction('connect', `${program}\nreturn { carillon, queue, worker };`);
   const { carillon, queue, worker } = (await run(connect)) as { carillon: Connection; queue: Queue; worker: Worker };
   try {
     for (const call of calls) {

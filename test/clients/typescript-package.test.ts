@@ -1,0 +1,134 @@
+/** The package `@carillon/client`: its exports, its types, and the manual's examples that use it. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import * as client from '../../src/client/connect.ts';
+import * as testing from '../../src/client/testing.ts';
+import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { startNatsServer } from '../helpers/nats-server.ts';
+import { projectRoot } from '../helpers/project-root.ts';
+
+const ROOT = projectRoot();
+const LIBRARY = join(ROOT, 'clients/typescript');
+const EXPECTED = [Object.keys(client), Object.keys(testing)];
+
+runNode(['scripts/build-client.mjs'], ROOT);
+
+const TYPES = `
+import { connect, type Queue, type Work } from '@carillon/client';
+import { runHandler } from '@carillon/client/testing';
+
+export async function use(): Promise<void> {
+  const carillon = await connect();
+  const options = { lease: 20_000, retry: { delay: 500, on: ['lost'] }, limits: { smtp: null }, timeout: null } as const;
+  const queue: Queue<{ to: string }, number> = await carillon.queue('mail', options);
+  const send: Work<{ to: string }, number> = async ({ to }, { snooze }) => (to === '' ? snooze(500) : to.length);
+  queue.work(send, { slots: 2 });
+  (await queue.result(await queue.enqueue({ to: '' }, { at: new Date(), key: undefined }))) satisfies number;
+  (await runHandler(send, { to: '' })).result satisfies number | undefined;
+  await carillon.getQueue<void>('tick').enqueue();
+  await carillon.put({ name: 'a', schedule: '@daily', command: 'date', timeout: 1_000 });
+${[
+  "queue.enqueue({ too: '' })",
+  'queue.enqueue()',
+  "queue.enqueue({ to: '' }, { dellay: 1 })",
+  "queue.enqueue({ to: '' }, { delay: true })",
+  "queue.enqueue({ to: '' }, { priority: 'high' })",
+  "queue.enqueue({ to: '' }, { on_same_key: 'merge' })",
+  "queue.enqueueMany([{ to: '' }])",
+  "queue.enqueueMany([{ payload: { to: '' }, node: 'n1' }])",
+  "queue.work(() => 'text')",
+  'queue.work(send, { concurrency: 4 })',
+  "(await queue.run({ to: '' })) satisfies string",
+  "carillon.queue('mail', { attempts: 3 })",
+  "carillon.queue('mail', { retries: '3' })",
+  "carillon.queue('mail', { retry: { dellay: 1 } })",
+  "carillon.put({ name: 'a', shedule: '@daily' })",
+  "carillon.call('no-such-operation')",
+  'runHandler(send, { to: 1 })',
+]
+  .map((wrong) => `  // @ts-expect-error\n  ${wrong};`)
+  .join('\n')}
+}`;
+
+test("the manual's examples compile strictly, and wrong payloads, results and options do not", async () => {
+  const cwd = await project();
+  const files = new Map([...(await examples()), ['types.mts', TYPES], ['types.cts', TYPES]]);
+  for (const [name, text] of files) await writeFile(join(cwd, name), text);
+  const options = ['--strict', '--noEmit', '--module', 'node16', '--target', 'es2022', '--types', 'node'];
+  const tsc = [join(ROOT, 'node_modules/typescript/bin/tsc'), '--typeRoots', join(ROOT, 'node_modules/@types')];
+
+  const out = runNode([...tsc, ...options, ...files.keys()], cwd);
+
+  assert.equal(out, '');
+  assert.ok(files.size >= 7, [...files.keys()].join());
+});
+
+test('both formats have the exports of the package carillon, and use NATS once it is installed', async () => {
+  const [cwd, nats] = [await project(), await startNatsServer()];
+  after(() => nats.stop());
+  await startDevNode({ args: ['--nats-url', nats.url] });
+  const run = (load: string) => {
+    const program = `(async () => {
+      const [client, testing] = [await ${load}('@carillon/client'), await ${load}('@carillon/client/testing')];
+      const outcome = await client.connect('${nats.url}').then(async (carillon) => {
+        const queue = await carillon.queue('${load}');
+        queue.work((number) => 2 * number);
+        return queue.run(21).finally(() => carillon.close());
+      }, (error) => error.message);
+      console.log(JSON.stringify([[client, testing].map((one) => Object.keys(one).sort()), outcome]));
+    })();`;
+    return JSON.parse(runNode(['--eval', program], cwd));
+  };
+  const advice = 'a NATS address needs an optional package: npm install @nats-io/transport-node@3.4.0';
+
+  for (const load of ['import', 'require']) assert.deepEqual(run(load), [EXPECTED, advice]);
+  await mkdir(join(cwd, 'node_modules/@nats-io'));
+  await symlink(join(ROOT, 'node_modules/nats'), join(cwd, 'node_modules/@nats-io/transport-node'));
+
+  for (const load of ['import', 'require']) assert.deepEqual(run(load), [EXPECTED, 42]);
+});
+
+test('the package has the version, the Node.js requirement and the NATS client of the server', async () => {
+  const read = async (folder: string) => JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'));
+
+  const [own, server] = [await read(LIBRARY), await read(ROOT)];
+
+  assert.deepEqual([own.version, own.engines, own.dependencies], [server.version, server.engines, undefined]);
+  assert.equal(`npm:${Object.entries(own.peerDependencies).flat().join('@')}`, server.dependencies.nats);
+});
+
+function runNode(args: readonly string[], cwd: string): string {
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8', timeout: 120_000 });
+  assert.equal(status, 0, stdout + stderr);
+  return stdout;
+}
+
+/** A project that has only the library. `installation.test.ts` covers packing and installing it. */
+async function project(): Promise<string> {
+  const cwd = await temporaryDirectory();
+  for (const name of ['package.json', 'dist'])
+    await cp(join(LIBRARY, name), join(cwd, 'node_modules/@carillon/client', name), { recursive: true });
+  return cwd;
+}
+
+/** A block that imports `connect` begins a program, and the following blocks of its page continue it. */
+async function examples(): Promise<Map<string, string>> {
+  const programs = new Map<string, string>();
+  const pages = (await readdir(join(ROOT, 'docs'), { recursive: true })).filter((page) => page.endsWith('.md'));
+  // The outbox recipe needs PostgreSQL's client, and has a test of its own.
+  for (const page of [
+    '../README.md',
+    '../clients/typescript/README.md',
+    ...pages.filter((one) => !/outbox/.test(one)),
+  ]) {
+    let name: string | undefined;
+    for (const [, code = ''] of (await readFile(join(ROOT, 'docs', page), 'utf8')).matchAll(/^```ts\n(.*?)^```/gms)) {
+      if (/^import \{ connect\b/m.test(code)) name = `${page.replaceAll(/\W+/g, '_')}${programs.size}.mts`;
+      if (name !== undefined) programs.set(name, (programs.get(name) ?? '') + code);
+    }
+  }
+  return programs;
+}
