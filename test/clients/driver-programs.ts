@@ -28,12 +28,11 @@ export const DRIVERS: Readonly<Record<string, () => Promise<DriverProgram>>> = {
 
 async function python(file: string): Promise<DriverProgram> {
   // `python3` may be a version manager's shim, which is slow and needs its environment.
-  const interpreter = await runProgram(['python3', '-c', 'import sys; print(sys.executable)']);
+  const { out: interpreter } = await runProgram(['python3', '-c', 'import sys; print(sys.executable)']);
   return {
     command: [interpreter.trim(), join(SOURCES, file)],
     environment: {
       PYTHONPATH: ['clients/python/src', 'clients/python'].map((folder) => join(ROOT, folder)).join(':'),
-      PYTHONPYCACHEPREFIX: await temporaryDirectory(),
       PYTHONUTF8: '1',
     },
   };

@@ -9,15 +9,15 @@ export interface ProgramOptions {
 
 const PROGRAM_MS_MAX = 300_000;
 
-/** Resolves to the standard output. Rejects with all output if the program fails. */
+/** Rejects with all output if the program fails. */
 export function runProgram(
   [program, ...args]: readonly [string, ...string[]],
   { cwd, environment = {} }: ProgramOptions = {},
-): Promise<string> {
+): Promise<{ out: string; errors: string }> {
   const options = { cwd, env: { ...process.env, ...environment }, timeout: PROGRAM_MS_MAX };
   return new Promise((resolve, reject) => {
-    execFile(program, args, options, (error, out) => {
-      if (error === null) resolve(out);
+    execFile(program, args, options, (error, out, errors) => {
+      if (error === null) resolve({ out, errors });
       else reject(new Error(`${error.message}\n${out}${error.signal ?? ''}`));
     });
   });

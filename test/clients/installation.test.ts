@@ -1,0 +1,89 @@
+/** Each library is built into its package and installed in an empty project, where its first example must work. */
+import assert from 'node:assert/strict';
+import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { projectRoot } from '../helpers/project-root.ts';
+import { runProgram } from './programs.ts';
+import { blocksOf, nodeProject } from './projects.ts';
+
+const ROOT = projectRoot();
+
+test('TypeScript: one package, whose first example compiles strictly and runs as ESM and as CommonJS', async () => {
+  const [example] = await blocksOf('typescript.md', 'ts');
+  const [imports = ''] = /^(?:import [^;]+;\n+)+/.exec(example) ?? [];
+  const cwd = await nodeProject();
+  await writeFile(join(cwd, 'example.mts'), example);
+  await writeFile(join(cwd, 'example.cts'), `${imports}(async () => {\n${example.slice(imports.length)}})();\n`);
+  const options = ['--strict', '--module', 'node16', '--target', 'es2022'];
+  const types = ['--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node'];
+  const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
+
+  await runProgram([process.execPath, tsc, ...options, ...types, 'example.mts', 'example.cts'], { cwd });
+
+  const { packages } = JSON.parse(await readFile(join(cwd, 'package-lock.json'), 'utf8'));
+  assert.deepEqual(Object.keys(packages), ['', 'node_modules/@carillon/client']);
+  await assertPrints('typescript.md', cwd, [process.execPath, 'example.mjs']);
+  // Without the flag, Node would also load an ES module here.
+  await assertPrints('typescript.md', cwd, [process.execPath, '--no-experimental-require-module', 'example.cjs']);
+});
+
+test('Python: a typed wheel without dependencies, whose first example runs', async () => {
+  const cwd = await temporaryDirectory();
+  const python = join(cwd, 'venv/bin/python');
+  const pip = (...words: string[]) => runProgram([python, '-m', 'pip', '--disable-pip-version-check', ...words]);
+  await writeFile(join(cwd, 'example.py'), (await blocksOf('python.md', 'python'))[0]);
+  await runProgram(['python3', '-m', 'venv', 'venv'], { cwd });
+  await pip('wheel', '--wheel-dir', join(cwd, 'wheels'), join(ROOT, 'clients/python'));
+  const wheels = await readdir(join(cwd, 'wheels'));
+  assert.equal(wheels.length, 1, wheels.join(', '));
+
+  await pip('install', '--no-index', join(cwd, 'wheels', ...wheels));
+
+  assert.match((await pip('show', '--files', 'carillon')).out, /carillon\/py\.typed/);
+  await assertPrints('python.md', cwd, [python, '-I', 'example.py']);
+});
+
+test('Go: a module without dependencies, whose first example runs', async () => {
+  const [proxy, staged, cwd] = [await temporaryDirectory(), await temporaryDirectory(), await temporaryDirectory()];
+  const goMod = await readFile(join(ROOT, 'clients/go/go.mod'), 'utf8');
+  const [, module = ''] = /^module (\S+)$/m.exec(goMod) ?? [];
+  const version = `v${JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')).version}`;
+  // A module proxy in a folder, which has this one module.
+  const files = join(proxy, module, '@v');
+  await mkdir(files, { recursive: true });
+  await cp(join(ROOT, 'clients/go'), join(staged, `${module}@${version}`), { recursive: true });
+  await runProgram(['python3', '-c', ZIP, join(files, `${version}.zip`)], { cwd: staged });
+  await writeFile(join(files, `${version}.mod`), goMod);
+  await writeFile(join(files, `${version}.info`), JSON.stringify({ Version: version }));
+  await writeFile(join(cwd, 'main.go'), (await blocksOf('go.md', 'go'))[0]);
+  const environment = {
+    GOPROXY: `file://${proxy}`,
+    GOSUMDB: 'off',
+    GOMODCACHE: await temporaryDirectory(),
+    GOFLAGS: '-modcacherw',
+  };
+  const go = (...words: string[]) => runProgram(['go', ...words], { cwd, environment });
+
+  await go('mod', 'init', 'example');
+  await go('get', `${module}@${version}`);
+  await go('build');
+
+  await assertPrints('go.md', cwd, [join(cwd, 'example')]);
+});
+
+/** Without entries for folders, as Go requires. */
+const ZIP = `
+import pathlib, sys, zipfile
+with zipfile.ZipFile(sys.argv[1], "w") as archive:
+    for file in filter(pathlib.Path.is_file, pathlib.Path().rglob("*")):
+        archive.write(file)`;
+
+/** Against a new node, the program must print the first `text` block of its page, and exit with status 0. */
+async function assertPrints(page: string, cwd: string, command: [string, ...string[]]): Promise<void> {
+  const node = await startDevNode();
+  const { out } = await runProgram(command, { cwd, environment: { CARILLON_URL: node.url, CARILLON_TOKEN: '' } });
+  await node.stop('SIGKILL');
+  assert.equal(out, (await blocksOf(page, 'text'))[0]);
+}
