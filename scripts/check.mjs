@@ -10,6 +10,8 @@ import { changedFiles, Imports } from './affected.mjs';
 const SIMULATED = /^src\/(scheduler|raft|dispatcher|calls|executors)\//;
 /** A quarter of the usual length: `npm test` runs others to their end. */
 const SIMULATION = ['--seeds', '10', '--from', '1', '--events', '5000', '--jobs', '2'];
+/** The files that `lint-languages.mjs` reads. */
+const LANGUAGES = { python: /(\.py|pyproject\.toml|requirements-dev\.txt)$/, go: /(\.go|go\.mod)$/ };
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const [option, ...others] = process.argv.slice(2);
@@ -22,15 +24,19 @@ if (!isWhole && changed.length === 0) {
 }
 const biome = 'node_modules/@biomejs/biome/bin/biome';
 const files = isWhole ? ['.'] : ['--no-errors-on-unmatched', '--files-ignore-unknown=true', ...changed];
+const languages = Object.keys(LANGUAGES).filter(
+  (name) => isWhole || changed.some((file) => LANGUAGES[name].test(file)),
+);
 
 const steps = [
   ['format', () => [biome, 'format', ...files]],
   ['lint', () => [biome, 'lint', '--error-on-warnings', ...files]],
+  ['Python and Go', () => languages.length > 0 && ['scripts/lint-languages.mjs', ...languages]],
   ['types and build', () => ['scripts/build.mjs']],
   ['unit tests', () => ['scripts/test.mjs', isWhole ? '--unit' : '--changed']],
   // Only the built files tell what the change reaches.
   ['ten simulated clusters', () => isSimulated() && ['dist/test/sim/main.js', ...SIMULATION]],
-].slice(0, option === '--static' ? 2 : undefined);
+].slice(0, option === '--static' ? 3 : undefined);
 
 const startedMs = performance.now();
 for (const [index, [name, commandOf]] of steps.entries()) {
