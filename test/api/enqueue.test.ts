@@ -2,41 +2,52 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashOfToken } from '../../src/api/access/token-format.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import type { Submission } from '../../src/scheduler/state/model/intent.ts';
+import type { TokenLimits } from '../../src/scheduler/state/model/record-rows.ts';
 import { jobView, NOW_MS, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 
 const TOKEN = `carillon_${'0'.repeat(64)}`;
 const RUN = runView('0-2a-hrun0', { state: 'pending' });
 
+interface Options {
+  readonly cached?: Partial<Job>;
+  readonly newest?: Partial<Job>;
+  readonly limits?: TokenLimits | undefined;
+  readonly level?: number;
+}
+
 /** The server has cached version 1 of the job `mail`. If `newest` is given, the leader has it as version 2. */
-function queue({ cached = {}, newest = undefined, limits = undefined, level = 10 } = {}) {
+function queue({ cached = {}, newest, limits, level = 10 }: Options = {}) {
   const { call, backend } = setup();
   backend.level = level;
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
-  const version = (fields, modifiedIndex) => {
+  const version = (fields: Partial<Job>, modifiedIndex: number) => {
     const view = jobView('mail');
     return { ...view, job: { ...view.job, ...fields }, modifiedIndex };
   };
   const current = newest === undefined ? version(cached, 1) : version(newest, 2);
   backend.stored.set('mail', current);
-  backend.cachedJob = (name) => (name === 'mail' ? version(cached, 1) : undefined);
-  const seen = { reads: 0, versions: [] };
+  backend.cachedJob = (name?: string) => (name === 'mail' ? version(cached, 1) : undefined);
+  const seen = { reads: 0, versions: [] as unknown[] };
   backend.catchUp = async () => {
     seen.reads += 1;
   };
-  backend.submit = async ({ intent }) => {
+  backend.submit = async ({ intent }: Submission) => {
+    assert.ok(intent.type === 'run-job' || intent.type === 'run-jobs');
     seen.versions.push(intent.checkedIndex);
     if ((intent.checkedIndex ?? current.modifiedIndex) !== current.modifiedIndex)
       return { type: 'refused', code: 'conflict', message: 'changed' };
     if (intent.type === 'run-job') return { type: 'run', job: current, run: RUN };
-    return { type: 'runs', batch: '', runs: intent.runs.map(() => ({ type: 'run', run: RUN })) };
+    return { type: 'runs', batch: '', runs: intent.runs.map(() => ({ type: 'run', run: RUN }) as const) };
   };
-  const value = { hash: hashOfToken(TOKEN), role: 'runner', limits };
+  const value = { hash: hashOfToken(TOKEN) ?? '', role: 'runner', limits: limits ?? {} } as const;
   if (limits !== undefined)
     backend.records.set('a', { type: 'record', name: 'a', value, createdMs: NOW_MS, modifiedMs: NOW_MS });
   const headers = limits === undefined ? {} : { authorization: `Bearer ${TOKEN}` };
-  const post = (path, body) => call('POST', path, body, headers);
-  return { backend, seen, post, enqueue: (...runs) => post('/v1/queues/mail/runs', { runs }) };
+  const post = (path: string, body: unknown) => call('POST', path, body, headers);
+  return { backend, seen, post, enqueue: (...runs: object[]) => post('/v1/queues/mail/runs', { runs }) };
 }
 
 test('each run is accepted or refused alone, and the response says whether this server leads', async () => {
@@ -48,10 +59,10 @@ test('each run is accepted or refused alone, and the response says whether this 
 
   assert.equal(reply.status, 202);
   assert.deepEqual(
-    reply.json.runs.map(({ id, problem }) => id ?? problem.code),
+    ['runs.0.id', 'runs.1.problem.code', 'runs.2.problem.code'].map((path) => at(reply.json, path)),
     [RUN.id, 'invalid', 'invalid'],
   );
-  assert.deepEqual([reply.json.refused, 'batch' in reply.json], [2, false]);
+  assert.deepEqual([at(reply.json, 'refused'), at(reply.json, 'batch')], [2, undefined]);
   assert.deepEqual([reply.headers['carillon-leader'], followers.headers['carillon-leader']], ['true', 'false']);
 });
 
@@ -82,7 +93,7 @@ for (const limits of [undefined, { jobs: ['mail'] }]) {
 }
 
 test('a job that has left the scope of a token is refused, although its cached copy is in scope', async () => {
-  const team = (name) => ({ metadata: { team: name } });
+  const team = (name: string) => ({ metadata: { team: name } });
   const { seen, enqueue } = queue({ limits: { labels: { team: 'db' } }, cached: team('db'), newest: team('web') });
 
   const reply = await enqueue({});
@@ -94,12 +105,12 @@ test('a job that has left the scope of a token is refused, although its cached c
 test('an unknown job refuses the whole request', async () => {
   const reply = await queue().post('/v1/queues/other/runs', { runs: [{}] });
 
-  assert.deepEqual([reply.status, reply.json.code], [404, 'not-found']);
+  assert.deepEqual([reply.status, at(reply.json, 'code')], [404, 'not-found']);
 });
 
 test('a repeated request gets the ID of a run that has been removed', async () => {
   const { backend, enqueue } = queue();
-  const gone = { type: 'refused', code: 'not-found', message: 'no longer kept', removedRun: RUN.id };
+  const gone = { type: 'refused', code: 'not-found', message: 'no longer kept', removedRun: RUN.id } as const;
   backend.submit = async () => ({ type: 'runs', batch: '', runs: [gone] });
 
   assert.deepEqual((await enqueue({})).json, { runs: [{ id: RUN.id }], refused: 0 });

@@ -1,67 +1,82 @@
 /** Requests for runs that reach the leader together share a log entry, and behave as if each had its own. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Caller } from '../../src/jobs/caller.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
+import type { AuditRow } from '../../src/scheduler/state/model/audit-rows.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { Intent, Result, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from './invariants.ts';
 import { makeFinish, makeSubmission, SECOND_MS } from './machine.ts';
-import { leadingServer, put } from './server.ts';
+import { leadingServer, put, type Server } from './server.ts';
+
+type Request = Intent & { readonly requestId?: string; readonly by?: Caller };
 
 function setup({ slots = 8, level = KNOWN_LEVEL, job = {} } = {}) {
   const server = leadingServer(slots);
   server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level, version: '' });
   const uid = put(server, { name: 'mail', ...job });
   server.proposed.length = 0;
-  /** Submits in one turn. A request is an intent, with `requestId` and `by` if it needs them. */
-  const together = (...requests) => {
-    const results = [];
+  /** Submits the requests in one turn, and returns the outcomes of all their runs. */
+  const together = (...requests: Request[]) => {
+    const results: Result[] = [];
     for (const [place, { requestId = server.machine.nextRequest(), by, ...intent }] of requests.entries()) {
       const submission = makeSubmission(intent, requestId, by === undefined ? {} : { by });
-      server.calls.ask({ type: 'submit', submission }, 60_000, ({ answer }) => {
-        results[place] = answer.result;
+      server.calls.ask({ type: 'submit', submission }, 60_000, (outcome) => {
+        if (outcome.type === 'answer' && outcome.answer.type === 'done') results[place] = outcome.answer.result;
       });
     }
     server.settle();
     checkState(server.machine);
-    return results;
+    return results.flatMap((result): readonly RunOutcome[] => {
+      if (result.type === 'runs') return result.runs;
+      return result.type === 'run' || result.type === 'refused' ? [result] : [];
+    });
   };
-  const entries = () => server.proposed.map(({ type, commands }) => commands?.length ?? type);
-  return { server, uid, together, entries };
+  const entries = () => server.proposed.map((one) => (one.type === 'gathered' ? one.commands.length : one.type));
+  const statesOf = (outcomes: readonly RunOutcome[]) =>
+    outcomes.map((one) => (one.type === 'run' ? server.machine.run(one.run.id)?.state : one.code));
+  return { server, uid, together, entries, statesOf };
 }
 
-const RUN = { type: 'run-job', name: 'mail' };
-const list = (...terms) => ({
-  ...{ type: 'run-jobs', name: 'mail', isLast: true, isUnbatched: true },
-  runs: terms.map((one) => ({ terms: one })),
-});
-const statesOf = ({ runs }) => runs.map((outcome) => outcome.run?.state ?? outcome.code);
+const RUN = { type: 'run-job', name: 'mail' } as const;
+const BATCH = { type: 'run-jobs', name: 'mail', runs: [{}], isLast: true } as const;
 
-function auditOf({ machine: { state } }) {
-  const { first, next } = state.meta.audit.run;
-  return Array.from({ length: next - first }, (_, place) => state.get(keys.audit('run', first + place)));
+function list(...terms: EnqueueOptions[]) {
+  return { ...BATCH, isUnbatched: true, runs: terms.map((one) => ({ terms: one })) } as const;
+}
+
+function idsOf(outcomes: readonly RunOutcome[]) {
+  return outcomes.map((one) => (one.type === 'run' ? one.run.id : one.removedRun));
+}
+
+function auditOf({ machine: { state } }: Server) {
+  const { first = 0, next = 0 } = state.meta.audit?.run ?? {};
+  return Array.from({ length: next - first }, (_, place) => state.get<AuditRow>(keys.audit('run', first + place)));
 }
 
 test('requests of one turn share an entry, and each has its own result and request ID', () => {
-  const { together, entries } = setup({ slots: 2, job: { maxBacklog: 1 } });
+  const { together, entries, statesOf } = setup({ slots: 2, job: { maxBacklog: 1 } });
 
-  const results = together(...['a', 'b', 'c', 'd'].map((requestId) => ({ ...RUN, requestId })));
-  const [repeated] = together({ ...RUN, requestId: 'b' });
+  const outcomes = together(...['a', 'b', 'c', 'd'].map((requestId) => ({ ...RUN, requestId })));
+  const repeated = together({ ...RUN, requestId: 'b' });
 
   assert.deepEqual(entries().slice(0, 1), [4]);
-  assert.deepEqual(
-    results.map(({ run, code }) => run?.state ?? code),
-    ['running', 'running', 'pending', 'overloaded'],
-  );
-  assert.equal(new Set(results.slice(0, 3).map(({ run }) => run.id)).size, 3);
-  assert.equal(repeated.run.id, results[1].run.id);
+  assert.deepEqual(statesOf(outcomes), ['running', 'running', 'pending', 'overloaded']);
+  assert.equal(new Set(idsOf(outcomes.slice(0, 3))).size, 3);
+  assert.deepEqual(idsOf(repeated), [idsOf(outcomes)[1]]);
 });
 
 test('another command is not overtaken by the requests after it, and does not overtake those before it', () => {
   const { together } = setup();
 
-  const results = together(RUN, { type: 'delete-job', name: 'mail' }, RUN);
+  const outcomes = together(RUN, { type: 'delete-job', name: 'mail' }, RUN);
 
-  assert.deepEqual([results[0].type, results[2].code], ['run', 'not-found']);
+  assert.deepEqual(
+    outcomes.map((one) => (one.type === 'run' ? one.run.state : one.code)),
+    ['running', 'not-found'],
+  );
 });
 
 test('an entry is bounded by its number of requests and by its size', () => {
@@ -77,12 +92,11 @@ test('an entry is bounded by its number of requests and by its size', () => {
 });
 
 test('batches, runs of a parent job, and requests below feature level 10 have entries of their own', () => {
-  const batch = { type: 'run-jobs', name: 'mail', runs: [{}], isLast: true };
   const [batches, parent, old] = [setup({ slots: 1 }), setup(), setup({ level: 9 })];
   put(parent.server, { name: 'child', parentJob: 'mail' });
   parent.server.proposed.length = 0;
 
-  batches.together(batch, batch);
+  batches.together(BATCH, BATCH);
   parent.together(RUN, RUN);
   old.together(RUN, RUN);
 
@@ -92,53 +106,47 @@ test('batches, runs of a parent job, and requests below feature level 10 have en
 });
 
 test('the entry that enqueues runs assigns them while slots are free, and creates no batch', () => {
-  const { together, entries } = setup({ slots: 3 });
+  const { server, together, entries, statesOf } = setup({ slots: 3 });
 
-  const results = together(list({}, {}), list({}, {}));
+  const outcomes = together(list({}, {}), list({}, {}));
 
   assert.deepEqual(entries(), [2]);
-  assert.deepEqual(results.flatMap(statesOf), ['running', 'running', 'running', 'pending']);
-  assert.deepEqual(
-    results.map(({ batch, runs }) => [batch, runs[0].run.batch ?? null]),
-    Array(2).fill(['', null]),
-  );
+  assert.deepEqual(statesOf(outcomes), ['running', 'running', 'running', 'pending']);
+  assert.ok(![...server.machine.rows().values()].some(({ type }) => type === 'batch'));
 });
 
 test('a run is not assigned ahead of a more urgent one in its list', () => {
-  const { server, together } = setup({ slots: 1 });
+  const { server, together, statesOf } = setup({ slots: 1 });
 
-  const [{ runs }] = together(list({ priority: 1 }, { priority: 9 }));
+  const outcomes = together(list({ priority: 1 }, { priority: 9 }));
   server.advance(SECOND_MS, ['n1']);
 
-  assert.deepEqual(
-    runs.map(({ run }) => server.machine.run(run.id).state),
-    ['pending', 'running'],
-  );
+  assert.deepEqual(statesOf(outcomes), ['pending', 'running']);
 });
 
 test('delays and keys hold for runs that found a free slot, and unused slots are released', () => {
-  const { server, together } = setup({ slots: 3 });
+  const { server, together, statesOf } = setup({ slots: 3 });
   const serial = { concurrencyKey: 'a' };
 
-  const [first] = together(list(serial, serial, { delayMs: 5_000 }));
-  const [second] = together(list({}, {}, {}));
+  const outcomes = [...together(list(serial, serial, { delayMs: 5_000 })), ...together(list({}, {}, {}))];
   server.advance(SECOND_MS, ['n1']);
 
   assert.deepEqual(
-    [...first.runs, ...second.runs].map(({ run }) => server.machine.run(run.id).state === 'running'),
+    statesOf(outcomes).map((state) => state === 'running'),
     [true, false, false, true, true, false],
   );
 });
 
 test('enqueue requests of one entry share an audit row for each caller', () => {
   const { server, together } = setup();
-  const [ann, bob] = ['ann', 'bob'].map((name) => ({ door: 'http', name }));
+  const ann = { door: 'http', name: 'ann' } as const;
+  const bob = { door: 'http', name: 'bob' } as const;
 
   together({ ...list({}, {}), by: ann }, { ...list({}), by: ann }, { ...list({}), by: bob });
   together({ ...list({}), by: bob });
 
   assert.deepEqual(
-    auditOf(server).map(({ operation, about, by, after }) => [operation, about, by.name, after.runs]),
+    auditOf(server).map((row) => [row?.operation, row?.about, row?.by?.name, row?.after?.['runs']]),
     [
       ['enqueue', 'mail', 'ann', 3],
       ['enqueue', 'mail', 'bob', 1],
@@ -148,29 +156,32 @@ test('enqueue requests of one entry share an audit row for each caller', () => {
 });
 
 test('a request that was validated against an older job is refused, and its request ID stays free', () => {
-  const { server, uid, together } = setup();
+  const { server, uid, together, statesOf } = setup();
   const { modifiedIndex: checkedIndex } = server.machine.job(uid);
-  const [current] = together({ ...RUN, checkedIndex });
+  const current = together({ ...RUN, checkedIndex });
   put(server, { name: 'mail', retries: 2 });
 
   const stale = together({ ...RUN, checkedIndex, requestId: 'a' }, { ...list({}), checkedIndex, requestId: 'b' });
   const again = together({ ...RUN, requestId: 'a' }, { ...list({}), requestId: 'b' });
 
-  assert.equal(current.type, 'run');
-  assert.deepEqual(
-    [...stale, ...again].map(({ code, type }) => code ?? type),
-    ['conflict', 'conflict', 'run', 'runs'],
-  );
+  assert.deepEqual(statesOf([...current, ...stale, ...again]), [
+    'running',
+    'conflict',
+    'conflict',
+    'running',
+    'running',
+  ]);
 });
 
 test('a repeated request gets the ID of a run that retention has removed, and creates no other', () => {
-  const { server, together } = setup({ job: { keepRuns: 1 } });
+  const { server, together, statesOf } = setup({ job: { keepRuns: 1 } });
   const request = { ...list({}, {}), requestId: 'a' };
-  const ids = together(request)[0].runs.map(({ run }) => run.id);
+  const ids = idsOf(together(request));
   server.from({ type: 'finish', node: 'n1', boot: 1, finishes: ids.map((id) => makeFinish(`${id}-0-1`, 'succeeded')) });
   server.advance(SECOND_MS, ['n1']);
 
-  const [{ runs }] = together(request);
+  const repeated = together(request);
 
-  assert.deepEqual([runs[0].removedRun, runs[1].run.id], ids);
+  assert.deepEqual(statesOf(repeated), ['not-found', 'succeeded']);
+  assert.deepEqual(idsOf(repeated), ids);
 });
