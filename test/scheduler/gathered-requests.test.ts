@@ -24,7 +24,7 @@ function setup({ slots = 8, level = KNOWN_LEVEL, job = {} } = {}) {
     for (const [place, { requestId = server.machine.nextRequest(), by, ...intent }] of requests.entries()) {
       const submission = makeSubmission(intent, requestId, by === undefined ? {} : { by });
       server.calls.ask({ type: 'submit', submission }, 60_000, (outcome) => {
-        if (outcome.type === 'answer' && outcome.answer.type === 'done') results[place] = outcome.answer.result;
+        if (outcome.type === 'answer' && 'result' in outcome.answer) results[place] = outcome.answer.result;
       });
     }
     server.settle();
