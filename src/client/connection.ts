@@ -36,6 +36,7 @@ import {
   type ListName,
   serializeCall,
 } from './typed-call.ts';
+import { workerPort } from './work/client-port.ts';
 import { type CloseOptions, type Work, Worker, type WorkOptions } from './worker.ts';
 
 /** How long the request that starts a run waits for it. Most runs finish in that time. */
@@ -184,11 +185,7 @@ export class Connection {
     work: Work<Payload, Result>,
     options: WorkOptions = {},
   ): Worker {
-    const call = async (body: BodyOf<'work'>, timeoutMs: number): Promise<AnswerOf<'work'>> => {
-      const reply = throwIfError(await this.#client.call(serializeCall('work', { body, timeoutMs })), this.#client);
-      return JSON.parse(reply.text) as AnswerOf<'work'>;
-    };
-    const worker = new Worker({ call, note: this.#note }, job, work as Work, options);
+    const worker = new Worker(workerPort(this.#client, this.#note, this.#warn), job, work as Work, options);
     this.#workers.add(worker);
     return worker;
   }

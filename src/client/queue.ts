@@ -28,7 +28,7 @@ const BYTES_MAX = 900_000;
 const NOT_SENT: RunProblem = { code: 'stopped', detail: 'not sent, because an earlier run was refused' };
 
 const RUN_OPTIONS = [...Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload'), 'requestId'];
-const WORK_OPTIONS: readonly (keyof WorkOptions)[] = ['slots', 'tags', 'name'];
+const WORK_OPTIONS: readonly (keyof WorkOptions)[] = ['slots', 'tags', 'name', 'onError'];
 
 /** Advice for options that other queue libraries have. */
 const ADVICE: ReadonlyMap<string, string> = new Map([

@@ -5,7 +5,7 @@ import { messageOf } from '../base/errors.ts';
 import { compactJson } from '../base/json/json-parts.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/decode.ts';
 
-const RESULT_BYTES_MAX = 64 * 1024;
+export const RESULT_BYTES_MAX = 64 * 1024;
 
 /** A result that cannot be kept is omitted and the run still succeeds, because a retry would repeat the work. */
 export interface KeptResult {

@@ -7,6 +7,7 @@ import { after, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { BODY_BYTES_MAX } from '../../src/api/json.ts';
 import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../src/executors/workers/worker-call.ts';
+import { REASON_CHARACTERS_MAX } from '../../src/jobs/execution.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { answerFaults } from '../helpers/fits.ts';
 import { jobView, NOW_MS } from './fake-backend.ts';
@@ -284,6 +285,26 @@ test('a result is no reason to refuse a line, whatever its keys and depth', asyn
   send(`{"seq": 8, "runs": [{"execution": "a", "ended": true, "result": ${result}}]}\n`);
 
   assert.equal((await nextCall()).call.runs[0]?.end?.result, result);
+});
+
+test('an oversized result or error is not passed on, since NATS could not carry it', async () => {
+  const { open, nextCall } = await startServer();
+  const { send } = await open([task('a'), task('b')]);
+  const large = '"'.repeat(200_000);
+
+  send({
+    seq: 8,
+    runs: [
+      { execution: 'a', ended: true, result: large },
+      { execution: 'b', ended: true, error: large },
+    ],
+  });
+
+  const [a, b] = (await nextCall()).call.runs.map(({ end }) => end);
+  assert.deepEqual(
+    [a?.result, a?.omitted?.reason, b?.error?.length],
+    [null, 'result too large', REASON_CHARACTERS_MAX],
+  );
 });
 
 test('a stream is refused for a missing job, and with 501 while older servers remain', async () => {

@@ -219,3 +219,55 @@ test('close with a timeout returns though no server answers', async () => {
 
   assert.equal(await Promise.race([closed, turn()]), 'closed');
 });
+
+test('a worker reports a deleted job once, aborts its attempts, and can be closed without it', async () => {
+  const clock = new VirtualClock();
+  const answers = [{ place: 's.1', start: [TASK], stop: [], done: [], valid_ms: 7_000 }];
+  const call = async () => answers.pop() ?? Promise.reject(new CodedError('not-found', 'no job a'));
+  const errors: string[] = [];
+  const onError = ({ message }: Error) => void errors.push(message);
+  const work: Work = (_input, { signal }) => once(signal, 'abort').then(() => errors.push('aborted'));
+  const worker = new Worker({ call, note: () => {}, clock }, 'a', work, { onError });
+
+  for (let seconds = 0; seconds < 20; seconds += 1) {
+    await turn();
+    clock.advance(1_000);
+  }
+  await worker.close();
+
+  assert.deepEqual(errors, ['no job a', 'aborted']);
+});
+
+test('a rejected worker warns instead of leaving an unhandled rejection, even if onError throws', async () => {
+  const warnings: string[] = [];
+  const call = () => Promise.reject(new CodedError('forbidden', 'not this job'));
+  const port = { call, note: () => {}, warn: (text: string) => void warnings.push(text) };
+
+  new Worker(port, 'a', () => {}, {});
+  new Worker(port, 'a', () => {}, { onError: () => Promise.reject(new Error('broken hook')) });
+  await turn();
+
+  assert.deepEqual(warnings, ['the worker for a has stopped: not this job', 'onError failed: broken hook']);
+});
+
+test('a result that an older server refuses is omitted, and the other results arrive', async () => {
+  const start = ['e', 'bad', 'f'].map((execution) => ({ ...TASK, execution }));
+  const ends = new Map<string, Told>();
+  const call = async ({ runs = [] }: WrittenWorkerCall): Promise<WrittenWorkerAnswer> => {
+    await turn();
+    if (runs.some(({ result }) => result === 'bad')) throw new CodedError('invalid', 'this name is not allowed');
+    const ended = runs.filter((run) => run.ended === true);
+    for (const run of ended) ends.set(run.execution, run);
+    if (ends.size === start.length) void worker.close();
+    return { place: 's.1', start, stop: [], done: ended.map(({ execution }) => execution), valid_ms: 10_000 };
+  };
+  const worker = new Worker({ call, note: () => {} }, 'a', (_input, { execution }) => execution, {});
+
+  await worker.ended;
+
+  assert.deepEqual(
+    start.map(({ execution }) => ends.get(execution)?.result),
+    ['e', undefined, 'f'],
+  );
+  assert.equal(ends.get('bad')?.output, 'carillon: the result is left out: this name is not allowed\n');
+});

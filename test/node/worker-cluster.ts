@@ -1,10 +1,11 @@
 /** Real worker clients and a real server on a virtual clock. A test can block, kill or disconnect a worker's process. */
 import assert from 'node:assert/strict';
-import type { ApiContext } from '../../src/api/request.ts';
-import { type Clock, pauseOn } from '../../src/base/clock.ts';
-import { type Work, Worker, type WorkerPort } from '../../src/client/worker.ts';
-import { handleWorkerPoll } from '../../src/api/workers/handlers.ts';
 import { writeJson } from '../../src/api/json.ts';
+import type { ApiContext } from '../../src/api/request.ts';
+import { handleWorkerPoll } from '../../src/api/workers/handlers.ts';
+import { type Clock, pauseOn } from '../../src/base/clock.ts';
+import type { WorkerPort } from '../../src/client/work/port.ts';
+import { type Work, Worker } from '../../src/client/worker.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { VirtualCluster } from '../api/virtual-cluster.ts';
 

@@ -18,9 +18,9 @@ const WITHOUT_BUDGET: readonly Omit<Mistake, 'seedsMax'>[] = [
   },
   {
     name: 'a closing worker reports a task that it did not start as successful',
-    file: 'client/worker.js',
-    find: "this.#add(task).end = handBack('unstarted');",
-    replace: 'this.#add(task).end = {};',
+    file: 'client/work/attempts.js',
+    find: "this.#add(task).handBack('unstarted');",
+    replace: 'void this.#add(task).run(() => {}, task);',
   },
   {
     name: 'runs with different tags share a lane',

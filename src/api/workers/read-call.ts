@@ -2,8 +2,9 @@
 import type { ValidationError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';
+import { keepRawResult, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
 import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
-import { SNOOZED } from '../../jobs/execution.ts';
+import { REASON_CHARACTERS_MAX, SNOOZED } from '../../jobs/execution.ts';
 import type { Json } from '../../jobs/job.ts';
 import { progressOf } from '../../jobs/runs/progress.ts';
 import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
@@ -158,10 +159,18 @@ function readEnd(
   if (retry !== undefined && retry !== null && retryInMs === undefined)
     wrong(`${field}.retry`, retry, RETRY_HINT_SYNTAX);
   return {
-    result: result === undefined || result === null ? null : (membersOf(written()).get('result') ?? null),
-    error: typeof error === 'string' ? error || 'failed' : null,
+    ...readResult(result, written),
+    error: typeof error === 'string' ? error.slice(0, REASON_CHARACTERS_MAX) || 'failed' : null,
     ...(retryInMs === undefined ? {} : { retryInMs }),
   };
+}
+
+function readResult(result: Json | undefined, written: () => string): Pick<WorkerEnd, 'result' | 'omitted'> {
+  if (result === undefined || result === null) return { result: null };
+  const text = membersOf(written()).get('result') ?? 'null';
+  if (text.length <= RESULT_BYTES_MAX) return { result: text };
+  const kept = keepRawResult(text);
+  return kept.result === null ? { result: null, omitted: kept } : { result: kept.result };
 }
 
 function isId(value: Json | undefined): boolean {

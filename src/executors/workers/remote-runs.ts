@@ -54,6 +54,7 @@ const FORGOTTEN: End = { outcome: 'lost', reason: 'its worker has it no longer' 
 const UNDELIVERED: End = { outcome: 'refused', reason: 'undelivered' satisfies RefusalReason };
 /** A task that was in more responses than this counts as received. */
 const DELIVERIES_MAX = 8;
+const NO_SECRETS = new Mask([]);
 
 export class RemoteRuns implements Executor {
   readonly #clock: Clock;
@@ -196,13 +197,13 @@ export class RemoteRuns implements Executor {
     if (output !== '') run.tail.write(Buffer.from(output));
     if (progress !== null) run.tail.progress = { ...progress, text: run.mask.text(progress.text) };
     if (end === null) return;
-    const { result, error, retryInMs, excuse } = end;
+    const { result, omitted = NO_RESULT, error, retryInMs, excuse } = end;
     if (error !== null) {
       const retry = { ...(retryInMs === undefined ? {} : { retryInMs }), ...(excuse === undefined ? {} : { excuse }) };
       const outcome = excuse === 'shared-loss' ? 'lost' : 'failed';
       return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), ...retry });
     }
-    const { note, ...kept } = result === null ? NO_RESULT : keepRawResult(result);
+    const { note, ...kept } = result === null ? omitted : keepRawResult(result);
     if (note !== '') run.tail.write(Buffer.from(`\n${note}`));
     this.#end(execution, { outcome: 'succeeded', ...kept });
   }
@@ -225,7 +226,7 @@ export class RemoteRuns implements Executor {
   }
 
   #add(terms: Resuming, task: WorkerTask | null, ended: RemoteRun['ended']): RemoteRun {
-    const mask = new Mask(terms.masked ?? []);
+    const mask = terms.masked?.length ? new Mask(terms.masked) : NO_SECRETS;
     const run: RemoteRun = {
       task,
       terms,

@@ -5,6 +5,7 @@
 import type { Excuse, RetryHint } from '../../jobs/execution.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { ParentRun } from '../executor.ts';
+import type { KeptResult } from '../result-limits.ts';
 
 export interface WorkerCall {
   /** Identifies the request, in case its response is not sent. Older builds omit this. */
@@ -51,6 +52,8 @@ export interface WorkerRun {
 export interface WorkerEnd {
   /** The result of a successful attempt as JSON text, if any. */
   readonly result: string | null;
+  /** Replaces a result that is too large to keep, and so need not travel between servers. */
+  readonly omitted?: KeptResult;
   /** Null on success. */
   readonly error: string | null;
   readonly retryInMs?: RetryHint;

@@ -1,0 +1,146 @@
+/** One attempt of a worker: calls the handler, and buffers its output, progress and end until they are sent. */
+import { format } from 'node:util';
+import type { HandBack } from '../../api/workers/definitions.ts';
+import { messageOf, stackOf } from '../../base/errors.ts';
+import { AttemptFailure, failWork, snoozeWork } from '../../executors/attempt-failure.ts';
+import { keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
+import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
+import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
+import type { Work, WorkContext } from '../worker.ts';
+import type { Task } from './port.ts';
+
+/** Servers keep no more output than this. */
+const OUTPUT_CHARACTERS_MAX = 256_000;
+const SUCCEEDED = '"ended":true';
+const WITH_RESULT = `${SUCCEEDED},"result":`;
+
+export class Attempt {
+  readonly execution: string;
+  /** It is retried elsewhere if its lease expires, so it must stop then. */
+  readonly isAgain: boolean;
+  /** The job's `lease`, or 0. */
+  readonly leaseMs: number;
+  /** It was aborted because its lease expired. */
+  hasExpired = false;
+  output = '';
+  /** Null if there is no unreported progress. */
+  progress: WorkProgress | null = null;
+  /** The JSON members that report its end, so that a result is serialised once. Null while it is running. */
+  end: string | null = null;
+  readonly #onChange: (attempt: Attempt) => void;
+  /** Created on first use, since it costs more than the rest of an attempt. */
+  #controller: AbortController | undefined;
+
+  constructor({ execution, again, lease_ms: leaseMs }: Task, onChange: (attempt: Attempt) => void) {
+    this.execution = execution;
+    this.isAgain = again;
+    this.leaseMs = leaseMs ?? 0;
+    this.#onChange = onChange;
+  }
+
+  /** Never rejects. */
+  async run(work: Work, task: Task): Promise<void> {
+    try {
+      const returned = await work(task.input ?? undefined, this.#contextOf(task));
+      const { result, note } = returned === undefined ? NO_RESULT : keepResult(() => JSON.stringify(returned));
+      this.#print(note);
+      this.end ??= result === null ? SUCCEEDED : WITH_RESULT + result;
+    } catch (error) {
+      this.end ??= this.#failureOf(error);
+    }
+    this.#onChange(this);
+  }
+
+  /** Does nothing once it has ended. */
+  abort(): void {
+    if (this.end === null) this.#control().abort();
+  }
+
+  expire(): void {
+    this.hasExpired = true;
+    this.abort();
+  }
+
+  handBack(why: HandBack): void {
+    if (this.end !== null) return;
+    this.abort();
+    this.end = handBack(why);
+    this.#onChange(this);
+  }
+
+  /** For a result that a server or proxy has refused. */
+  omitResult(why: string): void {
+    if (this.end?.startsWith(WITH_RESULT) !== true) return;
+    this.#print(omittedResult('result refused', why).note);
+    this.end = SUCCEEDED;
+    this.#onChange(this);
+  }
+
+  #control(): AbortController {
+    this.#controller ??= new AbortController();
+    return this.#controller;
+  }
+
+  #contextOf({ execution, run, job, attempt, fence, scheduled_at, parents }: Task): WorkContext {
+    const self = this;
+    return {
+      execution,
+      run,
+      job,
+      attempt,
+      fence,
+      scheduled_at,
+      parents,
+      log: (...values) => {
+        this.#print(`${format(...values)}\n`);
+        this.#onChange(this);
+      },
+      progress: (percent, text) => {
+        this.progress = progressOf(percent, text);
+        this.#onChange(this);
+      },
+      fail: failWork,
+      snooze: snoozeWork,
+      get signal() {
+        return self.#control().signal;
+      },
+    };
+  }
+
+  /** Drops the oldest output if it is produced faster than it can be sent. */
+  #print(text: string): void {
+    this.output += text;
+    if (this.output.length > 2 * OUTPUT_CHARACTERS_MAX) this.output = this.output.slice(-OUTPUT_CHARACTERS_MAX);
+  }
+
+  #failureOf(error: unknown): string {
+    try {
+      if (error instanceof AttemptFailure) return deliberateFailure(error);
+      this.#print(`${error instanceof Error ? stackOf(error) : format(error)}\n`);
+      if (this.hasExpired) return handBack('lease-expired');
+      // A thrown object would be `[object Object]`, which would put all such failures into one error group.
+      const message = error instanceof Error ? messageOf(error) : format(error).replaceAll(/\s*\n\s*/g, ' ');
+      return endWith({ error: String(message).slice(0, REASON_CHARACTERS_MAX) || 'error' });
+    } catch {
+      // Such as an error with a getter that throws.
+      return endWith({ error: 'the handler threw a value that cannot be printed' });
+    }
+  }
+}
+
+function deliberateFailure({ reason, how, retryInMs }: AttemptFailure): string {
+  return endWith({
+    error: reason,
+    ...(how === 'snoozed' ? { snooze: `${retryInMs}ms` } : {}),
+    ...(retryInMs === undefined ? {} : { retry: retryInMs === null ? false : `${retryInMs}ms` }),
+  });
+}
+
+/** Older servers ignore `hand_back`, and record a failure because of `error`. */
+function handBack(why: HandBack): string {
+  return endWith({ hand_back: why, error: `its worker handed it back: ${why}` });
+}
+
+function endWith(fields: object): string {
+  return JSON.stringify({ ended: true, ...fields }).slice(1, -1);
+}

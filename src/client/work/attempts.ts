@@ -1,0 +1,185 @@
+/** The state of a worker, which outlives its requests and streams: its attempts, their leases, and its `place`. */
+import type { WrittenWorkerAnswer } from '../../api/workers/definitions.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Work } from '../worker.ts';
+import { Attempt } from './attempt.ts';
+import type { Heartbeat, Identity, Task } from './port.ts';
+import { Reports } from './reports.ts';
+
+/** `report` should be sent at once. `output` can wait for more. `end`: the worker has ended. */
+export type Change = 'report' | 'output' | 'leave' | 'end';
+
+/** How many finished attempts to remember at least, so that a late or duplicate response cannot start one twice. */
+const KNOWN_MAX = 10_000;
+
+export class Attempts {
+  readonly identity: Identity;
+  place: string | null = null;
+  isLeaving = false;
+  hasEnded = false;
+  /** Set by whoever is talking to the cluster. */
+  onChange: (change: Change) => void = () => {};
+  readonly #work: Work;
+  readonly #clock: Clock;
+  readonly #heartbeat: Heartbeat | undefined;
+  /** Started or handed back, and not yet acknowledged. */
+  readonly #active = new Map<string, Attempt>();
+  /** Those with something that no report has taken. */
+  readonly #changed = new Set<Attempt>();
+  #finished = new Set<string>();
+  #finishedEarlier = new Set<string>();
+  #hasHeartbeat = false;
+  /** When the latest request that renewed the lease was sent, and until when its response is valid. */
+  #renewedMs = Number.NEGATIVE_INFINITY;
+  #validUntilMs = Number.NEGATIVE_INFINITY;
+  #leaseTimer: Timer | undefined;
+  #leaseTimerMs = Number.POSITIVE_INFINITY;
+
+  constructor(identity: Identity, work: Work, clock: Clock, heartbeat: Heartbeat | undefined) {
+    this.identity = identity;
+    this.#work = work;
+    this.#clock = clock;
+    this.#heartbeat = heartbeat;
+  }
+
+  get size(): number {
+    return this.#active.size;
+  }
+
+  get hasChanges(): boolean {
+    return this.#changed.size > 0;
+  }
+
+  some(isMatch: (attempt: Attempt) => boolean): boolean {
+    for (const attempt of this.#active.values()) if (isMatch(attempt)) return true;
+    return false;
+  }
+
+  executions(): readonly string[] {
+    return [...this.#active.keys()];
+  }
+
+  /** Lists all attempts, and repeats the ends that are not acknowledged. */
+  reportAll(endsMax?: number): Reports {
+    return this.#report(this.#active.values(), new Reports(endsMax));
+  }
+
+  reportChanges(): Reports {
+    return this.#report(this.#changed, new Reports());
+  }
+
+  /** Acts on the response to a request sent at `sentMs`. Returns false if it expired before all its tasks started. */
+  apply({ place, start, stop, done, valid_ms: validMs, stream }: WrittenWorkerAnswer, sentMs: number): boolean {
+    this.place = place;
+    this.#hasHeartbeat ||= stream === true;
+    if (this.#hasHeartbeat) this.#heartbeat?.update(this.identity, place);
+    for (const execution of done) this.#forget(execution);
+    for (const execution of stop) this.#active.get(execution)?.abort();
+    this.#renew(sentMs, validMs);
+    for (const task of start) {
+      const { execution } = task;
+      if (this.#active.has(execution) || this.#finished.has(execution) || this.#finishedEarlier.has(execution))
+        continue;
+      // An older server cannot take an attempt back, so a closing worker still runs it.
+      if (this.isLeaving && task.lease_ms !== undefined) this.#add(task).handBack('unstarted');
+      // Check for each task, because the previous handler may have blocked the event loop.
+      else if (this.#clock.monotonic() < sentMs + validMs) this.#start(task);
+      else return false;
+    }
+    return true;
+  }
+
+  leave(): void {
+    if (this.isLeaving) return;
+    this.isLeaving = true;
+    this.onChange('leave');
+  }
+
+  handBackRunning(): void {
+    for (const attempt of this.#active.values()) attempt.handBack('shutdown');
+  }
+
+  /** For when the lease cannot be renewed any more. */
+  expireAll(): void {
+    for (const attempt of this.#active.values()) attempt.expire();
+  }
+
+  end(): void {
+    this.isLeaving = true;
+    this.hasEnded = true;
+    this.#leaseTimer?.cancel();
+    this.#heartbeat?.stop();
+    const attempts = [...this.#active.values()];
+    this.#active.clear();
+    this.#changed.clear();
+    for (const attempt of attempts) attempt.abort();
+    this.onChange('end');
+  }
+
+  #report(attempts: Iterable<Attempt>, reports: Reports): Reports {
+    for (const attempt of attempts) {
+      if (reports.add(attempt)) this.#changed.delete(attempt);
+      else this.#changed.add(attempt);
+    }
+    return reports;
+  }
+
+  #add(task: Task): Attempt {
+    const attempt = new Attempt(task, this.#onAttemptChange);
+    this.#active.set(task.execution, attempt);
+    return attempt;
+  }
+
+  #start(task: Task): void {
+    const attempt = this.#add(task);
+    if (attempt.isAgain) this.#watchLease(attempt);
+    void attempt.run(this.#work, task);
+  }
+
+  readonly #onAttemptChange = (attempt: Attempt): void => {
+    if (!this.#active.has(attempt.execution)) return;
+    this.#changed.add(attempt);
+    this.onChange(attempt.end === null ? 'output' : 'report');
+  };
+
+  #forget(execution: string): void {
+    const attempt = this.#active.get(execution);
+    if (attempt === undefined) return;
+    this.#active.delete(execution);
+    this.#changed.delete(attempt);
+    if (this.#finished.add(execution).size < KNOWN_MAX) return;
+    this.#finishedEarlier = this.#finished;
+    this.#finished = new Set();
+  }
+
+  #renew(sentMs: number, validMs: number): void {
+    if (validMs <= 0) return;
+    this.#renewedMs = Math.max(this.#renewedMs, sentMs);
+    this.#validUntilMs = Math.max(this.#validUntilMs, sentMs + validMs);
+  }
+
+  #expiryMsOf({ leaseMs }: Attempt): number {
+    return Math.max(this.#validUntilMs, this.#renewedMs + leaseMs);
+  }
+
+  /** A renewal does not move the timer. It fires too early instead, and is set again. */
+  #watchLease(attempt: Attempt): void {
+    const expiryMs = this.#expiryMsOf(attempt);
+    if (expiryMs >= this.#leaseTimerMs) return;
+    this.#leaseTimer?.cancel();
+    this.#leaseTimerMs = expiryMs;
+    this.#leaseTimer = this.#clock.after(Math.max(0, expiryMs - this.#clock.monotonic()), () => this.#checkLeases());
+  }
+
+  #checkLeases(): void {
+    const nowMs = Math.max(this.#clock.monotonic(), this.#leaseTimerMs);
+    const renewal = this.#heartbeat?.lastRenewal() ?? null;
+    if (renewal !== null) this.#renew(nowMs - renewal.ageMs, renewal.validMs);
+    this.#leaseTimerMs = Number.POSITIVE_INFINITY;
+    for (const attempt of this.#active.values()) {
+      if (!attempt.isAgain || attempt.hasExpired || attempt.end !== null) continue;
+      if (this.#expiryMsOf(attempt) <= nowMs) attempt.expire();
+      else this.#watchLease(attempt);
+    }
+  }
+}

@@ -1,0 +1,53 @@
+/** What a worker needs from the outside world. `client-port.ts` implements it, and so does the simulator. */
+import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../api/workers/definitions.ts';
+import type { Clock } from '../../base/clock.ts';
+
+export type Task = WrittenWorkerAnswer['start'][number];
+export type Identity = Pick<WrittenWorkerCall, 'worker' | 'jobs' | 'name' | 'slots' | 'tags'>;
+
+export interface WorkerPort {
+  /** Throws a `CodedError`. */
+  readonly call: (body: WrittenWorkerCall, timeoutMs: number) => Promise<WrittenWorkerAnswer>;
+  readonly note: (text: string) => void;
+  /** For what the user should always see. Default: `note`. */
+  readonly warn?: (text: string) => void;
+  /** Without these two, the worker only polls, and only from its main thread. */
+  readonly streams?: StreamPort;
+  readonly heartbeat?: Heartbeat;
+  /** The simulator supplies these two. Default: the system clock, and 32 random hex digits. */
+  readonly clock?: Clock;
+  readonly id?: string;
+}
+
+export interface StreamPort {
+  /** Calls the listener only asynchronously. */
+  open(listener: StreamListener): LineStream;
+  /** Calls `run` once the current turn of the event loop has ended. */
+  soon(run: () => void): void;
+}
+
+export interface StreamListener {
+  onLine(line: string): void;
+  /** `unavailable`: the connection or the server has failed. `refused`: any other error response. */
+  onEnd(how: 'clean' | 'refused' | 'unavailable'): void;
+}
+
+export interface LineStream {
+  /** Whether the client now prefers another address. */
+  readonly isOutdated: boolean;
+  write(line: string): void;
+  /** Ends the request. The response continues. */
+  end(): void;
+  destroy(): void;
+  /** Makes the client use its next address. */
+  failOver(): void;
+}
+
+/** Renews the lease while the worker's thread is blocked. */
+export interface Heartbeat {
+  /** Starts it. Called again with every response, so it is cheap if nothing has changed. */
+  update(identity: Identity, place: string): void;
+  /** The latest renewal: how long ago its request was sent, and for how long from then it is valid. */
+  lastRenewal(): { readonly ageMs: number; readonly validMs: number } | null;
+  stop(): void;
+}
