@@ -201,13 +201,13 @@ export class Connection {
   }
 
   /**
-   * Rejects pending requests; their runs continue. Workers stop accepting attempts, and are awaited until they have
-   * reported all results or, after `timeout`, handed their attempts back.
+   * Workers stop accepting attempts, and are awaited until they have reported all results or, after `timeout`, handed
+   * their attempts back. Gathered enqueue calls then get 5 s. Other pending requests are rejected; their runs continue.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     this.#closing.abort();
     await Promise.allSettled([...this.#workers].map((worker) => worker.close(options)));
-    this.#gatherer.rejectUnsent();
+    await this.#gatherer.close();
     await this.#client.close();
   }
 

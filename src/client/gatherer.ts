@@ -45,6 +45,7 @@ const UNSENT_MAX = 1_000_000;
 /** How long to use `run` before trying `enqueue` again, since the cluster may have been upgraded. */
 const FALLBACK_MS = 60_000;
 const NOTE_AFTER_MS = 3_000;
+const CLOSE_MS = 5_000;
 /** These refusals of a run are temporary, and nothing was stored. */
 const RETRIED: ReadonlySet<ErrorCode | undefined> = new Set(['overloaded', 'mailbox-full', 'storage-low']);
 
@@ -53,6 +54,7 @@ export class Gatherer {
   readonly #clock: Clock;
   /** A job has an entry while `#drain` is scheduled or running for it. */
   readonly #unsent = new Map<string, Call[]>();
+  readonly #onIdle: (() => void)[] = [];
   /** An `enqueue` request has succeeded. Feature levels never fall. */
   #isSupported = false;
   #fallbackUntilMs = Number.NEGATIVE_INFINITY;
@@ -80,7 +82,13 @@ export class Gatherer {
     });
   }
 
-  rejectUnsent(): void {
+  /** Waits a few seconds for the outcomes of all calls, and then rejects the unsent ones. */
+  async close(): Promise<void> {
+    if (this.#unsent.size === 0) return;
+    await new Promise<void>((resolve) => {
+      const timer = this.#clock.after(CLOSE_MS, resolve);
+      this.#onIdle.push(() => timer.cancel(), resolve);
+    });
     const error = new CodedError('stopped', 'the connection was closed before the run was sent');
     for (const unsent of this.#unsent.values()) for (const { reject } of unsent.splice(0)) reject(error);
   }
@@ -100,6 +108,7 @@ export class Gatherer {
     }
     if (unsent.length === 0) this.#unsent.delete(job);
     else setImmediate(() => void this.#drain(job, unsent));
+    if (this.#unsent.size === 0) for (const notify of this.#onIdle.splice(0)) notify();
   }
 
   async #enqueue(job: string, calls: readonly Call[], unsent: Call[]): Promise<void> {

@@ -189,13 +189,22 @@ test('start sends the payload as it was at the call, and uses `run` for options 
   );
 });
 
-test('closing the connection rejects the calls that were not sent', async () => {
+test('closing the connection first sends the gathered calls', async () => {
   const { carillon, calls } = connection();
-  const rejected = assert.rejects(carillon.start('mail', { payload: 'a' }), { code: 'stopped' });
+  const started = carillon.start('mail', { payload: 'a' });
 
   await carillon.close();
-  await rejected;
-  await tick();
 
-  assert.deepEqual(calls, []);
+  assert.deepEqual([calls.length, await started], [1, 'a']);
+});
+
+test('if the server is silent, closing rejects the unsent calls after five seconds', async () => {
+  const { gatherer, add, clock, finish } = world(() => new Promise(() => {}));
+  void add('a');
+  await tick();
+  const unsent = add('b');
+
+  await finish(gatherer.close());
+
+  assert.deepEqual([await unsent, clock.monotonic()], ['stopped', 5_000]);
 });
