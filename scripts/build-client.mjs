@@ -109,12 +109,19 @@ function declarations() {
       reached.add(posix.join(posix.dirname(path), target));
       return `${before}${target}.js`;
     });
-    files.set(`${path.replace('src', 'types')}.d.ts`, rewritten);
+    files.set(`${path.replace('src', 'types')}.d.ts`, withoutNodeTypes(rewritten));
   }
   for (const [name, path] of Object.entries(ENTRIES))
     for (const extension of ['mts', 'cts'])
       files.set(`${name}.d.${extension}`, `export * from './${path.replace('src', 'types')}.js';\n`);
   return files;
+}
+
+/** Only internal members have them, and they would make every project need `@types/node`. */
+function withoutNodeTypes(text) {
+  return text.replace(/^import type \{(.+)\} from 'node:.+$/gm, (_, names) =>
+    names.replace(/\s*(\w+)[\s,]*/g, 'type $1 = unknown; '),
+  );
 }
 
 /** Replaces each file atomically, because tests may build and pack the package at the same time. */

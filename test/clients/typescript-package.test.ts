@@ -53,17 +53,17 @@ ${[
   .join('\n')}
 }`;
 
-test("the manual's examples compile strictly, and wrong payloads, results and options do not", async () => {
-  const cwd = await project();
-  const files = new Map([...(await examples()), ['types.mts', TYPES], ['types.cts', TYPES]]);
-  for (const [name, text] of files) await writeFile(join(cwd, name), text);
-  const options = ['--strict', '--noEmit', '--module', 'node16', '--target', 'es2022', '--types', 'node'];
-  const tsc = [join(ROOT, 'node_modules/typescript/bin/tsc'), '--typeRoots', join(ROOT, 'node_modules/@types')];
+test('wrong payloads, results and options do not compile, in a project without the types of Node.js', async () => {
+  const files = new Map(['types.mts', 'types.cts'].map((name) => [name, TYPES]));
 
-  const out = runNode([...tsc, ...options, ...files.keys()], cwd);
+  assert.equal(await compile(files), '');
+});
 
-  assert.equal(out, '');
-  assert.ok(files.size >= 7, [...files.keys()].join());
+test("the manual's examples compile strictly", async () => {
+  const files = await examples();
+
+  assert.equal(await compile(files, '--typeRoots', join(ROOT, 'node_modules/@types'), '--types', 'node'), '');
+  assert.ok(files.size >= 5, [...files.keys()].join());
 });
 
 test('both formats have the exports of the package carillon, and use NATS once it is installed', async () => {
@@ -104,6 +104,13 @@ function runNode(args: readonly string[], cwd: string): string {
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8', timeout: 120_000 });
   assert.equal(status, 0, stdout + stderr);
   return stdout;
+}
+
+async function compile(files: ReadonlyMap<string, string>, ...flags: readonly string[]): Promise<string> {
+  const cwd = await project();
+  for (const [name, text] of files) await writeFile(join(cwd, name), text);
+  const options = ['--strict', '--noEmit', '--module', 'node16', '--target', 'es2022', ...flags];
+  return runNode([join(ROOT, 'node_modules/typescript/bin/tsc'), ...options, ...files.keys()], cwd);
 }
 
 /** A project that has only the library. `installation.test.ts` covers packing and installing it. */
