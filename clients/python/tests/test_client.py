@@ -57,6 +57,18 @@ class EnqueueTest(ServerTest):
         self.assertEqual(bad.exception(PATIENCE).code, "invalid")
         self.assertEqual(full.result(PATIENCE), [("3", False)])
 
+    def test_a_warning_is_logged_unless_it_repeats_a_refusal(self):
+        with self.assertLogs("carillon", "WARNING") as logs:
+            refused = self.call(self.mail.enqueue, 1)
+            body = {"runs": [{"problem": {"code": "invalid", "detail": "bad"}}], "refused": 1}
+            self.server.take().respond(body, 202, {"Carillon-Warning": "1 run was refused"})
+            self.assertRaisesRegex(carillon.CarillonError, "bad", refused)
+            saved = self.call(self.client.queue, "mail")
+            self.server.take().respond({}, 200, {"Carillon-Warning": "no%20effect"})
+            saved()
+
+        self.assertEqual([record.getMessage() for record in logs.records], ["PUT /v1/queues/mail: no effect"])
+
     def test_enqueue_many_splits_by_count_and_size(self):
         items = [*range(501), *["x" * 60_000] * 5]
         runs = self.call(self.mail.enqueue_many, iter(items))

@@ -3,7 +3,7 @@ import unittest
 
 from carillon._context import Progress
 from carillon._handler import End
-from carillon._state import LINE_BYTES_MAX, WorkerState
+from carillon._state import LINE_BYTES_MAX, WINDOW_BYTES, WorkerState
 
 from .server import answer, task
 
@@ -23,6 +23,7 @@ def remaining_lines(state):
     lines = []
     while state.has_updates:
         lines.append(state.next_line(1))
+        state.receive(answer(seq=state.seq), 1)
     return lines
 
 
@@ -89,6 +90,21 @@ class StateTest(unittest.TestCase):
             self.assertLessEqual(max(map(len, lines)), LINE_BYTES_MAX)
             self.assertLess(max(line.count(b",") for line in lines), 100_000)
             self.assertEqual(sum("result" in run for line in lines for run in runs(line)), 32)
+
+    def test_only_heartbeats_are_sent_while_too_much_is_unacknowledged(self):
+        state = running(*map(str, range(100)))
+        for execution in range(100):
+            state.finish(str(execution), End(b'"%b"' % (b"x" * 50_000)))
+
+        sent = []
+        while state.has_updates:
+            sent.append(state.next_line(1))
+        heartbeat = state.next_line(1)
+        state.receive(answer(seq=state.seq), 1)
+
+        self.assertLess(sum(map(len, sent)), WINDOW_BYTES + LINE_BYTES_MAX)
+        self.assertEqual(runs(heartbeat), [])
+        self.assertEqual(sum(len(runs(line)) for line in sent + remaining_lines(state)), 100)
 
     def test_an_end_follows_all_output_however_it_is_escaped(self):
         state = running("a")

@@ -133,7 +133,8 @@ class Cluster:
         except (CarillonError, *NETWORK_ERRORS) as cause:
             error = self.on_failure(address, cause)
             raise error from error.__cause__
-        if method != "GET" and "carillon-warning" in head.headers:
+        # Refused runs are raised or retried instead.
+        if method != "GET" and "carillon-warning" in head.headers and not _has_refused_runs(value):
             logger.warning("%s %s: %s", method, path, unquote(head.headers["carillon-warning"]))
         return value
 
@@ -179,3 +180,7 @@ class Cluster:
         if head.status == 200 and self._first_search is not None:
             self._current = address
             self._first_search.set()
+
+
+def _has_refused_runs(response: object) -> bool:
+    return isinstance(response, dict) and bool(response.get("refused"))

@@ -18,7 +18,7 @@ from ._errors import Cancelled, Fail, Snooze
 logger = logging.getLogger("carillon")
 
 RESULT_BYTES_MAX = 64 * 1024
-# Servers accept 32 levels, of which the request takes three.
+# A 0.9 server rejects the worker for a `__proto__` key, or for more than 32 levels, of which the request takes three.
 _RESULT_DEPTH_MAX = 29
 _REASON_CHARACTERS_MAX = 200
 _STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"(:?)')

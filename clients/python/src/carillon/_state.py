@@ -16,7 +16,9 @@ from ._context import Progress, append_output
 from ._handler import End
 
 LINE_BYTES_MAX = 700_000
-# Servers also limit the number of JSON values in a request.
+# Heartbeats queue behind earlier lines, so updates wait while this much is unacknowledged.
+WINDOW_BYTES = 2_000_000
+# A 0.9 server also limits the number of JSON values in a request.
 _LINE_VALUES_MAX = 90_000
 # Room for the fixed fields and, per attempt, for its ID and progress.
 _ENVELOPE_BYTES = 60_000
@@ -41,6 +43,7 @@ class _Attempt:
 class _Line(NamedTuple):
     seq: int
     sent_at: float
+    total_bytes: int
     updates: list[tuple[_Attempt, str, Progress | None]]
 
 
@@ -62,6 +65,8 @@ class WorkerState:
         self._lines: deque[_Line] = deque()
         self._leaving_seq = math.inf
         self._acknowledged_seq = 0
+        self._sent_bytes = 0
+        self._acknowledged_bytes = 0
         self._renewed_at = -math.inf
         self._valid_until = -math.inf
         self.seq = 0
@@ -77,7 +82,11 @@ class WorkerState:
 
     @property
     def has_updates(self) -> bool:
-        return bool(self._pending) or (self.is_leaving and self._leaving_seq == math.inf)
+        return (bool(self._pending) and not self._is_window_full) or (self.is_leaving and self._leaving_seq == math.inf)
+
+    @property
+    def _is_window_full(self) -> bool:
+        return self._sent_bytes - self._acknowledged_bytes >= WINDOW_BYTES
 
     @property
     def has_left(self) -> bool:
@@ -122,7 +131,7 @@ class WorkerState:
             for attempt, output, progress in self._lines.pop().updates:
                 attempt.output = append_output(output, attempt.output)
                 attempt.progress = attempt.progress or progress
-        self._leaving_seq = math.inf
+        self._leaving_seq, self._acknowledged_bytes = math.inf, self._sent_bytes
         for attempt in self._attempts.values():
             attempt.is_end_sent = False
         self._pending = {
@@ -148,11 +157,10 @@ class WorkerState:
     def _take_updates(self, now: float, used_bytes: int) -> dict[str, bytes]:
         """Starts a line, and takes what fits into it. An end follows all output of its attempt."""
         self.seq += 1
-        line = _Line(self.seq, now, [])
-        self._lines.append(line)
+        updates = []
         room, values = LINE_BYTES_MAX - _ENVELOPE_BYTES - used_bytes, _LINE_VALUES_MAX
         runs = {}
-        for execution, attempt in list(self._pending.items()):
+        for execution, attempt in [] if self._is_window_full else list(self._pending.items()):
             if room < 2 * _PROGRESS_BYTES:
                 break
             output = attempt.output[: (room - _PROGRESS_BYTES) // _ESCAPED_CHARACTER_BYTES]
@@ -161,7 +169,7 @@ class WorkerState:
                 fields["output"] = output
             if attempt.progress is not None:
                 fields["progress"] = attempt.progress._asdict()
-            line.updates.append((attempt, output, attempt.progress))
+            updates.append((attempt, output, attempt.progress))
             attempt.output, attempt.progress = attempt.output[len(output) :], None
             run = dumps(fields)
             if attempt.end is not None and not attempt.output:
@@ -177,6 +185,8 @@ class WorkerState:
             if len(fields) > 1 or attempt.is_end_sent:
                 runs[execution] = run
                 room -= len(run) + 1
+        self._sent_bytes += sum(map(len, runs.values()))
+        self._lines.append(_Line(self.seq, now, self._sent_bytes, updates))
         return runs
 
     def receive(self, response: Mapping[str, Any], now: float) -> Effects:
@@ -187,7 +197,7 @@ class WorkerState:
         valid_until = -math.inf
         if self._lines and self._lines[0].seq == self._acknowledged_seq:
             # The line stays for its time, because later responses can refer to it too.
-            _, sent_at, updates = self._lines[0]
+            _, sent_at, self._acknowledged_bytes, updates = self._lines[0]
             updates.clear()
             if response["valid_ms"] > 0:
                 valid_until = sent_at + response["valid_ms"] / 1000
