@@ -1,8 +1,7 @@
-import { format } from 'node:util';
-import { messageOf } from '../base/errors.ts';
-import { AttemptFailure, failWork, snoozeWork } from '../executors/attempt-failure.ts';
-import { keepResult, NO_RESULT } from '../executors/result-limits.ts';
+import { AttemptFailure } from '../executors/attempt-failure.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
+import { Attempt } from './work/attempt.ts';
+import type { Task } from './work/port.ts';
 import type { Work, WorkContext } from './worker.ts';
 
 /** Overrides members of the handler's context, such as `attempt` or `signal`. */
@@ -20,7 +19,7 @@ export interface HandlerOutcome<Result = unknown> {
   readonly retry?: boolean;
   /** The delay that the handler passed to `snooze` or `fail`. */
   readonly delayMs?: number;
-  /** The lines passed to `log`. */
+  /** The lines passed to `log`, and the stack trace of what the handler threw. */
   readonly output: string;
   /** All progress reports, in order. */
   readonly progress: readonly WorkProgress[];
@@ -32,46 +31,43 @@ export async function runHandler<Payload, Result>(
   payload: NoInfer<Payload>,
   options: AttemptOptions = {},
 ): Promise<HandlerOutcome<Result>> {
-  const input = (JSON.parse(JSON.stringify(payload) ?? 'null') ?? undefined) as Payload;
-  const progress: WorkProgress[] = [];
-  let output = '';
-  const context: WorkContext = {
+  const { signal, run = 'run-1', attempt: number = 1, ...facts } = options;
+  const task: Task = {
     job: 'test',
-    run: 'run-1',
-    execution: `${options.run ?? 'run-1'}-${options.attempt ?? 1}`,
-    attempt: 1,
-    fence: options.attempt ?? 1,
+    run,
+    execution: `${run}-${number}`,
+    attempt: number,
+    fence: number,
     scheduled_at: null,
     parents: [],
-    signal: new AbortController().signal,
-    ...options,
-    log: (...values) => {
-      output += `${format(...values)}\n`;
-    },
-    progress: (percent, text) => void progress.push(progressOf(percent, text)),
-    fail: failWork,
-    snooze: snoozeWork,
+    again: false,
+    timeout_ms: null,
+    ...facts,
+    input: JSON.parse(JSON.stringify(payload) ?? 'null'),
   };
-  try {
-    const returned = await work(input, context);
-    const { result, note } = returned === undefined ? NO_RESULT : keepResult(() => JSON.stringify(returned));
-    return { state: 'succeeded', result: JSON.parse(result ?? 'null') as Result, output: output + note, progress };
-  } catch (thrown) {
-    return { ...failureOf(thrown), output, progress };
-  }
+  const attempt = new Attempt(task, () => {});
+  const progress: WorkProgress[] = [];
+  let thrown: unknown;
+  await attempt.run(async (input, context) => {
+    const record: WorkContext['progress'] = (percent, text) => void progress.push(progressOf(percent, text));
+    try {
+      return await work(input as Payload, { ...context, signal: signal ?? context.signal, progress: record });
+    } catch (error) {
+      thrown = error;
+      throw error;
+    }
+  }, task);
+  const { result = null, error } = JSON.parse(`{${attempt.end}}`) as { result?: Result; error?: string };
+  const end =
+    error === undefined ? ({ state: 'succeeded', result: result as Result } as const) : failureOf(error, thrown);
+  return { ...end, output: attempt.output, progress };
 }
 
-function failureOf(thrown: unknown): Omit<HandlerOutcome<never>, 'output' | 'progress'> {
-  if (!(thrown instanceof AttemptFailure))
-    return {
-      state: 'failed',
-      error: thrown instanceof Error ? messageOf(thrown) : format(thrown),
-      thrown,
-      retry: true,
-    };
-  const { how, reason, retryInMs } = thrown;
+function failureOf(error: string, thrown: unknown): Omit<HandlerOutcome<never>, 'output' | 'progress'> {
+  if (!(thrown instanceof AttemptFailure)) return { state: 'failed', error, thrown, retry: true };
+  const { how, retryInMs } = thrown;
   const delay = typeof retryInMs === 'number' ? { delayMs: retryInMs } : {};
   return how === 'snoozed'
     ? { state: 'snoozed', ...delay }
-    : { state: 'failed', error: reason, retry: retryInMs !== null, ...delay };
+    : { state: 'failed', error, retry: retryInMs !== null, ...delay };
 }
