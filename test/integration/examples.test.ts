@@ -10,16 +10,16 @@ import { projectRoot } from '../helpers/project-root.ts';
 
 const node = await startDevNode();
 
-for (const { job, program, needs, enqueue = `/v1/jobs/${job}/run` } of [
+for (const { job, program, needs, enqueue = `/v1/queues/${job}/runs` } of [
   { job: 'example-ts', program: [process.execPath, 'dist/examples/run-job.js'], needs: [] },
+  { job: 'example-py', program: ['python3', 'examples/run_job.py'], needs: ['python3'] },
+  { job: 'example-go', program: ['examples/run-job.go'], needs: ['go'] },
   {
-    job: 'example-py',
-    program: ['python3', 'examples/run_job.py'],
-    needs: ['python3'],
-    enqueue: '/v1/queues/example-py/runs',
+    job: 'example-sh',
+    program: ['bash', 'examples/run-job.sh'],
+    needs: ['bash', 'curl', 'jq'],
+    enqueue: '/v1/jobs/example-sh/run',
   },
-  { job: 'example-go', program: ['examples/run-job.go'], needs: ['go'], enqueue: '/v1/queues/example-go/runs' },
-  { job: 'example-sh', program: ['bash', 'examples/run-job.sh'], needs: ['bash', 'curl', 'jq'] },
 ]) {
   test(`${program.at(-1)} runs its job once, prints the output and ends as the job does`, async (t) => {
     for (const name of needs)
