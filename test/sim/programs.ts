@@ -31,7 +31,7 @@ export class Programs extends Player {
     });
   }
 
-  /** Continues after the faults. A worker exits when its job is deleted or gets another executor. */
+  /** Continues after the faults. A worker stays when its job is deleted or gets another executor. */
   #supervise(): void {
     const { clock, plan } = this.world;
     this.#workers = this.#workers.filter(({ isOver, isLeaving }) => !isOver && !isLeaving);

@@ -1,12 +1,7 @@
 import type { ActorRef } from '../../src/actors/actor.ts';
 import type { ActorSystem } from '../../src/actors/system.ts';
 import type { Backend } from '../../src/api/backend/backend.ts';
-import { type JsonOut, writeJson } from '../../src/api/json.ts';
-import type { ApiContext } from '../../src/api/request.ts';
-import type { WrittenWorkerAnswer } from '../../src/api/workers/definitions.ts';
-import { handleWorkerPoll } from '../../src/api/workers/handlers.ts';
 import type { Clock } from '../../src/base/clock.ts';
-import { CodedError } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { type LogFields, noMetrics } from '../../src/base/telemetry.ts';
 import type { Channel, Transport } from '../../src/cluster/transport/transport.ts';
@@ -28,6 +23,7 @@ import { idWithDisk } from './members.ts';
 import { SimDoors } from './sim-doors.ts';
 import { type DiskWatch, SimDisk, SimLog } from './sim-platform.ts';
 import { placeOnThread, SharedTransport } from './sim-thread.ts';
+import { WorkerDoor } from './worker-door.ts';
 
 /** What a node needs of its world. */
 export interface Surroundings {
@@ -56,12 +52,6 @@ export interface Surroundings {
   /** The transport tells a server that nobody listens at `about`; `hear` takes it to raft, at once or never or later. */
   readonly onHint: (node: SimNode, about: string, hear: () => boolean) => void;
   readonly diskWatch: (node: SimNode) => DiskWatch;
-}
-
-interface WorkerRequest {
-  readonly body: Uint8Array;
-  /** Resolves when the worker closes the connection. */
-  readonly closed: Promise<void>;
 }
 
 interface StopTimes {
@@ -339,30 +329,19 @@ export class SimNode {
     }
   }
 
-  /** A worker's request arrives. It waits while the server is held up, and gets no response if the server dies. */
-  callWorker(request: WorkerRequest, respond: (response: WrittenWorkerAnswer | CodedError) => void): void {
+  /** Undefined: it refuses connections. */
+  workerDoor(): WorkerDoor | undefined {
     const life = this.#life;
     const { backend = null, work } = life?.node ?? {};
-    if (life === undefined || backend === null || work?.workers == null)
-      return respond(new CodedError('no-leader', 'connection refused'));
+    if (life === undefined || backend === null || work?.workers == null) return undefined;
+    const onBug = (error: unknown): void => {
+      if (!life.isOver && !life.isStopping && !this.isDoomed) this.#world.onFailed(this, error, 'worker request');
+    };
     const makeRequestId = (): string => `${this.name}-${this.lives}-${life.workerRequests++}`;
-    const context: Partial<ApiContext> = { backend, workers: work.workers, makeRequestId };
-    life.main.clock.after(0, () => {
-      life.calls += 1;
-      this.#world.diskWatch(this).onPromise();
-      const end = (response: WrittenWorkerAnswer | CodedError): void => {
-        life.calls -= 1;
-        if (!life.isOver) respond(response);
-      };
-      handleWorkerPoll(context as ApiContext, { ...request, query: {}, name: '', id: '' }).then(
-        ({ body }) => end(JSON.parse(writeJson(body as JsonOut))),
-        (error: unknown) => {
-          const isGoingDown = life.isOver || life.isStopping || this.isDoomed;
-          if (!isGoingDown && !(error instanceof CodedError)) this.#world.onFailed(this, error, 'worker request');
-          end(error instanceof CodedError ? error : new CodedError('internal', 'the server is going down'));
-        },
-      );
-    });
+    // A stream that has started logs an unexpected error instead of throwing it.
+    const log = new SimLog({}, (level, message, fields) => level === 'error' && onBug(fields['error'] ?? message));
+    const context = { backend, workers: work.workers, makeRequestId, log };
+    return new WorkerDoor({ life, context, onBug, oweMicrotasks: () => this.#world.diskWatch(this).onPromise() });
   }
 
   /** Opens the server for events once in each life. Undefined: it is down, starting or stopping. */

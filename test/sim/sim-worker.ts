@@ -1,17 +1,21 @@
 /**
- * One worker process: the production client (`src/client/worker.ts`) on virtual time. Each request goes to a random
- * server and through the production handler. Only HTTP is simulated: it delays requests and loses responses.
+ * One worker process: the production client (`src/client/worker.ts`) on virtual time. Each request and each stream goes
+ * to a random server and through the production handler. Only HTTP is simulated, which delays requests and loses
+ * responses, and the heartbeat thread. Some workers have neither streams nor that thread, as over NATS.
  */
-import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../src/api/workers/definitions.ts';
+import type { WrittenAnswerLine, WrittenWorkerAnswer, WrittenWorkerCall } from '../../src/api/workers/definitions.ts';
+import { handleWorkerHeartbeat, handleWorkerPoll } from '../../src/api/workers/handlers.ts';
 import type { Clock } from '../../src/base/clock.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import { sha256Hex } from '../../src/base/hash.ts';
 import { type Random, randomInteger } from '../../src/base/random.ts';
+import type { Heartbeat, LineStream, StreamListener, WorkerPort } from '../../src/client/work/port.ts';
 import { type WorkContext, Worker } from '../../src/client/worker.ts';
 import { workerNodeId } from '../../src/node/worker-registry.ts';
 import { between, chance, pick } from './draw.ts';
 import { Thread } from './life.ts';
 import type { SimNode } from './sim-node.ts';
+import { SimStream } from './sim-stream.ts';
 import { check } from './violation.ts';
 import type { World } from './world.ts';
 
@@ -22,7 +26,7 @@ export interface SimWorkerOptions {
   readonly tags?: Readonly<Record<string, string>>;
 }
 
-/** Of one open request. */
+/** Of one open request or stream. */
 interface Connection {
   readonly server: SimNode;
   readonly close: () => void;
@@ -34,6 +38,10 @@ const FORGOTTEN_MS = 90_000;
 /** Of responses, in seeds that lose frames. */
 const LOST_SHARE = 0.05;
 const SNOOZED_SHARE = 0.1;
+const STREAMING_SHARE = 0.75;
+/** Of workers with streams. */
+const HEARTBEAT_SHARE = 0.6;
+const HEARTBEAT_MS = 1_200;
 
 export class SimWorker {
   readonly options: SimWorkerOptions;
@@ -72,7 +80,17 @@ export class SimWorker {
     const { name, job, slots, tags = {} } = options;
     const id = sha256Hex(name).slice(0, 32);
     this.node = workerNodeId(id);
-    const port = { call: this.#call.bind(this), note: () => {}, clock: this.#clock, id };
+    const hasStreams = chance(random, STREAMING_SHARE);
+    const followsLeader = chance(random, 0.5);
+    const streams: WorkerPort['streams'] & {} = {
+      open: (listener) => this.#openStream(listener, followsLeader),
+      soon: (run) => void this.#clock.after(0, run),
+    };
+    const port: WorkerPort = {
+      ...{ call: this.#call.bind(this), note: () => {}, clock: this.#clock, id },
+      ...(hasStreams ? { streams } : {}),
+      ...(hasStreams && chance(random, HEARTBEAT_SHARE) ? { heartbeat: this.#startHeartbeat() } : {}),
+    };
     this.#client = new Worker(port, job, (input, context) => this.#work(input, context), { name, slots, tags });
     this.#client.ended.then(
       () => this.#exit('has left'),
@@ -167,8 +185,71 @@ export class SimWorker {
         if (isClosed || (plan.lossShare > 0 && chance(this.#random, LOST_SHARE))) return;
         this.#clock.after(travelMs(), () => end(response));
       };
-      clock.after(travelMs(), () => server.callWorker({ body: Buffer.from(JSON.stringify(body)), closed }, respond));
+      clock.after(travelMs(), () => {
+        const door = server.workerDoor();
+        if (door === undefined) return respond(new CodedError('no-leader', 'connection refused'));
+        const request = { body: Buffer.from(JSON.stringify(body)), closed };
+        door.clock.after(0, () => door.handle(handleWorkerPoll, request, respond));
+      });
     });
+  }
+
+  #openStream(listener: StreamListener, followsLeader: boolean): LineStream {
+    const world = this.#world;
+    const server = (followsLeader ? world.leader : undefined) ?? pick(this.#random, world.servers);
+    const sentMs = new Map<number, number>();
+    const parse = (line: string) => JSON.parse(line) as Partial<WrittenAnswerLine>;
+    world.trace.add(this.options.name, `opens a stream to ${server.name}`);
+    const stream: SimStream = new SimStream({
+      ...{ world, random: this.#random, server, clock: this.#clock, followsLeader },
+      listener: {
+        onEnd: listener.onEnd,
+        onLine: (line) => {
+          const { seq = 0, valid_ms: validMs = 0 } = parse(line);
+          this.#isConnected ||= validMs > 0 && (sentMs.get(seq) ?? -1) >= this.#trustedFromMs;
+          listener.onLine(line);
+        },
+      },
+      onWritten: (line) => {
+        for (const { execution } of parse(line).start ?? []) this.carried.add(execution);
+      },
+      onOver: () => this.#connections.delete(connection),
+      onSent: (line) => sentMs.set(parse(line).seq ?? 0, world.clock.monotonic()),
+    });
+    const connection: Connection = { server, close: () => stream.destroy(), reset: () => stream.reset() };
+    this.#connections.add(connection);
+    return stream;
+  }
+
+  /** Does what `heartbeat-thread.ts` does, on the clock of the world, which goes on while the worker is blocked. */
+  #startHeartbeat(): Heartbeat {
+    const { clock, plan, servers } = this.#world;
+    let body: Uint8Array | undefined;
+    let renewal: { readonly sentMs: number; readonly validMs: number } | undefined;
+    const renew = (request: Uint8Array): void => {
+      const sentMs = clock.monotonic();
+      const door = pick(this.#random, servers).workerDoor();
+      door?.clock.after(between(this.#random, 0, plan.delayMsMax), () =>
+        door.handle<{ readonly valid_ms: number }>(handleWorkerHeartbeat, { body: request }, (response) => {
+          if (response instanceof CodedError || response.valid_ms === 0 || sentMs < (renewal?.sentMs ?? 0)) return;
+          renewal = { sentMs, validMs: response.valid_ms };
+        }),
+      );
+    };
+    const watch = (): void => {
+      if (this.isOver) return;
+      if (body !== undefined && this.#thread.isHeldUp) renew(body);
+      clock.after(HEARTBEAT_MS, watch);
+    };
+    clock.after(HEARTBEAT_MS, watch);
+    return {
+      update: ({ worker, jobs }, place) => {
+        body = Buffer.from(JSON.stringify({ worker, jobs, place }));
+      },
+      lastRenewal: () =>
+        renewal === undefined ? null : { ageMs: clock.monotonic() - renewal.sentMs, validMs: renewal.validMs },
+      stop: () => {},
+    };
   }
 
   async #work(input: unknown, context: WorkContext): Promise<void> {

@@ -1,0 +1,179 @@
+/**
+ * The connection of one worker's stream, between the production client and the production handler. Like TCP, it delays
+ * data and keeps its order. Where the network loses frames, it may fall silent for good, without telling either end.
+ */
+
+import type { ChannelListener, LineChannel } from '../../src/api/request.ts';
+import { handleWorkerStream } from '../../src/api/workers/stream-handler.ts';
+import type { Clock } from '../../src/base/clock.ts';
+import { CodedError } from '../../src/base/errors.ts';
+import type { Random } from '../../src/base/random.ts';
+import type { LineStream, StreamListener } from '../../src/client/work/port.ts';
+import { between, chance } from './draw.ts';
+import type { SimNode } from './sim-node.ts';
+import type { WorkerDoor } from './worker-door.ts';
+import type { World } from './world.ts';
+
+export interface SimStreamOptions {
+  readonly world: World;
+  readonly random: Random;
+  readonly server: SimNode;
+  /** Of the worker's thread. */
+  readonly clock: Clock;
+  readonly listener: StreamListener;
+  /** The client moves the stream when another server leads. */
+  readonly followsLeader: boolean;
+  readonly onSent: (line: string) => void;
+  /** The server has written a line, which may never arrive. */
+  readonly onWritten: (line: string) => void;
+  /** The client needs the connection no longer. */
+  readonly onOver: () => void;
+}
+
+/** Per line, in seeds that lose frames. */
+const SILENCED_SHARE = 0.01;
+/** Of response lines: the server is told to wait until the line has arrived. */
+const CONGESTED_SHARE = 0.05;
+
+export class SimStream implements LineStream {
+  readonly server: SimNode;
+  readonly #options: SimStreamOptions;
+  readonly #door: WorkerDoor | undefined;
+  readonly #toServer: (() => void)[] = [];
+  readonly #toClient: (() => void)[] = [];
+  #handler: ChannelListener | undefined;
+  /** Request data that the handler is not ready for; null while it reads. */
+  #unread: ((handler: ChannelListener) => void)[] | null = [];
+  #hasStarted = false;
+  #hasResponseEnded = false;
+  #isSilent = false;
+  #isDestroyed = false;
+
+  constructor(options: SimStreamOptions) {
+    this.#options = options;
+    this.server = options.server;
+    const door = options.server.workerDoor();
+    this.#door = door;
+    if (door === undefined) this.reset();
+    else this.#sendToServer(() => this.#handle(door));
+  }
+
+  get isOutdated(): boolean {
+    const { followsLeader, world } = this.#options;
+    return followsLeader && (world.leader ?? this.server) !== this.server;
+  }
+
+  write(line: string): void {
+    this.#options.onSent(line);
+    this.#maySilence();
+    this.#sendToHandler((handler) => handler.onData(Buffer.from(line)));
+  }
+
+  end(): void {
+    this.#sendToHandler((handler) => handler.onEnd());
+  }
+
+  destroy(): void {
+    this.#isDestroyed = true;
+    this.#options.onOver();
+    this.#sendToServer(() => {
+      this.#unread = null;
+      if (this.#handler !== undefined) this.#handler.onClose();
+      else this.#hasResponseEnded = true;
+    });
+  }
+
+  /** Each stream draws its server anew. */
+  failOver(): void {}
+
+  reset(): void {
+    this.#endResponse('unavailable');
+  }
+
+  #handle(door: WorkerDoor): void {
+    const channel: LineChannel = {
+      listen: (handler) => {
+        if (this.#hasResponseEnded) return handler.onClose();
+        this.#handler = handler;
+        // As in Node, data follows in a later turn.
+        door.clock.after(0, () => this.#resume());
+      },
+      pause: () => {
+        this.#unread ??= [];
+      },
+      resume: () => void door.clock.after(0, () => this.#resume()),
+      start: () => {
+        this.#hasStarted = true;
+        door.life.calls += 1;
+      },
+      write: (line) => this.#writeResponse(line),
+      end: () => {
+        door.life.calls -= 1;
+        if (!door.life.isOver) this.#endResponse('clean');
+      },
+    };
+    door.handle(handleWorkerStream, { body: new Uint8Array(), channel }, (response) => {
+      if (this.#hasStarted) return;
+      this.#endResponse(response instanceof CodedError && response.code === 'no-leader' ? 'unavailable' : 'refused');
+    });
+  }
+
+  #resume(): void {
+    const unread = this.#unread ?? [];
+    this.#unread = null;
+    for (const deliver of unread) this.#deliver(deliver);
+  }
+
+  #deliver(deliver: (handler: ChannelListener) => void): void {
+    if (this.#unread !== null) this.#unread.push(deliver);
+    else if (this.#handler !== undefined && !this.#hasResponseEnded) deliver(this.#handler);
+  }
+
+  #writeResponse(line: string): boolean {
+    const { random, listener, onWritten } = this.#options;
+    if (this.#door?.life.isOver === true) return true;
+    onWritten(line);
+    this.#maySilence();
+    this.#sendToClient(() => listener.onLine(line));
+    if (!chance(random, CONGESTED_SHARE)) return true;
+    this.#door?.clock.after(this.#travelMs(), () => this.#handler?.onDrain());
+    return false;
+  }
+
+  #endResponse(how: Parameters<StreamListener['onEnd']>[0]): void {
+    this.#hasResponseEnded = true;
+    this.#sendToClient(() => {
+      this.#options.onOver();
+      this.#options.listener.onEnd(how);
+    });
+  }
+
+  #maySilence(): void {
+    const { world, random } = this.#options;
+    this.#isSilent ||= world.plan.lossShare > 0 && chance(random, SILENCED_SHARE);
+  }
+
+  #sendToHandler(deliver: (handler: ChannelListener) => void): void {
+    this.#sendToServer(() => {
+      this.#deliver(deliver);
+      if (this.#door?.life.isStopping === true) this.#handler?.onShutdown();
+    });
+  }
+
+  /** Each timer delivers the oldest item, whichever item it was set for. */
+  #sendToServer(deliver: () => void): void {
+    if (this.#isSilent) return;
+    this.#toServer.push(deliver);
+    this.#door?.clock.after(this.#travelMs(), () => this.#toServer.shift()?.());
+  }
+
+  #sendToClient(deliver: () => void): void {
+    if (this.#isSilent) return;
+    this.#toClient.push(deliver);
+    this.#options.clock.after(this.#travelMs(), () => this.#isDestroyed || this.#toClient.shift()?.());
+  }
+
+  #travelMs(): number {
+    return between(this.#options.random, 0, this.#options.world.plan.delayMsMax);
+  }
+}
