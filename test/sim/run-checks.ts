@@ -74,6 +74,8 @@ export class RunChecks {
 
   /** Runs of before the job's last put may have been allowed more. */
   #assigned(state: State, run: string): void {
+    // The entry that accepts a run may assign it too, and a refusal makes it wait only later.
+    this.#waits(state, run);
     const cause = causeOfRun(run);
     const isOwn = cause === CAUSE.schedule || cause === CAUSE.parent;
     const row = jobRow(state, partsOfRun(run)[0]);
