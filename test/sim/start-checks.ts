@@ -121,6 +121,9 @@ export class StartChecks {
     // These are known without asking a node, and change only by an entry or at a known time.
     const isCertain = ['paused', 'disabled', 'blackout'].some((cause) => causes.has(cause as Blocker));
     if (claim === undefined) return check(!isCertain, () => `${run} has no blocked_by, and is blocked by ${held}`);
+    // Between the end of its backoff and the entry that assigns it, a retry waits for nothing but its slot.
+    const isDue = causes.size === 1 && causes.has('backoff') && !this.#isInBackoff(run);
+    if (claim === 'slot' && isDue) return;
     const heldMs = this.#lastHeldMs.get(`${run} ${claim}`) ?? Number.NEGATIVE_INFINITY;
     check(
       this.#world.clock.monotonic() - heldMs <= START_MS_MAX,
@@ -128,11 +131,15 @@ export class StartChecks {
     );
   }
 
+  #isInBackoff(run: string): boolean {
+    return (this.#backoffUntilMs.get(run) ?? 0) > this.#world.clock.now();
+  }
+
   /** Everything but other runs of its job that may keep the run from starting. */
   *#causesOf(state: State, run: RunRow, { uid, job, openedMs }: JobRow, holders: number): Iterable<Blocker> {
     const nowMs = this.#world.clock.now();
     if (isDelayed(run, nowMs)) yield 'time';
-    if ((this.#backoffUntilMs.get(run.id) ?? 0) > nowMs) yield 'backoff';
+    if (this.#isInBackoff(run.id)) yield 'backoff';
     const { paused } = statusRow(state, uid);
     const isHeldSince = (sinceMs: number): boolean => job.onPause === 'hold' || run.createdMs < sinceMs;
     if (paused !== null && (paused.untilMs ?? NEVER_MS) > nowMs && isHeldSince(paused.sinceMs)) yield 'paused';
