@@ -9,6 +9,7 @@ import {
 } from './commands/client-commands.ts';
 import { exitOnUsageError } from './exit-codes.ts';
 import { execUnderInit } from './startup/pid-one.ts';
+import { execWithMemorySettings } from './startup/system-memory-settings.ts';
 
 const NODE_COMMANDS: readonly string[] = ['dev', 'server', 'agent'];
 
@@ -17,6 +18,7 @@ export async function runCommand(version: string): Promise<void> {
   const isNode = NODE_COMMANDS.includes(word);
   if (isNode) {
     execUnderInit();
+    execWithMemorySettings();
     compileEarly();
   }
   const program = new Command('carillon')
