@@ -118,6 +118,7 @@ func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte) (
 }
 
 func (c *Client) sendBatches(queue string, b *batcher) {
+	var succeededAt time.Time
 	for {
 		// Let callers that are already runnable join this request.
 		runtime.Gosched()
@@ -132,9 +133,16 @@ func (c *Client) sendBatches(queue string, b *batcher) {
 		calls, runs := b.take(cancel)
 		c.mu.Unlock()
 
-		// Time spent behind a failing request counts towards the retry period.
-		outcomes, err := c.enqueue(ctx, queue, runs, request{since: calls[len(calls)-1].queuedAt})
+		// Time spent behind a failing request counts towards the retry period; time behind successful ones does not.
+		since := calls[len(calls)-1].queuedAt
+		if succeededAt.After(since) {
+			since = succeededAt
+		}
+		outcomes, err := c.enqueue(ctx, queue, runs, request{since: since})
 		cancel()
+		if err == nil {
+			succeededAt = time.Now()
+		}
 		for index, call := range calls {
 			if call.err = err; err == nil {
 				call.id, call.err = outcomes[index].result()

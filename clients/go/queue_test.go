@@ -83,6 +83,22 @@ func TestASharedRequestIsCancelledOnlyWhenAllCallersHaveGivenUp(t *testing.T) {
 	})
 }
 
+func TestTimeBehindSuccessfulRequestsDoesNotUseUpTheRetryPeriod(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		n.client.retryFor = time.Second
+		enqueue(t.Context(), n, 1)
+		second := enqueue(t.Context(), n, 2)
+
+		slow := n.expect(enqueueRoute)
+		time.Sleep(2 * time.Second)
+		slow.accept()
+		n.expect(enqueueRoute).refuse(503, "no-leader")
+		n.expect(enqueueRoute).accept()
+
+		equal(t, <-second, result[string]{"2", nil})
+	})
+}
+
 func TestACallWithARequestIDIsSentAlone(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		plain, own := enqueue(t.Context(), n, 1), enqueue(t.Context(), n, 2, RequestID("mine"))

@@ -5,10 +5,12 @@ import ssl
 import subprocess
 import tempfile
 import unittest
+from concurrent.futures import Future
 from datetime import timedelta
 from unittest import mock
 
 import carillon
+from carillon._enqueuer import Call, Enqueuer
 from carillon._loop import io_loop
 
 from .server import PATIENCE, ServerTest
@@ -106,6 +108,35 @@ class EnqueueTest(ServerTest):
         self.assertRaises(TypeError, self.mail.work, asyncio.sleep)
         self.assertRaises(ValueError, carillon.Client, "127.0.0.1")
         self.assertTrue(self.server.requests.empty())
+
+
+class RetryPeriodTest(unittest.TestCase):
+    def test_it_starts_at_the_last_response_for_calls_behind_successful_requests(self):
+        now, retried = [0], []
+
+        async def request(*_, request_id, keep_trying):
+            now[0] += 20
+            if request_id != "last":
+                return {"runs": [{"id": request_id}]}
+            error = carillon.UnavailableError("no leader", "no-leader")
+            while keep_trying(error):
+                retried.append(now[0])
+                now[0] += 5
+            raise error
+
+        async def enqueue(calls):
+            with mock.patch.object(asyncio.get_running_loop(), "time", lambda: now[0]):
+                cluster = mock.Mock(request=request, settings=mock.Mock(retry_seconds=30))
+                enqueuer = Enqueuer(cluster, "mail", lambda: None)
+                for call in calls:
+                    enqueuer.add(call)
+                await enqueuer.task
+
+        calls = [Call([b"{}"], Future(), request_id=name) for name in ("a", "b", "last", "unsent")]
+        asyncio.run(enqueue(calls))
+
+        self.assertEqual(retried, [60, 65])
+        self.assertEqual([call.future.exception().code for call in calls[2:]], ["no-leader"] * 2)
 
 
 class ClusterTest(ServerTest):

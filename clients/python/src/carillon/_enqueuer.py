@@ -55,6 +55,7 @@ class Enqueuer:
         self._path = f"/v1/queues/{quote_name(queue)}/runs"
         self._waiting: deque[Call] = deque()
         self._on_idle = on_idle
+        self._responded_at = -math.inf
         self._loop = asyncio.get_running_loop()
         self.task = self._loop.create_task(self._send_all())
 
@@ -109,7 +110,7 @@ class Enqueuer:
     async def _send_bulk(self, call: Call) -> None:
         def keep_trying(error: CarillonError) -> bool:
             self._expire([], error)
-            return not call.future.done() and self._loop.time() < call.deadline
+            return not call.future.done() and not self._is_overdue(call)
 
         outcomes: list[Accepted | CarillonError] = []
         for part in split(call.runs):
@@ -123,7 +124,6 @@ class Enqueuer:
             outcomes += answers
             if call.future.done() or any(isinstance(answer, CarillonError) for answer in answers):
                 break
-            call.deadline = self._loop.time() + self._cluster.settings.retry_seconds
         refused = {index: error for index, error in enumerate(outcomes) if isinstance(error, CarillonError)}
         if refused:
             ids = [outcome.id if isinstance(outcome, Accepted) else None for outcome in outcomes]
@@ -132,11 +132,14 @@ class Enqueuer:
             raise RefusedRunsError(f"{summary}; run {first}: {refused[first]}", ids + [None] * unsent, refused)
         settle(call.future, [outcome for outcome in outcomes if isinstance(outcome, Accepted)])
 
+    def _is_overdue(self, call: Call) -> bool:
+        """Time spent behind successful requests does not count towards the retry period."""
+        return self._loop.time() >= max(call.deadline, self._responded_at + self._cluster.settings.retry_seconds)
+
     def _expire(self, sent: list[Call], error: CarillonError) -> None:
         """Fails the calls whose retry period has passed, including those that wait behind the failing request."""
-        now = self._loop.time()
         for call in (*sent, *self._waiting):
-            if call.deadline <= now:
+            if self._is_overdue(call):
                 settle(call.future, error=UnavailableError(str(error), error.code, error.status))
         self._waiting = deque(call for call in self._waiting if not call.future.done())
 
@@ -147,6 +150,7 @@ class Enqueuer:
         if len(body) > _BODY_BYTES_MAX:
             return [CarillonError(f"the run has {len(body)} bytes, but a payload can be at most 64 KiB", "too-large")]
         response = await self._cluster.request("POST", self._path, body, request_id=request_id, keep_trying=keep_trying)
+        self._responded_at = self._loop.time()
         return [_outcome(run) for run in response["runs"]]
 
 
