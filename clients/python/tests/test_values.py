@@ -69,6 +69,13 @@ class CodecTest(unittest.TestCase):
         for text in ("2027-01-31T12:00:00.000Z", "2027-01-31T13:00:00.000000001+01:00", "2027-01-31T12:00:00Z"):
             self.assertEqual(convert(text, datetime, "payload"), NOON)
 
+    def test_nil_slices_and_maps_from_go_are_empty_unless_none_is_allowed(self):
+        self.assertEqual(convert({"data": None}, Attachment, "payload"), {"data": b""})
+        self.assertEqual(convert({"a": None}, dict[str, list[int]], "payload"), {"a": []})
+        self.assertEqual(convert([None, None], tuple[dict, list[int] | None], "payload"), ({}, None))
+        self.assertRaises(TypeError, convert, {"name": None}, Model, "payload")
+        self.assertRaises(TypeError, convert, None, list[int], "result")
+
     def test_unknown_fields_are_ignored(self):
         self.assertEqual(convert({"name": "a", "new": 1}, Model, "payload"), Model("a"))
 

@@ -102,13 +102,13 @@ def convert(value: Any, kind: Any, path: str) -> Any:
         is_fixed = origin is tuple and bool(arguments) and arguments[-1] is not ...
         kinds = arguments if is_fixed else (arguments[:1] or (Any,)) * len(value)
         _require(len(kinds) == len(value), value, kind, path)
-        items = [convert(item, kinds[index], f"{path}[{index}]") for index, item in enumerate(value)]
+        items = [_convert_member(item, kinds[index], f"{path}[{index}]") for index, item in enumerate(value)]
         return tuple(items) if origin is tuple else items
     if origin in (dict, Mapping):
         _require(isinstance(value, dict), value, origin, path)
         key_kind, item_kind = arguments or (Any, Any)
         return {
-            _parse(int, key, int, path) if key_kind is int else convert(key, key_kind, path): convert(
+            _parse(int, key, int, path) if key_kind is int else convert(key, key_kind, path): _convert_member(
                 item, item_kind, f"{path}.{key}"
             )
             for key, item in value.items()
@@ -116,10 +116,23 @@ def convert(value: Any, kind: Any, path: str) -> Any:
     return _convert_scalar(value, origin, path)
 
 
+def _convert_member(value: Any, kind: Any, path: str) -> Any:
+    """Go sends a nil slice or map as null. At the top level, null is an omitted result, which must not look empty."""
+    if value is None:
+        origin = typing.get_origin(kind) or kind
+        if origin in (list, Sequence, tuple):
+            value = []
+        elif origin in (dict, Mapping):
+            value = {}
+        elif origin in (bytes, bytearray):
+            value = ""
+    return convert(value, kind, path)
+
+
 def _convert_record(value: Any, kind: Any, path: str) -> Any:
     _require(isinstance(value, dict), value, kind, path)
     hints = _field_types(kind)
-    items = {name: convert(item, hints.get(name, Any), f"{path}.{name}") for name, item in value.items()}
+    items = {name: _convert_member(item, hints.get(name, Any), f"{path}.{name}") for name, item in value.items()}
     if not dataclasses.is_dataclass(kind):
         return items
     # Unknown fields are ignored, so that producers can be upgraded before workers.
