@@ -27,7 +27,7 @@ import { isManualOnly, parentField, triggersOf } from './triggers.ts';
 import { shortDuration } from './values/field-types.ts';
 import { formatSize } from './values/size.ts';
 
-export const NO_WORKER_WARNING = 'no program works for this job';
+export const NO_WORKER_WARNING = 'no worker is connected for this job';
 
 export interface JobCheckContext extends TimingContext {
   readonly executors: readonly string[];

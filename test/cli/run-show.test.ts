@@ -41,3 +41,11 @@ test('a payload cannot send control characters to the terminal', () => {
 
   assert.equal(text, 'run 0-2a-h1 of load: pending\npayload "ab"\n');
 });
+
+test('a run between attempts says when the next one is due, and what blocks it', () => {
+  const backoff = shown({ next_try_at: '2026-12-22T09:30:30Z', blocked_by: 'backoff' });
+  const handedBack = shown({ next_try_at: '2026-12-22T09:29:00Z', blocked_by: 'executor' });
+
+  assert.equal(backoff, 'run 0-2a-h1 of load: running: next try in 30s\n');
+  assert.equal(handedBack, 'run 0-2a-h1 of load: running: next try is due, blocked by executor\n');
+});

@@ -55,7 +55,10 @@ test('who waits for a run is sent to the command that shows more of the reason, 
   const noted = (blocker: string, words: string) => said([{ ...pending, why: `waits ${words}`, blocked_by: blocker }]);
 
   assert.match(await noted('blackout', 'for a blackout to end'), /; see: carillon calendar list /);
-  assert.match(await noted('executor', 'for a node: no program works for this job'), /; see: carillon node list /);
+  assert.match(
+    await noted('executor', 'for a node: no worker is connected for this job'),
+    /; see: carillon node list /,
+  );
   assert.equal(
     await noted('paused', 'until the pause of its job is over'),
     'run r2 waits until the pause of its job is over',

@@ -173,7 +173,7 @@ test('a job whose executor no live node has is warned about, and told what a nod
   ]);
   const work = job({ executor: 'worker', executorConfig: {}, tags: null });
   assert.deepEqual(checkJob(work, { ...context, executors: ['worker'] }).warnings, [
-    `no program works for this job: runs ${WAIT}`,
+    `no worker is connected for this job: runs ${WAIT}`,
   ]);
 });
 

@@ -44,7 +44,7 @@ export function takesJson(executor: string): boolean {
 /** Returns a suffix that explains what a node needs in order to have the executor. */
 export function describeRequirements(executor: string): string {
   if (executor === 'function') return ', which needs --functions-dir there';
-  if (executor === 'worker') return ': no program works for this job';
+  if (executor === 'worker') return ': no worker is connected for this job';
   const { needs = [] } = kindOf(executor) ?? {};
   return needs.length === 0 ? '' : `, which needs ${needs.join(' and ')} from npm there`;
 }

@@ -135,7 +135,7 @@ export function addRunShow(run: Command): void {
 }
 
 export function runText(run: WholeRun, nowMs: number): string {
-  const { id, job, state, why = run.reason, executions } = run;
+  const { id, job, state, why = retryText(run, nowMs) ?? run.reason, executions } = run;
   const rows = executions.map((execution) => [
     execution.node_name,
     cellText(execution.attempt),
@@ -147,6 +147,12 @@ export function runText(run: WholeRun, nowMs: number): string {
   const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
   const payload = run.payload === undefined ? '' : `payload ${oneLine(writeJson(run.payload as JsonOut))}\n`;
   return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${updated}${payload}${attempts}${results.join('')}`;
+}
+
+/** A run stays `running` between attempts, such as after a snooze or a worker's shutdown. */
+function retryText({ next_try_at, blocked_by: blocker }: WholeRun, nowMs: number): string | undefined {
+  const text = nextTryText({ next_try_at }, nowMs);
+  return text === undefined || !blocker || blocker === 'backoff' ? text : `${text}, blocked by ${blocker}`;
 }
 
 function stateOf({ outcome, reason, progress }: Execution): string {
