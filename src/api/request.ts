@@ -7,7 +7,9 @@ import type { SecretBox } from '../cluster/secret-box.ts';
 import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
 import type { Caller } from '../jobs/caller.ts';
 import type { ExecutorKind } from '../jobs/executor-kinds/executor-kind.ts';
+import type { Job } from '../jobs/job.ts';
 import type { Role } from '../jobs/role.ts';
+import type { RunOverrides } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import type { WallClock } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
@@ -49,6 +51,8 @@ export interface ApiContext {
   readonly refused: (refusal: Denial) => void;
   /** Throws `forbidden` if the caller's token may not save this job. Absent unless the token is restricted. */
   readonly mayPut?: (wanted: DesiredJob) => Promise<unknown>;
+  /** Throws `forbidden` if the caller's token may not use these overrides. Absent unless the token is restricted. */
+  readonly mayRun?: (job: Job, change: RunOverrides | undefined) => void;
   /** Rejects with `unauthorized` if the caller's token is revoked or expires first. Absent if it cannot be revoked. */
   readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
   /** Absent if this server has no encryption key. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashOfToken } from '../../src/api/access/token-format.ts';
 import type { Job } from '../../src/jobs/job.ts';
+import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/model/command.ts';
 import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import type { TokenLimits } from '../../src/scheduler/state/model/record-rows.ts';
 import { jobView, NOW_MS, runView } from './fake-backend.ts';
@@ -10,16 +11,18 @@ import { at, setup } from './http-transport.ts';
 
 const TOKEN = `carillon_${'0'.repeat(64)}`;
 const RUN = runView('0-2a-hrun0', { state: 'pending' });
+const WORKER = { executor: 'worker', executorConfig: {} };
 
 interface Options {
   readonly cached?: Partial<Job>;
   readonly newest?: Partial<Job>;
   readonly limits?: TokenLimits | undefined;
   readonly level?: number;
+  readonly role?: 'runner' | 'operator';
 }
 
 /** The server has cached version 1 of the job `mail`. If `newest` is given, the leader has it as version 2. */
-function queue({ cached = {}, newest, limits, level = 10 }: Options = {}) {
+function queue({ cached = {}, newest, limits, level = 10, role = 'runner' }: Options = {}) {
   const { call, backend } = setup();
   backend.level = level;
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
@@ -42,7 +45,7 @@ function queue({ cached = {}, newest, limits, level = 10 }: Options = {}) {
     if (intent.type === 'run-job') return { type: 'run', job: current, run: RUN };
     return { type: 'runs', batch: '', runs: intent.runs.map(() => ({ type: 'run', run: RUN }) as const) };
   };
-  const value = { hash: hashOfToken(TOKEN) ?? '', role: 'runner', limits: limits ?? {} } as const;
+  const value = { hash: hashOfToken(TOKEN) ?? '', role, limits: limits ?? {} } as const;
   if (limits !== undefined)
     backend.records.set('a', { type: 'record', name: 'a', value, createdMs: NOW_MS, modifiedMs: NOW_MS });
   const headers = limits === undefined ? {} : { authorization: `Bearer ${TOKEN}` };
@@ -100,6 +103,36 @@ test('a job that has left the scope of a token is refused, although its cached c
 
   assert.equal(reply.status, 403);
   assert.deepEqual(seen.versions, [1]);
+});
+
+test('a run that refers to a secret outside the scope of a token is refused alone', async () => {
+  const { enqueue } = queue({ cached: WORKER, limits: { secrets: ['mine'] }, role: 'operator' });
+
+  const reply = await enqueue({ payload: { password: 'secret:theirs' } }, { payload: 1 });
+
+  assert.deepEqual([at(reply.json, 'runs.0.problem.code'), at(reply.json, 'runs.1.id')], ['forbidden', RUN.id]);
+});
+
+test('if a later part of a list is refused, the first part is not submitted again', async () => {
+  const { backend, post } = queue();
+  const sizes: number[] = [];
+  const accept = backend.submit;
+  backend.submit = async (submission: Submission) => {
+    const { intent } = submission;
+    assert.ok(intent.type === 'run-jobs');
+    sizes.push(intent.runs.length);
+    return intent.isLast ? { type: 'refused', code: 'conflict', message: 'quarantined' } : accept(submission);
+  };
+  const runs = Array(COMMAND_ITEMS_MAX + 1).fill({});
+
+  const [many, gathered] = [await post('/v1/jobs/mail/runs', { runs }), await post('/v1/queues/mail/runs', { runs })];
+
+  assert.deepEqual(sizes, [COMMAND_ITEMS_MAX, 1, COMMAND_ITEMS_MAX, 1]);
+  assert.equal(many.status, 409);
+  assert.deepEqual(
+    ['runs.0.id', `runs.${COMMAND_ITEMS_MAX}.problem.code`, 'refused'].map((path) => at(gathered.json, path)),
+    [RUN.id, 'conflict', 1],
+  );
 });
 
 test('an unknown job refuses the whole request', async () => {

@@ -33,7 +33,7 @@ import {
 } from './authenticate.ts';
 import { describeScope } from './scope.ts';
 import { scopedBackend } from './scoped-backend.ts';
-import { authorizeIntent } from './scoped-writes.ts';
+import { authorizeIntent, authorizeRun } from './scoped-writes.ts';
 import type { Token } from './token-cache.ts';
 
 export interface Authorized {
@@ -77,6 +77,7 @@ export async function authorizeRequest(
       ...watched,
       backend,
       ...(isPutting ? { mayPut: (wanted) => authorizeIntent(judging, { type: 'put-job', ...wanted }) } : {}),
+      mayRun: (job, change) => authorizeRun(judging, job, change),
       messages: {
         ...messages,
         test(job) {

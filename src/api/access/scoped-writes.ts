@@ -104,7 +104,7 @@ export function checkedJob(scoped: Backend, intent: Intent): JobToRun | undefine
 }
 
 /** Only the overrides need checking: without them, the job runs as its owners defined it. */
-function authorizeRun(check: ScopeCheck, own: Job, change: RunOverrides = {}): void {
+export function authorizeRun(check: ScopeCheck, own: Job, change: RunOverrides = {}): void {
   const { limits, refuse } = check;
   const { tags } = change;
   const job = tags === undefined ? own : { ...own, tags };

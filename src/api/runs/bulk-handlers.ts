@@ -9,7 +9,7 @@ import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, type Json } from '../../jobs/job.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
-import type { CheckedVersion, ManyRuns, RunOutcome } from '../../scheduler/state/model/intent.ts';
+import type { ManyRuns, RunOutcome } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JobToRun } from '../backend/backend.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
@@ -39,13 +39,19 @@ type Run = ManyRuns['runs'][number];
 
 type ListKind = Pick<ManyRuns, 'isUnbatched'>;
 
-interface RunList {
+interface WrittenList {
   readonly given: readonly Json[];
   /** The original JSON text of each run. */
   readonly written: readonly string[];
   readonly kind: ListKind;
   readonly found: JobToRun;
-  readonly version: CheckedVersion;
+}
+
+interface RunList extends Pick<WrittenList, 'given' | 'kind'> {
+  readonly requestId: string;
+  /** By position in the request; null until the run's part has been submitted. */
+  readonly answers: JsonOut[];
+  readonly parts: readonly Part[];
 }
 
 interface SubmittedList {
@@ -71,54 +77,75 @@ async function enqueue(context: ApiContext, request: ApiRequest): Promise<ApiRes
   return { ...response, headers: { ...response.headers, [LEADER_HEADER]: String(context.backend.isLeading()) } };
 }
 
-function submitList(context: ApiContext, request: ApiRequest, kind: ListKind): Promise<SubmittedList> {
+async function submitList(context: ApiContext, request: ApiRequest, kind: ListKind): Promise<SubmittedList> {
   const given = readRuns(request);
   const written = textsOfRuns(request);
-  return withJobToRun(context, request.name, (found, version) =>
-    submitParts(context, request, { given, written, kind, found, version }),
-  );
+  const requestId = requestIdOf(context, request);
+  // The first part confirms the job's version for the whole request. Once it is stored, nothing may be repeated.
+  const { list, batch } = await withJobToRun(context, request.name, async (found, version) => {
+    const list = { given, kind, requestId, ...(await readList(context, request, { given, written, kind, found })) };
+    return { list, batch: await submitPart(context, request, list, 0, version) };
+  });
+  for (let number = 1; number < list.parts.length; number += 1)
+    await submitPart(context, request, list, number, batch === '' ? {} : { batch });
+  return { batch, runs: list.answers };
 }
 
-async function submitParts(context: ApiContext, request: ApiRequest, list: RunList): Promise<SubmittedList> {
-  const { name } = request;
-  const { given, written, kind, found, version } = list;
+async function readList(
+  context: ApiContext,
+  request: ApiRequest,
+  { given, written, kind, found }: WrittenList,
+): Promise<Pick<RunList, 'answers' | 'parts'>> {
   const view = { zone: found.zone, job: fullJob(found.job) };
   const answers: JsonOut[] = given.map(() => null);
   const parts: Part[] = [{ runs: [], places: [], bytes: 0 }];
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
-      addToParts(parts, index, readRun(context, request, view, { given: checkJson(one), text: written[index] ?? '' }));
+      const run = readRun(context, request, view, { given: checkJson(one), text: written[index] ?? '' });
+      // Submitting checks this too, but would refuse the other calls as well.
+      if (kind.isUnbatched === true) context.mayRun?.(found.job, run.change);
+      addToParts(parts, index, run);
     } catch (error) {
       answers[index] = refusal(error);
     }
   }
-  const requestId = requestIdOf(context, request);
-  let batch = '';
-  for (const [number, { runs, places }] of parts.entries()) {
-    const isLast = number === parts.length - 1;
-    // The first part confirms the job's version for the whole request.
-    const position = number === 0 ? version : batch === '' ? {} : { batch };
-    const intent = { type: 'run-jobs', name, runs, isLast, ...kind, ...position } as const;
-    const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
-    // Hash the runs as written: a time of day would resolve differently on a retry.
-    const body = JSON.stringify(places.map((index) => given[index]));
-    const result = await submit(context, own, intent, { body })
-      .then((submitted) => expectResult(submitted, 'runs'))
-      .catch((error: unknown) => {
-        const left = parts.slice(number).reduce((sum, part) => sum + part.runs.length, 0);
-        const isRetried = number === 0 && version.checkedIndex !== undefined && mayBeOutdated(error);
-        if (error instanceof CodedError && !isRetried) countRefusedRuns(context.metrics, error.code, left);
-        throw error;
-      });
-    batch = result.batch;
+  return { answers, parts };
+}
+
+/** Fills in the answers of one part, and returns the batch ID. */
+async function submitPart(
+  context: ApiContext,
+  request: ApiRequest,
+  { given, kind, requestId, answers, parts }: RunList,
+  number: number,
+  position: Pick<ManyRuns, 'batch' | 'checkedIndex'>,
+): Promise<string> {
+  const { runs, places } = parts[number] as Part;
+  const isLast = number === parts.length - 1;
+  const intent = { type: 'run-jobs', name: request.name, runs, isLast, ...kind, ...position } as const;
+  const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
+  // Hash the runs as written: a time of day would resolve differently on a retry.
+  const body = JSON.stringify(places.map((index) => given[index]));
+  try {
+    const result = expectResult(await submit(context, own, intent, { body }), 'runs');
     for (const [order, outcome] of result.runs.entries()) {
       // The call that a client repeats has succeeded, even if its run is gone by now.
       const id = outcome.type === 'refused' && kind.isUnbatched === true ? outcome.removedRun : undefined;
       answers[places[order] as number] = id === undefined ? writeOutcome(outcome) : { id };
     }
+    return result.batch;
+  } catch (error) {
+    if (number > 0 && kind.isUnbatched === true && mayBeOutdated(error)) {
+      // An error response would tell the callers of the earlier parts that their runs do not exist.
+      for (const index of places) answers[index] = refusal(error);
+      return '';
+    }
+    const left = parts.slice(number).reduce((sum, part) => sum + part.runs.length, 0);
+    const isRetried = position.checkedIndex !== undefined && mayBeOutdated(error);
+    if (error instanceof CodedError && !isRetried) countRefusedRuns(context.metrics, error.code, left);
+    throw error;
   }
-  return { batch, runs: answers };
 }
 
 function readRuns({ body }: ApiRequest): readonly Json[] {
