@@ -137,6 +137,18 @@ test('delays and keys hold for runs that found a free slot, and unused slots are
   );
 });
 
+test('without a matching node an enqueued run is refused like a single one, unless it is delayed or for a worker', () => {
+  const shell = setup({ job: { tags: { role: 'none' } } });
+  const worker = setup({ job: { executor: 'worker', executorConfig: {} } });
+  shell.server.advance(60 * SECOND_MS, ['n1']);
+
+  const outcomes = shell.together(RUN, list({}, { delayMs: 5_000 }));
+
+  assert.deepEqual(shell.statesOf(outcomes), ['not-found', 'not-found', 'delayed']);
+  assert.deepEqual(outcomes[1], outcomes[0]);
+  assert.deepEqual(worker.statesOf(worker.together(list({}))), ['pending']);
+});
+
 test('enqueue requests of one entry share an audit row for each caller', () => {
   const { server, together } = setup();
   const ann = { door: 'http', name: 'ann' } as const;

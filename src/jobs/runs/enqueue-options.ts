@@ -82,6 +82,10 @@ export type EnqueueOptions = { readonly [Name in keyof Table]?: ValueOf<Table[Na
 /** The name of an option in a request. */
 export type EnqueueField = Table[keyof Table]['json'];
 
+export function startsLater({ atMs = 0, delayMs = 0 }: EnqueueOptions, nowMs: number): boolean {
+  return atMs > nowMs || delayMs > 0;
+}
+
 export function withEnqueueDefaults(
   { delayMs, key, priority }: { readonly delayMs: number | null; readonly key: string; readonly priority: number },
   requested: EnqueueOptions = {},

@@ -11,7 +11,7 @@ import { describeRequirements } from '../../jobs/executor-kinds/executor-kinds.t
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../jobs/placement/placement.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
-import { withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
+import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
 import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
 import { RESPONSE_RETENTION_MS, storedResponse } from '../state/core/idempotency.ts';
@@ -82,11 +82,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'run-job':
       return withJob(completing, request, intent.name, (row) => completeRun(completing, call, row, intent));
     case 'run-jobs':
-      return withJob(completing, request, intent.name, (row) => {
-        const targets = intent.isUnbatched === true ? placeFirstRuns(completing, row, intent.runs) : [];
-        const own = { uid: row.uid, requestId: call.requestId, ...(targets.length === 0 ? {} : { targets }) };
-        return command({ ...intent, nowMs, request, ...own }, targets.flat());
-      });
+      return withJob(completing, request, intent.name, (row) => completeRunList(completing, call, row, intent));
     case 'stop-run':
       return command({ type: 'stop-run', nowMs, request, run: intent.run });
     case 'drain-node':
@@ -195,23 +191,14 @@ function completeRun(
     ...(checkedIndex === undefined ? {} : { checkedIndex }),
   };
   // An event would not be resent, so its run always waits for a slot instead of being refused. So does a delayed run.
-  const { atMs = 0, delayMs = 0 } = scheduledAtMs === undefined ? withEnqueueDefaults(row.job, terms) : {};
-  if (isEvent === true || atMs > nowMs || delayMs > 0) {
+  if (isEvent === true || (scheduledAtMs === undefined && startsLater(withEnqueueDefaults(row.job, terms), nowMs))) {
     const run = { name, uid: row.uid, requestId, targets: [], ...(isEvent === true ? { isEvent } : {}), ...given };
     return command({ type: 'run-job', nowMs, request, ...run });
   }
   const placed = roster.place(job, state.meta.settings.defaultTargets, random);
-  // Workers connect and disconnect with their applications, so the run waits for one instead of being refused.
-  const isAwaited = job.executor === 'worker' && change?.node === undefined;
-  if (placed.type === 'no-target' && !isAwaited) {
-    if (!isSettled) return { type: 'later' };
-    const message = `job '${name}': ${whyNoTarget(job, roster)}`;
-    return command({ type: 'refuse', nowMs, request, name, uid: row.uid, message });
-  }
-  if (placed.type === 'too-many') {
-    const message = `job '${name}': a run has at most ${RUN_TARGETS_MAX} targets, and more nodes match: set tags or targets`;
-    return command({ type: 'refuse', nowMs, request, name, uid: row.uid, message });
-  }
+  if (placed.type === 'no-target' && !isSettled && !awaitsWorker(job)) return { type: 'later' };
+  const message = whyUnplaceable(job, placed, roster);
+  if (message !== undefined) return command({ type: 'refuse', nowMs, request, name, uid: row.uid, message });
   const isBackfill = scheduledAtMs !== undefined;
   // A backfill waits behind all other runs. A run also waits if older runs are waiting for the same shared limit.
   const isBlackout = completing.schedules.isBlackout(row, nowMs);
@@ -230,6 +217,39 @@ function completeRun(
     ...(place === undefined ? {} : { place }),
   };
   return command({ type: 'run-job', nowMs, request, name, uid: row.uid, requestId, targets, ...own }, targets);
+}
+
+/** The runs of a batch wait for a node. Gathered calls are assigned or refused as single runs would be. */
+function completeRunList(
+  completing: CompletionContext,
+  { request, requestId }: WriteCall,
+  row: JobRow,
+  intent: Extract<Intent, { type: 'run-jobs' }>,
+): Completed {
+  const { state, roster, random, nowMs, isSettled } = completing;
+  const { job, uid } = row;
+  const list = { ...intent, nowMs, request, uid, requestId };
+  if (intent.isUnbatched !== true) return command(list);
+  const targets = placeFirstRuns(completing, row, intent.runs);
+  if (targets.length > 0) return command({ ...list, targets }, targets.flat());
+  if (awaitsWorker(job) || intent.runs.every(({ terms }) => startsLater(withEnqueueDefaults(job, terms), nowMs)))
+    return command(list);
+  const placed = roster.place(job, state.meta.settings.defaultTargets, random);
+  if (placed.type === 'no-target' && !isSettled) return { type: 'later' };
+  const unplaceable = whyUnplaceable(job, placed, roster);
+  return command(unplaceable === undefined ? list : { ...list, unplaceable });
+}
+
+/** Workers connect and disconnect with their applications, so a run waits for one instead of being refused. */
+function awaitsWorker({ executor, node }: JobOfRun): boolean {
+  return executor === 'worker' && node === undefined;
+}
+
+/** Returns the message with which a run that is due now is refused, or undefined if it can start or wait. */
+function whyUnplaceable(job: JobOfRun, placed: ReturnType<Roster['place']>, roster: Roster): string | undefined {
+  if (placed.type === 'no-target' && !awaitsWorker(job)) return `job '${job.name}': ${whyNoTarget(job, roster)}`;
+  if (placed.type !== 'too-many') return undefined;
+  return `job '${job.name}': a run has at most ${RUN_TARGETS_MAX} targets, and more nodes match: set tags or targets`;
 }
 
 function completeDrain(

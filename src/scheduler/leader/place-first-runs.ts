@@ -1,5 +1,5 @@
 /** Chooses nodes for a list of new runs while slots are free, so that they start in the entry that creates them. */
-import { withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
+import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
 import { statusRow } from '../state/core/apply-context.ts';
 import { COMMAND_ITEMS_MAX, type Target } from '../state/model/command.ts';
 import type { ManyRuns } from '../state/model/intent.ts';
@@ -22,8 +22,7 @@ export function placeFirstRuns(
   const attemptsMax = Math.min(COMMAND_ITEMS_MAX, roster.placementsPerTurn);
   let attempts = 0;
   for (const [place, { change, scheduledAtMs }] of runs.entries()) {
-    const { atMs = 0, delayMs = 0 } = options[place] ?? {};
-    if (atMs > nowMs || delayMs > 0 || scheduledAtMs !== undefined || attempts >= attemptsMax) break;
+    if (startsLater(options[place] ?? {}, nowMs) || scheduledAtMs !== undefined || attempts >= attemptsMax) break;
     const placed = roster.place({ ...row.job, ...change }, state.meta.settings.defaultTargets, random);
     if (placed.type !== 'placed') break;
     roster.reserve(placed.targets);

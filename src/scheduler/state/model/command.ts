@@ -145,6 +145,8 @@ type RequestedChange =
       readonly requestId: string;
       /** The nodes of the first runs, for which slots were free. Since feature level 10. */
       readonly targets?: readonly (readonly Target[])[];
+      /** Why no node can run the job. Only delayed runs are then accepted. Since feature level 10. */
+      readonly unplaceable?: string;
     } & ManyRuns)
   /** Stops or resumes assigning work to a node. Since feature level 4. */
   | { readonly type: 'drain-node'; readonly node: string; readonly isDrained: boolean }

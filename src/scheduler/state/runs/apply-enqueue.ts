@@ -4,7 +4,7 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { type Job, queuesAllRuns } from '../../../jobs/job.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { CAUSE, isFinished, type RunOverrides } from '../../../jobs/run.ts';
-import { type EnqueueOptions, withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
+import { type EnqueueOptions, startsLater, withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
@@ -78,11 +78,16 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
       targets: command.targets?.[place] ?? [],
       requestId: `${command.requestId} ${place}`,
     });
-  if (command.isUnbatched === true)
-    return appliedRuns(
-      '',
-      command.runs.map((run, place) => submit(run, place)),
+  if (command.isUnbatched === true) {
+    const { unplaceable, nowMs } = command;
+    const outcomes = command.runs.map(
+      (run, place): RunOutcome =>
+        unplaceable === undefined || startsLater(withEnqueueDefaults(found.job, run.terms), nowMs)
+          ? submit(run, place)
+          : { type: 'refused', code: 'not-found', message: unplaceable },
     );
+    return appliedRuns('', outcomes);
+  }
   const { batch = newBatch(applying, found), isLast } = command;
   // A retried part would have got its stored response, so this part is from a longer list with the same request id.
   if (isAtLevel(applying.state, 10) && applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
