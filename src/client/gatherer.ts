@@ -141,6 +141,9 @@ export class Gatherer {
         this.#isSupported = true;
         return runs as Outcome[];
       } catch (error) {
+        // The ID is random, so an earlier try has stored runs, and the server now validates them differently.
+        if (error instanceof CodedError && error.code === 'request-id-reused')
+          throw new CodedError('outcome-unknown', `job ${job} changed during a retry: the run may have been stored`);
         if (error instanceof CodedError && this.#needsRun(error, retryPolicy === undefined)) return null;
         retryPolicy ??= this.#port.retryPolicy();
         await retryPolicy.wait(error);

@@ -147,6 +147,13 @@ test('runs that may have been stored are not sent again separately', async () =>
   assert.equal(await add('a'), 'a');
 });
 
+test('runs are not sent again if their job has changed since a try that stored them', async () => {
+  const failures = [new CodedError('outcome-unknown', ''), new CodedError('request-id-reused', '')];
+  const { addAll, alone } = world((_runs, request) => Promise.reject(failures[request - 1]));
+
+  assert.deepEqual([await addAll(2), alone], [['outcome-unknown', 'outcome-unknown'], []]);
+});
+
 test('a missing job fails all calls, but an invalid request is split so that only its cause fails', async () => {
   const failures = [undefined, new CodedError('not-found', ''), new CodedError('invalid', '')];
   const { addAll } = world((runs, request) =>
