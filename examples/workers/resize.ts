@@ -12,7 +12,7 @@ interface Image {
   readonly seconds?: number;
 }
 
-const carillon = await connect(process.env['CARILLON_URL'], { caller: 'resize.ts', note: console.error });
+const carillon = await connect(undefined, { caller: 'resize.ts', note: console.error });
 const worker = carillon.work(
   'resize-ts',
   async ({ name, width, seconds = 0 }: Image, { signal, log, progress, fail }) => {

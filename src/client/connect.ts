@@ -37,7 +37,7 @@ export type { CloseOptions, Work, WorkContext, Worker, WorkOptions } from './wor
 export { CodedError, type Connection, RefusedRunsError, RunFailedError };
 
 export interface ConnectOptions {
-  /** The API token. Default: `CARILLON_TOKEN`. Pass an empty string to send none. */
+  /** The API token. Default: `CARILLON_TOKEN` if the address is omitted too, and otherwise none. */
   readonly token?: string | undefined;
   /** For nats://, the cluster name. Default: `dev`; reading and running jobs also work on a sole other cluster. */
   readonly cluster?: string | undefined;
@@ -64,7 +64,7 @@ export async function connect(
   const client = await openClient({
     ...options,
     // A token read from a file usually ends with a newline.
-    token: (options.token ?? CARILLON_TOKEN)?.trim() || undefined,
+    token: (options.token ?? (url === undefined ? CARILLON_TOKEN : undefined))?.trim() || undefined,
     url: [url ?? (CARILLON_URL || 'http://127.0.0.1:8080')]
       .flat()
       .map((one) => String(one).trim())

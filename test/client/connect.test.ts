@@ -371,3 +371,17 @@ test('startMany throws if a run is refused, and the error says which runs were a
     ['overloaded', ['0-2a-hrun0', null], [1]],
   );
 });
+
+test('CARILLON_TOKEN is sent only to the default address, since it may belong to another cluster', async (t) => {
+  const { url } = await serveHttp();
+  const { env } = process;
+  t.after(() => {
+    process.env = env;
+  });
+  process.env = { ...env, CARILLON_URL: url, CARILLON_TOKEN: API_TOKEN };
+  const [byDefault, explicit] = [await connect(), await connect(url)];
+  t.after(() => Promise.all([byDefault.close(), explicit.close()]));
+
+  assert.deepEqual(await byDefault.call('list'), []);
+  await assert.rejects(explicit.call('list'), { code: 'unauthorized' });
+});
