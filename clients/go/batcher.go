@@ -69,6 +69,26 @@ func (c *Client) enqueue(ctx context.Context, queue string, runs [][]byte, call 
 	return answer.Runs, nil
 }
 
+// enqueueAlone sends a run with the caller's idempotency key. The response to a list is stored with its refusals, so a
+// refused run could never succeed under the same key.
+func (c *Client) enqueueAlone(ctx context.Context, queue string, run []byte, id string) (string, error) {
+	path, err := resourcePath("jobs", queue)
+	if err != nil {
+		return "", err
+	}
+	reply, err := c.retry(ctx, request{method: http.MethodPost, path: path + "/run?wait=false", body: run, id: id})
+	if err != nil {
+		return "", err
+	}
+	var answer struct {
+		Run runOutcome `json:"run"`
+	}
+	if err := reply.decode(&answer); err != nil {
+		return "", err
+	}
+	return answer.Run.ID, nil
+}
+
 // batcher gathers the concurrent Enqueue calls for one queue. It has one request in flight, which keeps the calls in
 // order; those that arrive meanwhile share the next request. Every waiting call has a blocked caller, which bounds
 // their number. Client.mu guards all fields.

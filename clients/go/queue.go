@@ -52,11 +52,7 @@ func (q *Queue[P, R]) Enqueue(ctx context.Context, payload P, options ...Option)
 		return "", err
 	}
 	if requestID != "" {
-		outcomes, err := q.client.enqueue(ctx, q.name, [][]byte{run}, request{id: requestID})
-		if err != nil {
-			return "", err
-		}
-		return outcomes[0].result()
+		return q.client.enqueueAlone(ctx, q.name, run, requestID)
 	}
 	started := time.Now()
 	for refusals := 1; ; refusals++ {

@@ -103,10 +103,11 @@ func TestACallWithARequestIDIsSentAlone(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		plain, own := enqueue(t.Context(), n, 1), enqueue(t.Context(), n, 2, RequestID("mine"))
 
-		first, second := n.expect(enqueueRoute), n.expect(enqueueRoute)
+		first, second := n.expect(enqueueRoute), n.expect("POST a/v1/jobs/q/run?wait=false")
+		second.reply(202, object{"run": object{"id": "2"}})
 
 		equal(t, second.Header.Get("Idempotency-Key"), "mine")
-		equal(t, [][]string{first.accept(), second.accept()}, [][]string{{"1"}, {"2"}})
+		equal(t, first.accept(), []string{"1"})
 		equal(t, (<-plain).value+(<-own).value, "12")
 	})
 }

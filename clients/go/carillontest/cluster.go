@@ -30,9 +30,9 @@ type Cluster struct {
 	jobs map[string]map[string]any
 	runs []*storedRun
 	byID map[string]*storedRun
-	// The active run with each deduplication key, and the response to each idempotency key.
+	// The active run with each deduplication key, and the run with each idempotency key.
 	byKey     map[[2]string]*storedRun
-	responses map[string]any
+	byRequest map[[2]string]*storedRun
 	refusal   *carillon.Error
 }
 
@@ -63,13 +63,14 @@ func NewCluster() *Cluster {
 		jobs:      map[string]map[string]any{},
 		byID:      map[string]*storedRun{},
 		byKey:     map[[2]string]*storedRun{},
-		responses: map[string]any{},
+		byRequest: map[[2]string]*storedRun{},
 	}
 	routes := http.NewServeMux()
 	for pattern, handle := range map[string]func(*http.Request) any{
 		"PUT /v1/queues/{name}":       c.putQueue,
 		"POST /v1/jobs":               c.putJob,
 		"POST /v1/queues/{name}/runs": c.enqueue,
+		"POST /v1/jobs/{name}/run":    c.enqueueAlone,
 		"GET /v1/runs/{id}":           c.withRun(func(run *storedRun) any { return run.Run }),
 		"GET /v1/runs/{id}/logs":      c.withRun(func(run *storedRun) any { return run.output }),
 		"POST /v1/runs/{id}/stop":     c.withRun(c.cancel),
@@ -179,11 +180,22 @@ func (c *Cluster) putJob(request *http.Request) any {
 	return fields
 }
 
-func (c *Cluster) enqueue(request *http.Request) any {
-	requestID := request.Header.Get("Idempotency-Key")
-	if response, repeated := c.responses[requestID]; repeated {
-		return response
+func (c *Cluster) enqueueAlone(request *http.Request) any {
+	key := [2]string{request.PathValue("name"), request.Header.Get("Idempotency-Key")}
+	if c.byRequest[key] == nil {
+		var fields runFields
+		if err := json.NewDecoder(request.Body).Decode(&fields); err != nil {
+			return invalid("%v", err)
+		}
+		if problem := c.check(fields); problem != nil {
+			return problem
+		}
+		c.byRequest[key] = c.add(key[0], fields)
 	}
+	return map[string]any{"run": map[string]any{"id": c.byRequest[key].ID}}
+}
+
+func (c *Cluster) enqueue(request *http.Request) any {
 	var body struct{ Runs []runFields }
 	if err := json.NewDecoder(request.Body).Decode(&body); err != nil {
 		return invalid("%v", err)
@@ -196,11 +208,7 @@ func (c *Cluster) enqueue(request *http.Request) any {
 			outcomes = append(outcomes, map[string]any{"id": c.add(request.PathValue("name"), fields).ID})
 		}
 	}
-	response := map[string]any{"runs": outcomes}
-	if c.refusal == nil {
-		c.responses[requestID] = response
-	}
-	return response
+	return map[string]any{"runs": outcomes}
 }
 
 // check applies the server's rules that do not depend on the job.

@@ -62,7 +62,9 @@ class Request(BaseHTTPRequestHandler):
 
     def accept(self, headers=()):
         """Uses each payload as the ID of its run."""
-        self.respond({"runs": [{"id": str(run["payload"])} for run in self.body["runs"]]}, 202, headers)
+        if "runs" not in self.body:
+            return self.respond({"run": {"id": str(self.body["payload"])}}, 202, headers)
+        return self.respond({"runs": [{"id": str(run["payload"])} for run in self.body["runs"]]}, 202, headers)
 
     def drop(self):
         self.close_connection = True

@@ -17,7 +17,7 @@ from .server import PATIENCE, ServerTest
 
 
 def payloads(request):
-    return [run["payload"] for run in request.body["runs"]]
+    return [run["payload"] for run in request.body.get("runs", [request.body])]
 
 
 def finished(state, **attempt):
@@ -42,6 +42,7 @@ class EnqueueTest(ServerTest):
         for _ in range(3):
             request = self.server.take()
             sent.append((payloads(request), request.headers["Idempotency-Key"] == "own"))
+            self.assertEqual(request.path == "/v1/jobs/mail/run?wait=false", sent[-1][1])
             request.accept()
 
         self.assertEqual(sent, [([1, 2], False), ([3], True), ([4], False)])

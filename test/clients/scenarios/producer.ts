@@ -92,6 +92,19 @@ export const PRODUCER_SCENARIOS: Scenarios = {
     assert.equal((await scene.counts()).waiting, 2);
   },
 
+  async 'a refused call does not use up its request ID'(scene) {
+    const { queue } = scene;
+    const driver = scene.driver();
+    await driver.call('queue', { queue });
+    const runs = [{ payload: 'a', key: 'k'.repeat(300), request_id: queue }];
+    const [refused] = (await driver.call('enqueue_each', { queue, runs })) as Outcome[];
+    assert.equal(refused?.error?.code, 'invalid');
+
+    await driver.enqueue(queue, 'a', { request_id: queue });
+
+    assert.equal((await scene.counts()).waiting, 1);
+  },
+
   async 'a delayed run can be cancelled, and waiting for it then fails'(scene) {
     const { queue } = scene;
     const driver = scene.driver();

@@ -52,7 +52,7 @@ class Enqueuer:
 
     def __init__(self, cluster: Cluster, queue: str, on_idle: Callable[[], object]) -> None:
         self._cluster = cluster
-        self._path = f"/v1/queues/{quote_name(queue)}/runs"
+        self._name = quote_name(queue)
         self._waiting: deque[Call] = deque()
         self._on_idle = on_idle
         self._responded_at = -math.inf
@@ -149,8 +149,14 @@ class Enqueuer:
         body = b'{"runs":[%b]}' % b",".join(runs)
         if len(body) > _BODY_BYTES_MAX:
             return [CarillonError(f"the run has {len(body)} bytes, but a payload can be at most 64 KiB", "too-large")]
-        response = await self._cluster.request("POST", self._path, body, request_id=request_id, keep_trying=keep_trying)
+        path = f"/v1/queues/{self._name}/runs"
+        if request_id is not None:
+            # The response to a list is stored with its refusals, so the call could never succeed under the same ID.
+            path, body = f"/v1/jobs/{self._name}/run?wait=false", runs[0]
+        response = await self._cluster.request("POST", path, body, request_id=request_id, keep_trying=keep_trying)
         self._responded_at = self._loop.time()
+        if request_id is not None:
+            return [Accepted(response["run"]["id"], response.get("repeated", False))]
         return [_outcome(run) for run in response["runs"]]
 
 
