@@ -31,10 +31,18 @@ export async function stopHopeless(world: World, workload: Workload): Promise<vo
   await world.runFor(PLACED_MS);
   if (stateOf(world.steadyLeader).meta.appliedIndex !== appliedIndex) return;
   for (const { run } of vain) {
+    // It is judged once the run ahead of it has ended or been stopped.
+    if (waitsForOverlap(state, run, runs)) continue;
     const place = placeFor(world, state, run);
     check(place === undefined, () => `${run.id} of ${run.job} waits, and ${place?.name} could take it`);
     workload.submit(world.steadyLeader, workload.make({ type: 'stop-run', run: run.id }));
   }
+}
+
+/** Whether another run of the job is between attempts, and the job lets no run start beside it. */
+function waitsForOverlap(state: State, run: RunRow, runs: readonly RunRow[]): boolean {
+  if (run.state !== 'pending' || jobOfRun(state, run.id)?.concurrency === 'allow') return false;
+  return runs.some((other) => other.job === run.job && other.state === 'running');
 }
 
 /** They may have days until their time. */

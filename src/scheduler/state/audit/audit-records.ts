@@ -42,7 +42,7 @@ export function changesOf(
     if (lost.length > 0) return [{ operation: 'delete', about: command.name, before: Object.fromEntries(lost) }];
   }
   if (command.type === 'purge-queue' && result.type === 'job') {
-    const after = { only: command.only, runs: result.job.purge?.runs ?? 0 };
+    const after = { ...(command.only === null ? {} : { only: command.only }), runs: result.job.purge?.runs ?? 0 };
     return [{ operation: operationOf(command), about: command.name, after }];
   }
   if ('jobs' in before) return [...before.jobs].flatMap(([name, job]) => jobChange(name, job, jobNamed(state, name)));
