@@ -102,6 +102,8 @@ class QueueTrial {
     await this.#drain();
     await this.#retryFailures();
     world.invariants.payloads.judge(new Set());
+    // The rows on disk lag by a flush, and may be from the moment after a leap in time.
+    await world.runFor(CALM_MS);
     await checkAllRows(world);
   }
 
