@@ -9,8 +9,8 @@
  * Below feature level 10 a wait has no phase and is in no index: the leader holds all of them in memory. Once the level
  * is raised, it proposes `index-waits` for those that remain.
  */
-import { partsOfRun } from '../../../jobs/ids.ts';
-import { type ApplyContext, hasUniqueId, jobRow, runRow } from '../core/apply-context.ts';
+import { isOrderedRunId, partsOfRun } from '../../../jobs/ids.ts';
+import { type ApplyContext, jobRow, runRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
@@ -28,8 +28,8 @@ export function addWait(applying: ApplyContext, row: Omit<WaitRow, 'type'>, end:
   // An attempt has just ended, so the run was running when any purge in progress began.
   if (row.attempt > 1) spareFromPurge(state, row.run);
   const wait = isAtLevel(state, 10) ? index(applying, given, end) : given;
-  // A run's first wait may be created again, but only after it was deleted.
-  state.create(keys.wait(row.run, row.ordinal), wait, row.attempt === 1 && hasUniqueId(runRow(state, row.run)));
+  // The key is unused if the wait begins with the creation of a run that has a unique ID.
+  state.create(keys.wait(row.run, row.ordinal), wait, row.attempt === 1 && isOrderedRunId(row.run, row.fromMs));
   state.meta = { ...state.meta, waits: state.meta.waits + 1 };
   events.push({ type: 'waiting', wait });
 }
