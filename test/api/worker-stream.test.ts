@@ -14,6 +14,7 @@ import { jobView, NOW_MS } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 
 const FIRST = { seq: 7, worker: '0'.repeat(32), jobs: ['resize'], slots: 4, place: 's.1' };
+const CALL_MS_MAX = 45_000;
 const NOTHING: WorkerAnswer = { place: 's.1', start: [], stop: [], done: [], validMs: 10_000 };
 
 function task(execution: string, input = '"private"'): WorkerTask {
@@ -41,16 +42,20 @@ async function startServer(level = 10) {
     world.door.instance.server.closeAllConnections();
     return world.door.close(0);
   });
+  /** What the client's sockets have reported, to explain a call that never comes. */
+  const seen: string[] = [];
   const nextCall = async () => {
-    for (;;) {
+    for (const untilMs = performance.now() + CALL_MS_MAX; ; ) {
       const next = calls.shift();
       if (next !== undefined) return next;
+      assert.ok(performance.now() < untilMs, `no call came; ${abandoned.length} abandoned; ${seen.join(', ')}`);
       await turn();
     }
   };
   const connect = (first: object | string = FIRST, headers = {}) => {
     const sent = request(`${url}/v1/work/stream`, { method: 'POST', headers, agent: false });
-    sent.on('error', () => {});
+    sent.on('error', ({ message }) => seen.push(message)).on('close', () => seen.push('closed'));
+    sent.on('response', ({ statusCode }) => seen.push(`status ${statusCode}`));
     after(() => sent.destroy());
     const send = (line: object | string) => sent.write(typeof line === 'string' ? line : `${JSON.stringify(line)}\n`);
     send(first);
