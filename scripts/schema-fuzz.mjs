@@ -19,6 +19,8 @@ const HEAP = '--max-old-space-size=96';
 const JOB = { name: 'made', schedule: '@every 1s', command: 'true', concurrency: 'forbid', start_within: '1h' };
 /** Streams without an end, and the end of the node. */
 const LEFT_OUT = ['events', 'logs', 'leave'];
+/** One JSON document is a worker stream of one line. */
+const HOOKS = 'import schemathesis\nschemathesis.serializer.alias("application/x-ndjson", "application/json")\n';
 
 const { values } = parseArgs({
   options: {
@@ -59,10 +61,12 @@ async function inside(folder) {
     ...`--seed ${values.seed} --max-examples ${values.examples} --request-timeout 30 --warnings off`.split(' '),
     ...LEFT_OUT.flatMap((name) => ['--exclude-operation-id', name]),
   ];
+  writeFileSync(join(folder, 'hooks.py'), HOOKS);
+  const env = { ...process.env, SCHEMATHESIS_HOOKS: 'hooks' };
   const grown = [];
   for (let round = 0; round < ROUNDS; round += 1) {
     writeFileSync(join(folder, 'schemathesis.toml'), await makeJob(url));
-    const { status } = spawnSync(join(folder, 'venv/bin/st'), words, { cwd: folder, stdio: 'inherit' });
+    const { status } = spawnSync(join(folder, 'venv/bin/st'), words, { cwd: folder, env, stdio: 'inherit' });
     if (status !== 0) process.exit(status ?? 1);
     grown.push(Math.round(memoryMib()));
   }
