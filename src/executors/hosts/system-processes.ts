@@ -103,6 +103,22 @@ export function raiseOomScore(pid: number): void {
   }
 }
 
+/** `PF_EXITING` in a process's kernel flags. */
+const EXITING_FLAG = 0x4;
+
+/** An exiting process closes its files before it becomes a zombie, so it may still be listed when its output has ended. */
+export function isExiting(pid: number): boolean {
+  try {
+    const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
+    // The flags are those of the main thread, which may exit before the other threads.
+    return (Number(fields[6]) & EXITING_FLAG) !== 0 && Number(fields[17]) <= 1;
+  } catch {
+    // The process has exited.
+    return true;
+  }
+}
+
 export function holdsOutput(pid: number): boolean {
   try {
     const directory = `/proc/${pid}/fd`;

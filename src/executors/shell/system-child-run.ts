@@ -9,7 +9,14 @@ import { endingOf, failedEnding, MEMORY_STOP, type Stop, timeLimitStop } from '.
 import type { Ending, OutputHolder } from '../executor.ts';
 import type { ChildWork, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import type { OutputBudget } from '../hosts/system-output-budget.ts';
-import { holdsOutput, memoryBytesOf, type ProcessInfo, RunProcesses, signal } from '../hosts/system-processes.ts';
+import {
+  holdsOutput,
+  isExiting,
+  memoryBytesOf,
+  type ProcessInfo,
+  RunProcesses,
+  signal,
+} from '../hosts/system-processes.ts';
 import { ProgramMessages } from '../programs/program-messages.ts';
 import { reportedEnd, reportedProgress } from '../report-text.ts';
 import { diagnoseScript, notStartedText } from './system-exit-causes.ts';
@@ -301,7 +308,7 @@ export class ChildRun implements LaunchListener {
 
   #leave(left: readonly ProcessInfo[], exit: Exit): void {
     for (const one of left) makeService(one);
-    this.#leftRunning = namesOf(left);
+    this.#leftRunning = namesOf(left.filter(({ pid }) => !isExiting(pid)));
     // A pipe that has reached its end stays in the set until it is closed.
     const held = [...this.#openOutputs].filter((output) => output.readable);
     if (held.length > 0) {
