@@ -77,7 +77,9 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
     state.create(keys.failed(uid, failedNext), { type: 'finished', run: partsOfRun(run.id)[1], number });
     state.delete(key);
     spend(applying, undefined);
-    return patchStatus(state, uid, { finishedFirst: number + 1, failedNext: failedNext + 1, failuresSinceMs: sinceMs });
+    const moved = { ...status, finishedFirst: number + 1, failedNext: failedNext + 1, failuresSinceMs: sinceMs };
+    state.put(keys.status(uid), moved);
+    return moved;
   }
   dropListed(applying, uid, { list: 'finished', position: number }, run);
   return patchStatus(state, uid, {
