@@ -9,6 +9,7 @@
  */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
+import { cacheLast } from '../base/cache-last.ts';
 import { mix32 } from '../base/hash.ts';
 import { isNameText } from './names.ts';
 import { CAUSE, type Cause } from './run.ts';
@@ -93,8 +94,11 @@ export function orderedRunIdOf(uid: string, cause: Cause, { createdMs, ordinal, 
   const order = `${sortable(createdMs, TIME_LENGTH)}${sortable(ordinal, ORDINAL_LENGTH)}`;
   // The hash keeps a mistyped id from being that of another run.
   let check = '';
-  for (let hash = mix32(createdMs) ^ mix32(index) ^ ordinal; check.length < CHECK_LENGTH; check += sortable(hash, 5))
-    hash = mix32(hash + index + 1);
+  let bits = mix32(createdMs) ^ mix32(index) ^ ordinal;
+  while (check.length < CHECK_LENGTH) {
+    bits = mix32(bits + index + 1);
+    check += sortable(bits, 5);
+  }
   return `${uid}-${cause}${order}${check.slice(0, CHECK_LENGTH)}`;
 }
 
@@ -125,16 +129,12 @@ export function parseRunId(text: string): RunIdParts | undefined {
 }
 
 /** Splits a valid run id into the job's uid and the row key `<cause><key>`. */
-export function partsOfRun(run: string): readonly [uid: string, key: string] {
-  // Cache the last result: each step for a run needs it many times, and `keys` recognises the same strings quickly.
-  if (run === lastRun.run) return lastRun.parts;
+export const partsOfRun = cacheLast((run): readonly [uid: string, key: string] => {
   const cut = run.lastIndexOf('-');
   const uid = run.slice(0, cut);
-  lastRun = { run, parts: [uid === memo.uid ? memo.uid : uid, run.slice(cut + 1)] };
-  return lastRun.parts;
-}
-
-let lastRun: { readonly run: string; readonly parts: readonly [string, string] } = { run: '', parts: ['', ''] };
+  // `keys` compares identical strings faster than equal ones.
+  return [uid === memo.uid ? memo.uid : uid, run.slice(cut + 1)];
+});
 
 /** `run` must be a valid run id. */
 export function causeOfRun(run: string): Cause {
@@ -147,15 +147,7 @@ export function executionIdOf(run: string, ordinal: number, attempt: number): st
   return `${run}-${ordinal}-${attempt}`;
 }
 
-export function parseExecutionId(text: string): ExecutionIdParts | undefined {
-  if (text !== lastExecution.text) lastExecution = { text, parts: readExecutionId(text) };
-  return lastExecution.parts;
-}
-
-let lastExecution: { readonly text: string; readonly parts: ExecutionIdParts | undefined } = {
-  text: '',
-  parts: undefined,
-};
+export const parseExecutionId = cacheLast(readExecutionId);
 
 function readExecutionId(text: string): ExecutionIdParts | undefined {
   const match = EXECUTION_ID.exec(text);

@@ -1,4 +1,5 @@
 /** The storage keys of all state rows (see `rows.ts`). Range scans rely on their lexicographic order. */
+import { cacheLast } from '../../../base/cache-last.ts';
 import { uidFromKey, uidKey } from '../../../jobs/ids.ts';
 import type { AuditList } from './audit-rows.ts';
 import type { RecordKind } from './record-rows.ts';
@@ -79,12 +80,7 @@ function keyOfRun(uid: string, key: string): string {
 let lastRun = { uid: '', key: '', row: '' };
 let previousRun = lastRun;
 
-function keyOfWait(run: string): string {
-  if (run !== lastWait.run) lastWait = { run, row: `wait/${run}` };
-  return lastWait.row;
-}
-
-let lastWait = { run: '', row: 'wait/' };
+const keyOfWait = cacheLast((run) => `wait/${run}`);
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 

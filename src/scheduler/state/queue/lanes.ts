@@ -4,6 +4,7 @@
  *
  *   lane id:  <cause><priority>[-<hash of everything else that can block a run>]
  */
+import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
@@ -28,13 +29,8 @@ export function laneOf(state: State, wait: WaitRow): string {
   return `${run.cause}${run.priority ?? 0}${hash}`;
 }
 
-/** Caches the last result, since consecutive runs usually join the same lane. */
-function hashOfTraits(traits: string): string {
-  if (traits !== lastLane.traits) lastLane = { traits, hash: `-${hashKey(traits)}` };
-  return lastLane.hash;
-}
-
-let lastLane = { traits: '', hash: '' };
+/** Consecutive runs usually join the same lane. */
+const hashOfTraits = cacheLast((traits) => `-${hashKey(traits)}`);
 
 /** Returns the priority of a lane's runs. */
 export function priorityOfLane(lane: string): number {

@@ -125,6 +125,7 @@ export function markEnded(applying: ApplyContext, before: RunRow, end: RunState,
   const run = move(state, before, { state: end, reason, finishedMs: loggedMs });
   unlink(state, 'active', run);
   const { finishedNext, queued } = statusRow(state, uid);
+  // Such a run exists only at feature level 10, where a number in the list of ended runs is never reused either.
   const isUnique = hasUniqueId(run);
   state.create(keys.finished(uid, finishedNext), { type: 'finished', run: key }, isUnique);
   if (isAtLevel(state, 4)) state.create(keys.ended(loggedMs, run.id), { type: 'ended', state: end }, isUnique);
