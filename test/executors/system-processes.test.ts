@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { memoryBytesOf, PAGE_BYTES, pageBytesOf } from '../../src/executors/hosts/system-processes.ts';
+import { memoryBytesOf, PAGE_BYTES, pageBytesOf, readProcess } from '../../src/executors/hosts/system-processes.ts';
 
 test('memory is counted in pages of the size that the kernel tells', () => {
   const vector = BigUint64Array.of(33n, 6n, 6n, 65_536n, 0n, 0n);
@@ -14,7 +14,16 @@ test('memory is counted in pages of the size that the kernel tells', () => {
 test('a process that has ended since it was listed counts for no memory', () => {
   const { pid } = spawnSync('true');
   const owners = { parent: 1, group: pid, session: pid };
-  const listed = { pid, name: 'true', ...owners, isZombie: false, isBusy: false, residentBytes: 60_000_000 };
+  const states = { isZombie: false, isExiting: false, isBusy: false };
+  const listed = { pid, name: 'true', ...owners, ...states, residentBytes: 60_000_000 };
 
   assert.equal(memoryBytesOf([listed], 50_000_000), 0);
+});
+
+test('a process that has exited is marked as exiting until it is reaped, and a running one is not', () => {
+  const { pid = 0 } = spawn('true');
+  // Node reaps it only once this function has returned.
+  while (readProcess(pid)?.isZombie === false);
+
+  assert.deepEqual([readProcess(pid)?.isExiting, readProcess(process.pid)?.isExiting], [true, false]);
 });

@@ -12,10 +12,15 @@ export interface ProcessInfo {
   readonly group: number;
   readonly session: number;
   readonly isZombie: boolean;
+  /** It has begun to exit. It closes its files before it becomes a zombie. */
+  readonly isExiting: boolean;
   /** Runnable or waiting for disk I/O. */
   readonly isBusy: boolean;
   readonly residentBytes: number;
 }
+
+/** A kernel flag in /proc/PID/stat. */
+const PF_EXITING = 0x4;
 
 /** Returns an empty list on systems without /proc. */
 export function listProcesses(): readonly ProcessInfo[] {
@@ -103,22 +108,6 @@ export function raiseOomScore(pid: number): void {
   }
 }
 
-/** `PF_EXITING` in a process's kernel flags. */
-const EXITING_FLAG = 0x4;
-
-/** An exiting process closes its files before it becomes a zombie, so it may still be listed when its output has ended. */
-export function isExiting(pid: number): boolean {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-    // The flags are those of the main thread, which may exit before the other threads.
-    return (Number(fields[6]) & EXITING_FLAG) !== 0 && Number(fields[17]) <= 1;
-  } catch {
-    // The process has exited.
-    return true;
-  }
-}
-
 export function holdsOutput(pid: number): boolean {
   try {
     const directory = `/proc/${pid}/fd`;
@@ -171,14 +160,16 @@ export function readProcess(pid: number): ProcessInfo | undefined {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');
     // The name may contain spaces and parentheses, so split after the last `)`.
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
+    // The state and the flags are those of the main thread, which may exit before the other threads.
+    const isLastThread = Number(fields[17]) <= 1;
     return {
       pid,
       name: text.slice(text.indexOf('(') + 1, text.lastIndexOf(')')),
       parent: Number(fields[1]),
       group: Number(fields[2]),
       session: Number(fields[3]),
-      // The state is that of the main thread, which may exit before the other threads.
-      isZombie: (fields[0] === 'Z' || fields[0] === 'X') && Number(fields[17]) <= 1,
+      isZombie: (fields[0] === 'Z' || fields[0] === 'X') && isLastThread,
+      isExiting: (Number(fields[6]) & PF_EXITING) !== 0 && isLastThread,
       isBusy: fields[0] === 'R' || fields[0] === 'D',
       residentBytes: Number(fields[21]) * PAGE_BYTES,
     };

@@ -11,10 +11,10 @@ import type { ChildWork, Launcher, LaunchListener } from '../hosts/host-protocol
 import type { OutputBudget } from '../hosts/system-output-budget.ts';
 import {
   holdsOutput,
-  isExiting,
   memoryBytesOf,
   type ProcessInfo,
   RunProcesses,
+  readProcess,
   signal,
 } from '../hosts/system-processes.ts';
 import { ProgramMessages } from '../programs/program-messages.ts';
@@ -308,7 +308,8 @@ export class ChildRun implements LaunchListener {
 
   #leave(left: readonly ProcessInfo[], exit: Exit): void {
     for (const one of left) makeService(one);
-    this.#leftRunning = namesOf(left.filter(({ pid }) => !isExiting(pid)));
+    // The list may be older than the end of the output.
+    this.#leftRunning = namesOf(left.filter(({ pid }) => readProcess(pid)?.isExiting === false));
     // A pipe that has reached its end stays in the set until it is closed.
     const held = [...this.#openOutputs].filter((output) => output.readable);
     if (held.length > 0) {
