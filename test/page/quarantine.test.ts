@@ -14,7 +14,7 @@ test('a quarantined job is shown in the job list, on its page and in the overvie
   await tab.goto(`${url}/ui/`);
   const notice = tab.getByRole('link', { name: 'mail is quarantined' });
   await notice.waitFor();
-  await tab.getByText('until its job is released from quarantine').waitFor();
+  await tab.getByText('mail has 7 runs waiting until its job is released from quarantine').waitFor();
 
   await tab.getByRole('button', { name: 'Release: mail' }).click();
 
