@@ -152,7 +152,7 @@ export class Gatherer {
   }
 
   #needsRun(error: CodedError, isFirstTry: boolean): boolean {
-    // One call may have spoilt the request for the others.
+    // One invalid call may have caused the whole request to be rejected.
     if (this.#isSupported) return error.code === 'invalid' || error.code === 'too-large';
     // An older cluster, a proxy or a NATS permission may refuse only this operation. Over NATS, an older cluster looks
     // like a stopped one, which may have applied an earlier try.

@@ -19,7 +19,7 @@ export interface RunOptions {
   readonly priority?: number | undefined;
   /** Deduplication key: a job has at most one active run per key. */
   readonly key?: string | undefined;
-  /** What to do if an active run has the key. Default: `keep`. */
+  /** Conflict policy if an active run has the same key. Default: `keep`. */
   readonly on_same_key?: (typeof ON_SAME_KEY)[number] | undefined;
   /** The minimum time for which the key stays reserved, even after its run has finished. */
   readonly key_for?: Duration | undefined;
@@ -56,7 +56,7 @@ export interface RetryOptions {
   readonly max_delay?: Duration | null | undefined;
   /** The outcomes that are retried. */
   readonly on?: RetryPolicy['on'] | null | undefined;
-  /** Where the retry runs. */
+  /** Node selection for a retry. */
   readonly node?: RetryPolicy['node'] | null | undefined;
 }
 

@@ -77,7 +77,7 @@ class LineReader {
   readonly first: Promise<Uint8Array>;
   readonly #channel: LineChannel;
   #session: StreamSession | null = null;
-  /** What has arrived between the first line and `passTo`. */
+  /** Lines and events that arrive after the first line but before `passTo`. */
   readonly #backlog: ((session: StreamSession) => void)[] = [];
   /** Null once the first line has arrived. */
   #onFirst: ((line: Uint8Array) => void) | null = null;

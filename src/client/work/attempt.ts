@@ -17,7 +17,7 @@ const WITH_RESULT = `${SUCCEEDED},"result":`;
 export class Attempt {
   readonly execution: string;
   /** It is retried elsewhere if its lease expires, so it must stop then. */
-  readonly isAgain: boolean;
+  readonly isRetriedIfLost: boolean;
   /** The job's `lease`, or 0. */
   readonly leaseMs: number;
   /** It was aborted because its lease expired. */
@@ -33,7 +33,7 @@ export class Attempt {
 
   constructor({ execution, again, lease_ms: leaseMs }: Task, onChange: (attempt: Attempt) => void) {
     this.execution = execution;
-    this.isAgain = again;
+    this.isRetriedIfLost = again;
     this.leaseMs = leaseMs ?? 0;
     this.#onChange = onChange;
   }

@@ -17,14 +17,14 @@ export class Attempts {
   place: string | null = null;
   isLeaving = false;
   hasEnded = false;
-  /** Set by whoever is talking to the cluster. */
+  /** Set by the active transport: polling or streaming. */
   onChange: (change: Change) => void = () => {};
   readonly #work: Work;
   readonly #clock: Clock;
   readonly #heartbeat: Heartbeat | undefined;
   /** Started or handed back, and not yet acknowledged. */
   readonly #active = new Map<string, Attempt>();
-  /** Those with something that no report has taken. */
+  /** Attempts with unreported output, progress or an end. */
   readonly #changed = new Set<Attempt>();
   #finished = new Set<string>();
   #finishedEarlier = new Set<string>();
@@ -132,7 +132,7 @@ export class Attempts {
 
   #start(task: Task): void {
     const attempt = this.#add(task);
-    if (attempt.isAgain) this.#watchLease(attempt);
+    if (attempt.isRetriedIfLost) this.#watchLease(attempt);
     void attempt.run(this.#work, task);
   }
 
@@ -177,7 +177,7 @@ export class Attempts {
     if (renewal !== null) this.#renew(nowMs - renewal.ageMs, renewal.validMs);
     this.#leaseTimerMs = Number.POSITIVE_INFINITY;
     for (const attempt of this.#active.values()) {
-      if (!attempt.isAgain || attempt.hasExpired || attempt.end !== null) continue;
+      if (!attempt.isRetriedIfLost || attempt.hasExpired || attempt.end !== null) continue;
       if (this.#expiryMsOf(attempt) <= nowMs) attempt.expire();
       else this.#watchLease(attempt);
     }

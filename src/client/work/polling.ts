@@ -28,7 +28,7 @@ const BATCH_MS = 500;
 const REQUEST_TIMEOUT_MS = 15_000;
 /** For a request that neither waits nor reports, as after a stream has failed. */
 const PROBE_TIMEOUT_MS = 5_000;
-/** Shorter timeout while an attempt needs its lease renewed (`isAgain`), to leave time to try another server. */
+/** Shorter timeout while an attempt needs its lease renewed (`isRetriedIfLost`), to leave time to try another server. */
 const LEASED_REQUEST_TIMEOUT_MS = 3_500;
 
 export class Polling {
@@ -39,7 +39,7 @@ export class Polling {
   /** Timer that sends buffered output and progress. */
   #batchTimer: Timer | undefined;
   readonly #pauses = new Set<() => void>();
-  /** What the latest response said. Assumed until there is one. */
+  /** From the latest response; true before the first one. */
   #isStreamOffered = true;
   #isSwitching = false;
   /** Consecutive responses that said that the job is missing. */
@@ -146,7 +146,10 @@ export class Polling {
     const body = { ...attempts.identity, place: attempts.place, runs, leaving: attempts.isLeaving, wait };
     const timeoutMs = wait === '0s' && reports === null ? PROBE_TIMEOUT_MS : REQUEST_TIMEOUT_MS;
     try {
-      const answer = await call(body, attempts.some(({ isAgain }) => isAgain) ? LEASED_REQUEST_TIMEOUT_MS : timeoutMs);
+      const answer = await call(
+        body,
+        attempts.some(({ isRetriedIfLost }) => isRetriedIfLost) ? LEASED_REQUEST_TIMEOUT_MS : timeoutMs,
+      );
       this.#misses = 0;
       this.#isStreamOffered = answer.stream === true;
       if (!attempts.hasEnded) attempts.apply(answer, sentMs);

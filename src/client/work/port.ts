@@ -1,4 +1,4 @@
-/** What a worker needs from the outside world. `client-port.ts` implements it, and so does the simulator. */
+/** A worker's I/O interface, implemented by `client-port.ts` and by the simulator. */
 import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../api/workers/definitions.ts';
 import type { Clock } from '../../base/clock.ts';
 

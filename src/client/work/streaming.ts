@@ -139,7 +139,8 @@ class Stream {
   #tick(): void {
     this.#tickTimer = this.#clock.after(TICK_MS, () => this.#tick());
     this.#silentTicks += 1;
-    const isLeaseAtRisk = this.#silentTicks >= LEASED_SILENT_TICKS_MAX && this.#attempts.some(({ isAgain }) => isAgain);
+    const isLeaseAtRisk =
+      this.#silentTicks >= LEASED_SILENT_TICKS_MAX && this.#attempts.some(({ isRetriedIfLost }) => isRetriedIfLost);
     if (isLeaseAtRisk || this.#silentTicks >= SILENT_TICKS_MAX) return this.#onResponseEnd('unavailable');
     if (this.#state === 'open' && this.#applied !== null && this.#lines.isOutdated) {
       // The server then ends the response, so the worker does not count as away.

@@ -12,7 +12,7 @@ import (
 
 const (
 	resultBytesMax = 64 << 10
-	// Servers reject a request that is nested more than 32 levels deep, and a result is on its third level.
+	// A 0.9 server rejects a request that is nested more than 32 levels deep, and a result is on its third level.
 	resultDepthMax = 29
 )
 
@@ -99,7 +99,7 @@ func checkResult(encoded []byte) error {
 				}
 			}
 			if bytes.HasPrefix(encoded[index+1:], []byte(":")) && isReservedKey(encoded[start:index+1]) {
-				return errors.New("it has the key __proto__, which servers reject")
+				return errors.New("it has the key __proto__, which older servers reject")
 			}
 		}
 	}
