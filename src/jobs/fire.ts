@@ -1,7 +1,16 @@
 /** A fire is the record of what became of one scheduled time. It is `open` until its run is known to have started. */
 export type FireOutcome = 'open' | 'ran' | 'skipped' | 'missed';
 
-export const SKIP_REASONS = ['overlap', 'stopped', 'paused', 'disabled', 'not-yet', 'calendar', 'expired'] as const;
+export const SKIP_REASONS = [
+  'overlap',
+  'stopped',
+  'paused',
+  'disabled',
+  'not-yet',
+  'calendar',
+  'expired',
+  'upstream-failed',
+] as const;
 export const MISS_REASONS = [
   'window-passed',
   'no-target',

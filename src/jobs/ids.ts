@@ -5,6 +5,7 @@
  *                                            index; both in lower-case base 36
  *   run         <uid>-s<scheduled ms>        scheduled run
  *               <uid>-h<26 characters>       manual run; likewise p (parent), b (backfill) and e (event)
+ *   workflow    <uid>-w<26 characters>       a workflow run of that root job
  *   execution   <run>-<target ordinal>-<attempt>
  */
 import assert from 'node:assert/strict';
@@ -90,7 +91,11 @@ export interface RunOrder {
 }
 
 /** Returns an id that sorts by creation time, so that neighbours in a queue are also neighbours on disk. */
-export function orderedRunIdOf(uid: string, cause: Cause, { createdMs, ordinal, index }: RunOrder): string {
+export function orderedRunIdOf(
+  uid: string,
+  cause: Cause | typeof WORKFLOW_LETTER,
+  { createdMs, ordinal, index }: RunOrder,
+): string {
   const order = `${sortable(createdMs, TIME_LENGTH)}${sortable(ordinal, ORDINAL_LENGTH)}`;
   // The hash keeps a mistyped id from being that of another run.
   let check = '';
@@ -126,6 +131,20 @@ export function parseRunId(text: string): RunIdParts | undefined {
   if (letter !== CAUSE.schedule) return HASH.test(key) ? { uid, cause: letter, key, nominalMs: null } : undefined;
   const nominalMs = decimal(key, TIME_MS_MAX);
   return nominalMs === undefined ? undefined : { uid, cause: letter, key, nominalMs };
+}
+
+const WORKFLOW_LETTER = 'w';
+
+export function workflowIdOf(uid: string, order: RunOrder): string {
+  return orderedRunIdOf(uid, WORKFLOW_LETTER, order);
+}
+
+/** Returns the uid of the root job, or undefined if the text is not the id of a workflow run. */
+export function parseWorkflowId(text: string): string | undefined {
+  const cut = text.lastIndexOf('-');
+  const uid = text.slice(0, cut);
+  const isValid = text[cut + 1] === WORKFLOW_LETTER && HASH.test(text.slice(cut + 2)) && parseUid(uid) !== undefined;
+  return isValid ? uid : undefined;
 }
 
 /** Splits a valid run id into the job's uid and the row key `<cause><key>`. */

@@ -11,9 +11,16 @@ import { type Field, field } from './fields/field.ts';
 import { QUEUE_FIELDS } from './fields/queue-fields.ts';
 import { RUN_FIELDS } from './fields/run-fields.ts';
 import { START_FIELDS } from './fields/start-fields.ts';
+import { WORKFLOW_FIELDS } from './fields/workflow-fields.ts';
 import { text } from './values/field-types.ts';
 
-export const JOB_FIELDS = { ...DKRON_FIELDS, ...RUN_FIELDS, ...START_FIELDS, ...QUEUE_FIELDS } as const;
+export const JOB_FIELDS = {
+  ...DKRON_FIELDS,
+  ...RUN_FIELDS,
+  ...START_FIELDS,
+  ...QUEUE_FIELDS,
+  ...WORKFLOW_FIELDS,
+} as const;
 
 /** A shorthand that is expanded to `executor` and `executor_config`, and not stored itself. */
 const COMMAND = field({

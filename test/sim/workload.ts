@@ -288,6 +288,7 @@ function resultText(result: Result): string {
     case 'limits':
     case 'record':
     case 'noted':
+    case 'workflow':
     case 'settled':
     case 'restore':
       return result.type;

@@ -83,6 +83,8 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'purge-queue':
       await ownJob(check, intent.name);
       return intent;
+    case 'cancel-workflow':
+    case 'retry-workflow':
     case 'note-results':
     case 'restore':
     case 'put-jobs':

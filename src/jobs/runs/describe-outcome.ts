@@ -12,6 +12,7 @@ export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
   'not-yet': 'it is before the start of the schedule (starts_at)',
   calendar: 'one of its calendars excludes that time',
   expired: 'it is after the end of the schedule (expires_at, max_runs)',
+  'upstream-failed': 'a job that it depends on failed, was missed or was cancelled in the same workflow run',
   limit: 'a shared limit did not have enough free units in time (start_within)',
   'window-passed': 'there was no leader, or no node was reachable, until it was more than a minute late',
   parents: 'a job that it depends on (after) did not finish with the required outcome in time',

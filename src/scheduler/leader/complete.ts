@@ -98,6 +98,8 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'forget-runs':
     case 'settle-failures':
     case 'purge-queue':
+    case 'cancel-workflow':
+    case 'retry-workflow':
     case 'restore':
       return command({ ...intent, nowMs, request });
     case 'set-settings':

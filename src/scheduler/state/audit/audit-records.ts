@@ -45,6 +45,10 @@ export function changesOf(
     const after = { ...(command.only === null ? {} : { only: command.only }), runs: result.job.purge?.runs ?? 0 };
     return [{ operation: operationOf(command), about: command.name, after }];
   }
+  if (result.type === 'workflow') {
+    const { workflow, steps } = result;
+    return steps === 0 ? [] : [{ operation: operationOf(command), about: result.job, after: { workflow, steps } }];
+  }
   if ('jobs' in before) return [...before.jobs].flatMap(([name, job]) => jobChange(name, job, jobNamed(state, name)));
   if (result.type === 'run') return [{ operation: operationOf(command), about: result.run.job, run: result.run.id }];
   if (command.type === 'run-jobs' && command.isUnbatched === true && result.type === 'runs') {
@@ -212,6 +216,10 @@ function operationOf(command: ClientCommand): string {
       return command.action === 'discard' ? 'queue-discard' : 'queue-retry';
     case 'purge-queue':
       return 'queue-purge';
+    case 'cancel-workflow':
+      return 'workflow-cancel';
+    case 'retry-workflow':
+      return 'workflow-retry';
     case 'set-settings':
       return 'settings-set';
     case 'note-results':

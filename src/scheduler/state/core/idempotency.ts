@@ -215,7 +215,7 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   const { answer } = row;
   if (answer.type === 'refused' || answer.type === 'node' || answer.type === 'record' || answer.type === 'noted')
     return answer;
-  if (answer.type === 'restore' || answer.type === 'settled') return answer;
+  if (answer.type === 'restore' || answer.type === 'settled' || answer.type === 'workflow') return answer;
   if (answer.type === 'deleted') return { type: 'job', job: answer.job, isNew: false };
   if (answer.type === 'settings') return { type: 'settings', settings: state.meta.settings };
   if (answer.type === 'pauses') return { type: 'pauses', pauses: state.pauses };
@@ -259,6 +259,7 @@ function deletedSince({ name }: Pick<StoredJob, 'name'>): Extract<Result, { type
 function nameOf(intent: Intent): string {
   if (intent.type === 'put-job') return intent.job.name;
   if (intent.type === 'stop-run') return intent.run;
+  if ('workflow' in intent) return intent.workflow;
   if (intent.type === 'set-pause') return JSON.stringify(intent.of);
   if (intent.type === 'restore') return intent.backup;
   if (intent.type === 'set-record') return `${intent.kind}/${intent.name}`;

@@ -48,6 +48,7 @@ function addsRows(state: State, intent: Intent): boolean {
       return intent.disabled !== true && jobNamed(state, intent.name)?.job.disabled === true;
     case 'run-job':
     case 'run-jobs':
+    case 'retry-workflow':
     case 'restore':
       return true;
     case 'settle-failures':
@@ -65,6 +66,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'note-results':
     case 'forget-runs':
     case 'purge-queue':
+    case 'cancel-workflow':
     case 'set-settings':
       return false;
     default:

@@ -28,7 +28,7 @@ export interface Target {
  * A "link": the outcome of a job's scheduled times in (previousMs, lastMs]. It applies only if previousMs is the job's
  * cursor, the last time with an outcome. nextMs is the first time after lastMs. A `run` link covers exactly one time.
  */
-export interface FireItem {
+export interface FireItem extends UtcOffset {
   readonly uid: string;
   readonly generation: number;
   readonly previousMs: number;
@@ -48,6 +48,12 @@ export interface FireItem {
   readonly dayStartMs?: number;
   /** Delays the run until its jitter ends, if the job was edited before then. Since feature level 9. */
   readonly beginsMs?: number;
+}
+
+/** For a job with children, since `apply` evaluates no time zone. Since feature level 10. */
+export interface UtcOffset {
+  /** The UTC offset of the job's zone at the logical time. Absent if it is 0. */
+  readonly offsetMs?: number;
 }
 
 /** Closes a job's generation (the period between two edits): its links up to now, and its next scheduled time. */
@@ -137,7 +143,8 @@ type RequestedChange =
       readonly isEvent?: true;
       /** Enqueue options such as delay, key and priority. Since feature level 9. */
       readonly terms?: EnqueueOptions;
-    } & CheckedVersion)
+    } & CheckedVersion &
+      UtcOffset)
   /** One part of a batch. Since feature level 9. */
   | ({
       readonly type: 'run-jobs';
@@ -147,7 +154,8 @@ type RequestedChange =
       readonly targets?: readonly (readonly Target[])[];
       /** Why no node can run the job. Only delayed runs are then accepted. Since feature level 10. */
       readonly unplaceable?: string;
-    } & ManyRuns)
+    } & ManyRuns &
+      UtcOffset)
   /** Stops or resumes assigning work to a node. Since feature level 4. */
   | { readonly type: 'drain-node'; readonly node: string; readonly isDrained: boolean }
   /** Records a refusal, so that a late copy of the request cannot succeed after the client was told that it failed. */

@@ -80,6 +80,10 @@ export type DirectIntent =
   | { readonly type: 'forget-runs'; readonly name: string }
   /** Cancels a job's backlog, or its runs of one kind. Since feature level 10. */
   | { readonly type: 'purge-queue'; readonly name: string; readonly only: PurgedKind | null }
+  /** Since feature level 10, like the next one. */
+  | { readonly type: 'cancel-workflow'; readonly workflow: string }
+  /** Runs the job `from` again, or else every job that left work undone, and then their descendants. */
+  | { readonly type: 'retry-workflow'; readonly workflow: string; readonly from?: string }
   /** Since feature level 8. */
   | ({ readonly type: 'restore' } & RestoreStep)
   | { readonly type: 'set-settings'; readonly settings: Partial<ClusterSettings> };
@@ -130,6 +134,16 @@ export interface Settled {
   /** From the job's status row, after the entry. */
   readonly failedRuns: number;
   readonly finishedNext: number;
+}
+
+/** A workflow run was cancelled or retried. */
+export interface WorkflowChange {
+  readonly type: 'workflow';
+  readonly workflow: string;
+  /** The name of its root job. */
+  readonly job: string;
+  /** How many steps were waiting or active when it was cancelled, or will run again. */
+  readonly steps: number;
 }
 
 export interface PauseChange {
@@ -208,6 +222,7 @@ export type Result =
   | { readonly type: 'limits'; readonly limits: readonly SharedLimit[] }
   | { readonly type: 'record' }
   | { readonly type: 'noted' }
+  | WorkflowChange
   | Settled
   | { readonly type: 'restore'; readonly progress: RestoreProgress }
   | Refusal;
@@ -279,6 +294,7 @@ export interface RequestRow {
     | { readonly type: 'limits' }
     | { readonly type: 'record' }
     | { readonly type: 'noted' }
+    | WorkflowChange
     | Settled
     | { readonly type: 'restore'; readonly progress: RestoreProgress }
     | Refusal;

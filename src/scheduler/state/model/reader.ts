@@ -136,6 +136,7 @@ export function runView(row: RunRow): RunView {
     ...(holds === undefined ? {} : { holds }),
     ...(parents === undefined ? {} : { parents }),
     ...(needsSinceMs === undefined ? {} : { needsSinceMs }),
+    ...(row.workflow === undefined ? {} : { workflow: row.workflow }),
     ...(beginsMs === undefined || beginsMs === NEVER_MS ? {} : { beginsMs }),
     ...(line === undefined || line === '' ? {} : { concurrencyKey: line }),
     ...(priority === undefined ? {} : { priority }),

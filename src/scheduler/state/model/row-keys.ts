@@ -1,8 +1,9 @@
 /** The storage keys of all state rows (see `rows.ts`). Range scans rely on their lexicographic order. */
 import { cacheLast } from '../../../base/cache-last.ts';
-import { uidFromKey, uidKey } from '../../../jobs/ids.ts';
+import { partsOfRun, uidFromKey, uidKey } from '../../../jobs/ids.ts';
 import type { AuditList } from './audit-rows.ts';
 import type { RecordKind } from './record-rows.ts';
+import type { WorkflowList } from './workflow-rows.ts';
 
 export const keys = {
   meta: 'meta',
@@ -39,6 +40,14 @@ export const keys = {
   record: (kind: RecordKind, name: string) => `${kind}/${escaped(name)}`,
   request: (scope: string) => `request/${scope}`,
   trigger: (number: number) => `trigger/${padded(number, 12)}`,
+  workflow: (id: string) => `workflow/${pathOfWorkflow(id)}`,
+  workflowsOfJob: (uid: string): [from: string, to: string] => [`workflow/${uidKey(uid)}/`, `workflow/${uidKey(uid)}0`],
+  workflowStart: (createdMs: number, id: string) => `workflow-start/${padded(createdMs, 15)}/${id}`,
+  step: (workflow: string, uid: string) => `step/${pathOfWorkflow(workflow)}/${uidKey(uid)}`,
+  join: (uid: string, day: number) => `join/${uidKey(uid)}/${day}`,
+  workflows: (uid: string) => `workflows/${uidKey(uid)}`,
+  endedWorkflow: (uid: string, list: WorkflowList, number: number) =>
+    `ended-workflow/${uidKey(uid)}/${list}/${padded(number, 12)}`,
   purge: (uid: string) => `purge/${uidKey(uid)}`,
   message: (dueMs: number, number: number) => `message/${padded(dueMs, 15)}/${padded(number, 12)}`,
   undelivered: (number: number) => `undelivered/${padded(number, 12)}`,
@@ -81,6 +90,11 @@ let lastRun = { uid: '', key: '', row: '' };
 let previousRun = lastRun;
 
 const keyOfWait = cacheLast((run) => `wait/${run}`);
+
+const pathOfWorkflow = cacheLast((id) => {
+  const [uid, key] = partsOfRun(id);
+  return `${uidKey(uid)}/${key}`;
+});
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 

@@ -15,6 +15,7 @@ import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit, Units } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
+import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
 import type { AuditCounts, AuditRow, ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
 import type { ErrorsRow, FailureRow } from './failure-rows.ts';
@@ -37,6 +38,7 @@ import type {
 import type { RecordCounts, RecordRow } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ParentRunEnd, StatusRow } from './status-row.ts';
+import type { WorkflowRows } from './workflow-rows.ts';
 
 export interface MetaRow extends ClusterLevel {
   readonly type: 'meta';
@@ -185,6 +187,8 @@ export interface RunRow extends Attributed {
   readonly parents?: readonly ParentRunEnd[];
   /** The run needs parent runs that end at or after this time. Since feature level 9. */
   readonly needsSinceMs?: number;
+  /** The workflow run that it belongs to. Since feature level 10. */
+  readonly workflow?: WorkflowContext;
   /** Shared-limit units held until the run ends. */
   readonly holds?: Units;
   /** For a multi-node run: the final attempt of the target that failed last. Since feature level 9. */
@@ -408,7 +412,8 @@ export type StateRow =
   | RecordRow
   | AuditRow
   | VersionsRow
-  | VersionRow;
+  | VersionRow
+  | WorkflowRows;
 
 /** Stands for "never": 9999-12-31, a time that every build can read and write. */
 export const NEVER_MS = 253_402_214_400_000;

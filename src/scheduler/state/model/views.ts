@@ -9,6 +9,7 @@ import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
 import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
+import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import type { Acknowledgement, ParentRunEnd, Quarantine, QueuePurge } from './status-row.ts';
 
 /** `by`: who changed the job last. */
@@ -83,6 +84,7 @@ export interface RunView extends Attributed {
   readonly parents?: readonly ParentRunEnd[];
   /** The run needs parent runs that end at or after this time. */
   readonly needsSinceMs?: number;
+  readonly workflow?: WorkflowContext;
   readonly stoppedBy?: Caller;
   readonly updatedBy?: Caller;
   /** The run that retries it. */

@@ -1,0 +1,34 @@
+/** The job fields that control how a job joins parents which share no workflow run. */
+import { choice, duration } from '../values/field-types.ts';
+import { field } from './field.ts';
+
+const HOUR_MS = 3_600_000;
+
+export const WORKFLOW_FIELDS = {
+  afterMatch: field({
+    json: 'after_match',
+    kind: choice('newest', 'date'),
+    standard: 'newest',
+    meaning:
+      'how the jobs in `after` are matched if they are not part of the same [workflow run](../workflows.md). `newest`: the newest run of each. `date`: runs with the same logical date',
+    level: 10,
+  }),
+  afterWindowMs: field({
+    json: 'after_window',
+    kind: duration(23 * HOUR_MS),
+    standard: null,
+    standardText: 'none',
+    meaning:
+      'how long before midnight the date changes for `after`, up to `23h`. With `2h`, a parent scheduled at 23:00 counts for the next day',
+    level: 10,
+  }),
+  afterTimeoutMs: field({
+    json: 'after_timeout',
+    kind: duration(366 * 24 * HOUR_MS, '1s'),
+    standard: null,
+    standardText: '7 days with `after_match: date`, otherwise none',
+    meaning:
+      'how long a job without a schedule waits for its other parents once the first has finished. It is then `missed`',
+    level: 10,
+  }),
+} as const;

@@ -1,0 +1,106 @@
+/**
+ * Row types for workflow runs, all since feature level 10. A workflow run's id is `<uid of the root job>-w<key>`, and
+ * sorts by creation time. Its rows outlive the root job.
+ */
+import type { Attributed, Caller } from '../../../jobs/caller.ts';
+import type { StepCounts, StepState, WorkflowContext } from '../../../jobs/workflows/workflow.ts';
+import type { ParentRunEnd } from './status-row.ts';
+
+/** `workflow/<uid>/<key>`. `by`: who started the root run. */
+export interface WorkflowRow extends WorkflowContext, Attributed {
+  readonly type: 'workflow';
+  /** The name of the root job. */
+  readonly job: string;
+  readonly createdMs: number;
+  /** Null while a step is waiting or active, or has children left to notify. */
+  readonly endedMs: number | null;
+  readonly counts: StepCounts;
+  /** Ended steps whose children have not all been notified. */
+  readonly notifying: number;
+  /** Waiting steps that need a parent from outside this workflow run. */
+  readonly matching: number;
+  /** The job uid of the newest step; `StepRow.older` leads to the others. Null once retention has removed them all. */
+  readonly newestStep: string | null;
+  /** The workflow runs in which some of its jobs ran instead. */
+  readonly continuedIn?: readonly string[];
+  /** How often it was retried. */
+  readonly retries?: number;
+  /** Cleared by a retry. */
+  readonly isCancelled?: true;
+  readonly cancelledBy?: Caller;
+  /** The time of its timer in `later/…`, at which its steps are reviewed (`review-workflow.ts`). */
+  readonly timerMs?: number;
+  /** The next step of a review that did not fit into one entry. */
+  readonly cursor?: string;
+  /** The key of its row in `ended-workflow/…`, while it has ended. */
+  readonly listed?: string;
+  /** Retention is removing its steps. It can no longer be read or retried. */
+  readonly isDropped?: true;
+}
+
+/** `step/<uid>/<key>/<uid of the job>`: what became of one job in one workflow run. */
+export interface StepRow {
+  readonly type: 'step';
+  readonly uid: string;
+  readonly job: string;
+  readonly state: StepState;
+  /** Why it was missed or skipped. */
+  readonly reason?: string;
+  /** When it started waiting, or when its run was created. */
+  readonly sinceMs: number;
+  readonly endedMs?: number;
+  /** From the start of its first attempt to its end. */
+  readonly durationMs?: number;
+  /** Its newest run. After a retry, this is the earlier run until the next one is created. */
+  readonly run?: string;
+  /** The names of the jobs that it depended on when it last changed. */
+  readonly after?: readonly string[];
+  /** The parent runs that its run was given. A retry keeps those from other workflow runs. */
+  readonly parents?: readonly ParentRunEnd[];
+  /** Its run's result, if the job has children: the run may leave the history before they start. */
+  readonly result?: string;
+  /** The root's run has a payload or other overrides, so a retry needs that run's row. */
+  readonly hasOverrides?: true;
+  /** It has ended, and some of its children have yet to be notified. */
+  readonly isNotifying?: true;
+  /** It waits for parents from outside: among the job's newest parent runs, or among those of this logical day. */
+  readonly match?: 'newest' | number;
+  /** When it stops waiting. */
+  readonly untilMs?: number;
+  /** For the state `continued`: the workflow run that took over. */
+  readonly continuedIn?: string;
+  readonly older: string | null;
+}
+
+/** `join/<uid>/<day>`: the parent runs of one logical date that have not yet started the job. */
+export interface JoinRow {
+  readonly type: 'join';
+  readonly arrived: readonly ParentRunEnd[];
+  /** The time of its timer in `later/…`, at which it is deleted. */
+  readonly untilMs: number;
+}
+
+/** `workflow-start/<ms>/<id>`: the workflow runs of all jobs, by creation time. */
+export interface WorkflowStartRow {
+  readonly type: 'workflow-start';
+}
+
+/** Ended workflow runs are retained in two lists, so that successes cannot push out the others. */
+export const WORKFLOW_LISTS = ['succeeded', 'others'] as const;
+export type WorkflowList = (typeof WORKFLOW_LISTS)[number];
+
+/** `workflows/<uid>`: the bounds of a root job's lists in `ended-workflow/…`; `next` is exclusive. */
+export interface WorkflowListsRow extends Record<WorkflowList, { readonly first: number; readonly next: number }> {
+  readonly type: 'workflows';
+  /** The time of its timer in `later/…`. */
+  readonly timerMs?: number;
+}
+
+/** `ended-workflow/<uid>/<list>/<n>`. It is outdated if the workflow run has been retried since. */
+export interface EndedWorkflowRow {
+  readonly type: 'ended-workflow';
+  readonly id: string;
+  readonly atMs: number;
+}
+
+export type WorkflowRows = WorkflowRow | StepRow | JoinRow | WorkflowStartRow | WorkflowListsRow | EndedWorkflowRow;
