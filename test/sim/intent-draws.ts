@@ -20,11 +20,22 @@ import type {
 } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordChange, RecordKind, Records } from '../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { FinishedRow, JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
+import type { FinishedRow, JobRow, NameRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
+import { findWorkflow, stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
 import { chance, pick } from './draw.ts';
-import { drawClosure, drawJob, drawName, drawTags, drawZone, type JobDrawing, LIMITS, TEAMS } from './job-draws.ts';
+import {
+  drawClosure,
+  drawJob,
+  drawName,
+  drawTags,
+  drawZone,
+  JOB_NAMES,
+  type JobDrawing,
+  LIMITS,
+  TEAMS,
+} from './job-draws.ts';
 import { RUN_KEYS } from './job-field-draws.ts';
 
 export interface Drawing extends JobDrawing {
@@ -194,6 +205,26 @@ const INTENTS: IntentDraws = {
       only: pick(random, [null, ...PURGED_KINDS]),
     }),
   },
+  'cancel-workflow': {
+    weight: 2,
+    level: 10,
+    draw: (drawing) => {
+      const workflow = drawWorkflow(drawing);
+      return workflow === undefined ? undefined : { type: 'cancel-workflow', workflow };
+    },
+  },
+  'retry-workflow': {
+    weight: 3,
+    level: 10,
+    draw: (drawing) => {
+      const { random, state } = drawing;
+      const workflow = drawWorkflow(drawing);
+      const row = workflow === undefined ? undefined : findWorkflow(state, workflow);
+      if (row === undefined) return undefined;
+      const jobs = [drawName(random), ...[...stepsOf(state, row)].map(({ job }) => job)];
+      return { type: 'retry-workflow', workflow: row.id, ...(chance(random, 0.6) ? { from: pick(random, jobs) } : {}) };
+    },
+  },
   /** Runs go on while their limit is gone, and count when it is back. */
   'set-limit': {
     weight: 3,
@@ -319,6 +350,20 @@ export function drawIntent(drawing: Drawing): Intent | undefined {
     if (left < 0) return draw(drawing);
   }
   return undefined;
+}
+
+/** The workflow run of some job's newest active or finished run. */
+function drawWorkflow({ random, state }: Drawing): string | undefined {
+  const ids = JOB_NAMES.flatMap((name) => {
+    const uid = state.get<NameRow>(keys.name(name))?.uid;
+    const status = uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid));
+    if (uid === undefined || status === undefined) return [];
+    const finished = state.get<FinishedRow>(keys.finished(uid, Math.max(0, status.finishedNext - 1)));
+    return [status.openHead, finished?.run].flatMap((run) =>
+      run == null ? [] : (state.get<RunRow>(keys.run(uid, run))?.workflow?.id ?? []),
+    );
+  });
+  return ids.length === 0 ? undefined : pick(random, ids);
 }
 
 function drawRunChange(drawing: Drawing): RunOverrides {

@@ -12,6 +12,7 @@ const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon', 'zeta', 'eta', 'the
 /** Programs do the work of these, where a job leaves it to them. */
 export const WORKED_FOR: readonly string[] = NAMES.slice(6);
 const CHILDREN = ['kid-one', 'kid-two'] as const;
+export const JOB_NAMES: readonly string[] = [...NAMES, ...CHILDREN];
 /** Labels by which jobs are paused together; records have the same names. */
 export const TEAMS = ['red', 'blue'] as const;
 /** So few that jobs wait for one another. */
@@ -88,7 +89,7 @@ export type BasicField = keyof Basics | keyof Policies | keyof Times;
 
 export function drawJob(drawing: JobDrawing, name = drawName(drawing.random)): Job {
   const job = { ...PLAIN_JOB, ...drawBasics(drawing, name), ...drawPolicies(drawing.random), ...drawTimes(drawing) };
-  return drawing.hasAllFields ? withOtherFields({ ...drawing, job, names: [...NAMES, ...CHILDREN] }) : job;
+  return drawing.hasAllFields ? withOtherFields({ ...drawing, job, names: JOB_NAMES }) : job;
 }
 
 function drawBasics({ random, nowMs, state }: JobDrawing, name: string): Basics {

@@ -58,6 +58,15 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
   },
   after: { share: 0.35, draw: drawParents },
   afterAny: { share: 0.3, draw: ({ job }) => job.after !== null },
+  afterMatch: { share: 0.3, draw: ({ job }) => (job.after === null ? 'newest' : 'date') },
+  afterWindowMs: {
+    share: 0.2,
+    draw: ({ random, job }) => (job.after === null ? null : randomInteger(random, 1, 23) * 3_600_000),
+  },
+  afterTimeoutMs: {
+    share: 0.3,
+    draw: ({ random, job }) => (job.after === null ? null : randomInteger(random, 1, 30) * 1_000),
+  },
   webhookSecret: { share: 0.4, draw: () => WEBHOOK_SECRET },
   natsSubjects: { share: 0.3, draw: ({ random }) => pick(random, SUBJECT_LISTS) },
   gatherMs: { share: 0.35, draw: ({ random }) => drawWaitMs(random) },
@@ -119,7 +128,8 @@ function drawParents({ random, state, job, names }: FieldDrawing): Job['after'] 
   const others = names.filter((name) => name !== job.name && state.has(keys.name(name)));
   if (job.parentJob !== '' || others.length === 0) return null;
   const parents = new Set(Array.from({ length: randomInteger(random, 1, 3) }, () => pick(random, others)));
-  return [...parents].map((name) => name + pick(random, ['', '', ' ended', ' ended', ' failed']));
+  const outcomes = ['', '', ' ended', ' ended', ' failed', ...(isAtLevel(state, 10) ? [' missed'] : [])];
+  return [...parents].map((name) => name + pick(random, outcomes));
 }
 
 function drawWaitMs(random: Random): number {
