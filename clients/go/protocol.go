@@ -70,6 +70,8 @@ type assignment struct {
 	ScheduledAt time.Time       `json:"scheduled_at"`
 	Input       json.RawMessage `json:"input"`
 	Parents     []Parent        `json:"parents"`
+	Workflow    *Workflow       `json:"workflow"`
+	Batch       *EndedBatch     `json:"batch"`
 	TimeoutMs   int64           `json:"timeout_ms"`
 	// The attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires.
 	Again bool `json:"again"`

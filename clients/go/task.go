@@ -42,6 +42,10 @@ type Task[P any] struct {
 	ScheduledAt time.Time
 	// Parents are the runs of other jobs that triggered this run.
 	Parents []Parent
+	// Workflow is the workflow run that this run belongs to, or nil.
+	Workflow *Workflow
+	// Batch is the batch whose end started this run, or nil.
+	Batch *EndedBatch
 
 	// Output appends to the run's output. Writes never block or fail.
 	Output io.Writer
@@ -55,6 +59,29 @@ type Parent struct {
 	RunID  string          `json:"run"`
 	State  State           `json:"state"`
 	Result json.RawMessage `json:"result"`
+}
+
+// Workflow is what all runs of a workflow run inherit from its root.
+type Workflow struct {
+	ID string `json:"id"`
+	// LogicalTime is the time that the workflow run is for, such as the root's scheduled time.
+	LogicalTime time.Time `json:"logical_time"`
+	// LogicalDate is the date of LogicalTime in the root job's time zone, such as "2026-12-01".
+	LogicalDate string `json:"logical_date"`
+	// Inputs are the inputs of the root run. Each is a string, a float64 or a bool.
+	Inputs map[string]any `json:"inputs"`
+}
+
+// EndedBatch is a batch whose runs have all ended.
+type EndedBatch struct {
+	ID string `json:"id"`
+	// Queue is the job of the batch's runs.
+	Queue     string `json:"job"`
+	Runs      int    `json:"runs"`
+	Succeeded int    `json:"succeeded"`
+	Failed    int    `json:"failed"`
+	Cancelled int    `json:"cancelled"`
+	Missed    int    `json:"missed"`
 }
 
 // Logf appends a line to the run's output.

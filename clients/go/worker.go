@@ -153,6 +153,8 @@ func (w *worker[P, R]) call(ctx context.Context, task assignment, e *execution) 
 		Fence:       task.Fence,
 		ScheduledAt: task.ScheduledAt,
 		Parents:     task.Parents,
+		Workflow:    task.Workflow,
+		Batch:       task.Batch,
 		Output:      outputWriter{w.session, e},
 		Progress: func(percent int, text string) {
 			progress := &Progress{min(max(percent, 0), 100), truncate(text, reasonCharactersMax)}

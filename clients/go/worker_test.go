@@ -198,6 +198,25 @@ func TestAPayloadThatDoesNotDecodeFailsOnlyItsRun(t *testing.T) {
 	})
 }
 
+func TestATaskHasItsWorkflowRunAndBatch(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		got := make(chan *Task[any], 1)
+		p := streamingWorker(n, func(_ context.Context, task *Task[any]) (any, error) { got <- task; return nil, nil }, nil)
+		inputs := map[string]any{"version": "1.10"}
+
+		p.answer(object{"start": []object{{
+			"execution": "e0",
+			"workflow":  object{"id": "w", "logical_time": "2026-11-30T23:30:00Z", "logical_date": "2026-12-01", "inputs": inputs},
+			"batch":     object{"id": "m1", "job": "b", "runs": 10, "succeeded": 4, "failed": 3, "cancelled": 2, "missed": 1},
+		}}})
+		p.ends(1)
+
+		task := <-got
+		equal(t, task.Workflow, &Workflow{"w", time.Date(2026, 11, 30, 23, 30, 0, 0, time.UTC), "2026-12-01", inputs})
+		equal(t, task.Batch, &EndedBatch{"m1", "b", 10, 4, 3, 2, 1})
+	})
+}
+
 func TestLargeResultsAndOutputAreSplitAcrossLines(t *testing.T) {
 	for _, value := range []any{strings.Repeat("x", 50_000), make([]int, 30_000)} {
 		scenario(t, "a", func(t *testing.T, n *network) {

@@ -22,7 +22,8 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
 }
 
 export function executeBatches(items: readonly ExecuteItem[]): readonly (readonly ExecuteItem[])[] {
-  const size = ({ config, secrets }: ExecuteItem) => 600 + Buffer.byteLength(JSON.stringify([config, secrets]));
+  const size = ({ config, secrets, parents, workflow, batch }: ExecuteItem) =>
+    600 + Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch]));
   return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }
 

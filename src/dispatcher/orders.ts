@@ -1,5 +1,5 @@
 /** Builds and buffers the leader's messages to nodes. An "order" is an `execute` item: it starts one attempt. */
-import type { ParentRun } from '../executors/executor.ts';
+import type { ParentRun, TaskWorkflow } from '../executors/executor.ts';
 import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
@@ -8,7 +8,9 @@ import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
 import { isRetriedAfterStop, isRetriedWhenLost, isSuspect } from '../jobs/runs/retry.ts';
+import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { mentionsSecrets, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
+import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
@@ -16,6 +18,7 @@ import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/model/rows.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
+import type { StepRow } from '../scheduler/state/model/workflow-rows.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
 
 export interface OutgoingOptions {
@@ -120,6 +123,8 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(readsSecrets ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
     graceMs: job.job.graceMs,
     ...(run.parents === undefined ? {} : { parents: parentRuns(state, run.parents) }),
+    ...(run.workflow === undefined ? {} : { workflow: taskWorkflow(run.workflow) }),
+    ...(run.afterBatch === undefined ? {} : { batch: run.afterBatch }),
     ...(isRetriedOnLeaseExpiry(state, found) ? { isTriedAgain: true } : {}),
     ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
     ...(isSuspect(run) ? { isSuspect: true } : {}),
@@ -136,6 +141,11 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   };
 }
 
+function taskWorkflow(context: WorkflowContext): TaskWorkflow {
+  const { id, logicalMs, inputs = {} } = context;
+  return { id, logicalTime: writeInstant(logicalMs), logicalDate: logicalDateOf(context), inputs };
+}
+
 /** Total size of the parent results sent with an order. The most recently finished parents take precedence. */
 const RESULT_BYTES_MAX = 64 * 1024;
 
@@ -143,8 +153,8 @@ function parentRuns(state: State, arrivals: readonly ParentRunEnd[]): readonly P
   let left = RESULT_BYTES_MAX;
   return arrivals
     .toSorted((one, other) => other.atMs - one.atMs)
-    .map(({ job, run, state: end }) => {
-      const result = resultOf(state, run);
+    .map(({ job, run, state: end, workflow }) => {
+      const result = resultOf(state, run) ?? stepResultOf(state, run, workflow);
       if (result !== null) left -= Buffer.byteLength(result);
       return { job, run, state: end, result: left < 0 ? null : result };
     })
@@ -157,6 +167,12 @@ function resultOf(state: State, run: string): string | null {
   const { targets, attempts } = state.get<RunRow>(keys.run(uid, key)) ?? {};
   if (targets !== 1 || attempts === undefined) return null;
   return state.get<ExecutionRow>(keys.execution(uid, key, 0, attempts))?.result ?? null;
+}
+
+/** A step keeps its run's result after the run has left the history. */
+function stepResultOf(state: State, run: string, workflow: string | undefined): string | null {
+  const step = workflow === undefined ? undefined : state.get<StepRow>(keys.step(workflow, partsOfRun(run)[0]));
+  return step?.run === run ? (step.result ?? null) : null;
 }
 
 function supportsSecrets(state: State, node: string): boolean {

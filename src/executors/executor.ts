@@ -9,7 +9,9 @@
 import type { Excuse, ExecutionOutcome, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
 import type { RunState } from '../jobs/run.ts';
+import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
+import type { InputValues } from '../jobs/values/inputs.ts';
 import type { StreamChange } from './streams.ts';
 
 export interface ParentRun {
@@ -18,6 +20,16 @@ export interface ParentRun {
   readonly state: RunState;
   /** The result as JSON text; null if there is none or it is too large to send. */
   readonly result: string | null;
+}
+
+/** The workflow run that an attempt belongs to. */
+export interface TaskWorkflow {
+  readonly id: string;
+  /** ISO 8601, in UTC. */
+  readonly logicalTime: string;
+  /** Such as `2026-12-01`, in the root job's time zone. */
+  readonly logicalDate: string;
+  readonly inputs: InputValues;
 }
 
 /** One attempt to start. Plain data, because it crosses threads and processes. */
@@ -59,6 +71,10 @@ export interface Task {
   readonly isRetried?: true;
   /** The parent runs that triggered this run, in the order in which they finished. */
   readonly parents?: readonly ParentRun[];
+  /** Older builds ignore this and the next field. */
+  readonly workflow?: TaskWorkflow;
+  /** The batch whose end started this run. */
+  readonly batch?: EndedBatch;
   /** W3C Trace Context parent for the attempt's own spans. Absent if tracing is off. */
   readonly traceparent?: string;
 }

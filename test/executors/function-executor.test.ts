@@ -55,6 +55,20 @@ test('a function gets its input and context, and what it returns is the result',
   });
 });
 
+test('a function gets its workflow run, and the batch that it follows', async () => {
+  const workflow = {
+    id: 'w',
+    logicalTime: '2026-11-30T23:30:00.000Z',
+    logicalDate: '2026-12-01',
+    inputs: { a: '1.10' },
+  };
+  const batch = { id: 'm1', job: 'resize', runs: 10, succeeded: 4, failed: 3, cancelled: 2, missed: 1 };
+
+  const ending = await run(functions, { ...callOf('origin'), workflow, batch });
+
+  assert.deepEqual(JSON.parse(ending.result ?? ''), { workflow, batch });
+});
+
 test('a function can read its input with the digits that JavaScript rounds', async () => {
   const text = '{"id":12345678901234567890}';
   writeFileSync(join(directory, 'exact.mjs'), 'export default (_input, { inputText }) => inputText;');

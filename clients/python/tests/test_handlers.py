@@ -7,7 +7,7 @@ import sys
 import threading
 import unittest
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import date, datetime, timedelta, timezone
 
 import carillon
 from carillon.testing import FakeCluster, run_handler, run_handler_async
@@ -43,6 +43,21 @@ class HandlerTest(unittest.TestCase):
 
         self.assertEqual((outcome.state, outcome.result, outcome.output), ("succeeded", Mail("ADA"), "to ada 3\n"))
         self.assertEqual([percent for percent, _ in outcome.progress], [40, 100, None])
+
+    def test_a_context_has_the_workflow_run_and_the_batch(self):
+        task = {"run": "r", "execution": "e", "job": "a", "attempt": 1, "fence": 1}
+        times = {"logical_time": "2026-11-30T23:30:00Z", "logical_date": "2026-12-01"}
+        counts = {"runs": 10, "succeeded": 4, "failed": 3, "cancelled": 2, "missed": 1, "added_later": 0}
+        sent = {"workflow": {"id": "w", **times, "inputs": {"a": "1.10"}}, "batch": {"id": "m1", "job": "b", **counts}}
+        at = datetime(2026, 11, 30, 23, 30, tzinfo=timezone.utc)
+        workflow = carillon.Workflow("w", at, date(2026, 12, 1), {"a": "1.10"})
+        batch = carillon.EndedBatch("m1", "b", runs=10, succeeded=4, failed=3, cancelled=2, missed=1)
+
+        contexts = [carillon.Context(task), carillon.Context({**task, **sent})]
+        run_handler(lambda _payload, context: contexts.append(context), None, workflow=workflow, batch=batch)
+
+        found = [(context.workflow, context.batch) for context in contexts]
+        self.assertEqual(found, [(None, None), (workflow, batch), (workflow, batch)])
 
     def test_any_exception_fails_the_attempt_with_a_traceback(self):
         for error in (ValueError("a\nb"), SystemExit("a b"), KeyboardInterrupt("a b"), asyncio.CancelledError("a b")):

@@ -18,6 +18,7 @@ import {
 } from '../../base/json/shape.ts';
 import { PROBLEM } from '../common-schemas.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
+import { BATCH_COUNTS } from '../runs/batch-schemas.ts';
 import { PROGRESS } from '../runs/schemas.ts';
 
 const HAND_BACK = word(
@@ -80,6 +81,18 @@ const WORK = object(
       }),
       'the parent runs, with their results',
     ),
+    workflow: optional(
+      object(
+        {
+          id: text('the ID of the workflow run'),
+          logical_time: time('the time that the workflow run is for'),
+          logical_date: text("that time's date in the time zone of the root job, such as `2026-12-01`"),
+          inputs: mapOf(anything(), 'the inputs of the root run'),
+        },
+        'WorkWorkflow',
+      ),
+    ),
+    batch: optional(object(BATCH_COUNTS, 'EndedBatch')),
     timeout_ms: orNull(integer('the time limit of the attempt')),
     again: bool(
       '`true`: the attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires',

@@ -81,6 +81,7 @@ export function writeWorkerResponse({ place, start, stop, done, validMs }: Worke
 
 function writeTask(task: WorkerTask): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
+  const { workflow, batch } = task;
   return {
     execution,
     run,
@@ -90,6 +91,13 @@ function writeTask(task: WorkerTask): JsonOut {
     scheduled_at: scheduledAtMs === null ? null : writeInstant(scheduledAtMs),
     input: input === '' ? null : new RawJson(input),
     parents: parents.map((parent) => ({ ...parent, result: readResult(parent.result) })),
+    workflow: workflow && {
+      id: workflow.id,
+      logical_time: workflow.logicalTime,
+      logical_date: workflow.logicalDate,
+      inputs: workflow.inputs,
+    },
+    batch: batch && { ...batch },
     timeout_ms: timeoutMs,
     again: isTriedAgain,
     lease_ms: task.leaseMs,

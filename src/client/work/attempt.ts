@@ -81,7 +81,7 @@ export class Attempt {
     return this.#controller;
   }
 
-  #contextOf({ execution, run, job, attempt, fence, scheduled_at, parents }: Task): WorkContext {
+  #contextOf({ execution, run, job, attempt, fence, scheduled_at, parents, workflow, batch }: Task): WorkContext {
     const self = this;
     return {
       execution,
@@ -91,6 +91,8 @@ export class Attempt {
       fence,
       scheduled_at,
       parents,
+      ...(workflow === undefined ? {} : { workflow }),
+      ...(batch === undefined ? {} : { batch }),
       log: (...values) => {
         this.#print(`${format(...values)}\n`);
         this.#onChange(this);

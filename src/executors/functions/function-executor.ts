@@ -76,7 +76,7 @@ export function functionCallOf(task: Task): FunctionCall | string {
 
 export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions> {
   const { execution, run, job, attempt, fence, graceMs, outputBytesMax } = task;
-  const { isTriedAgain, traceparent, masked, begunAtMs, livesElsewhere, parents } = task;
+  const { isTriedAgain, traceparent, masked, begunAtMs, livesElsewhere, parents, workflow, batch } = task;
   return {
     ...{ execution, run, job, attempt, fence, graceMs, outputBytesMax },
     ...(isTriedAgain === undefined ? {} : { isTriedAgain }),
@@ -85,5 +85,7 @@ export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions>
     ...(begunAtMs === undefined ? {} : { begunAtMs }),
     ...(livesElsewhere === undefined ? {} : { livesElsewhere }),
     ...(parents === undefined ? {} : { parents }),
+    ...(workflow === undefined ? {} : { workflow }),
+    ...(batch === undefined ? {} : { batch }),
   };
 }

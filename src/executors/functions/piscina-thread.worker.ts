@@ -139,7 +139,7 @@ export async function run(call: ThreadCall): Promise<ThreadResult> {
 type Outcome = Pick<ThreadResult, 'isSuccess' | 'result' | 'reason' | 'exitCode' | 'how' | 'retryInMs'>;
 
 async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: ThreadSink): Promise<Outcome> {
-  const { run, job, execution, attempt, fence, traceparent, parents = [] } = call;
+  const { run, job, execution, attempt, fence, traceparent, parents = [], workflow, batch } = call;
   try {
     const module = modules.get(call.moduleUrl) ?? (await load(call.moduleUrl));
     const target = module[call.exportName];
@@ -168,6 +168,8 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       fence,
       traceparent,
       parents: parents.map((parent) => ({ ...parent, result: JSON.parse(parent.result ?? 'null') as unknown })),
+      workflow,
+      batch,
       // The raw input, which preserves numbers that JSON.parse rounds.
       inputText: call.input,
     });

@@ -47,6 +47,8 @@ export type FunctionCall = FunctionOptions &
     | 'begunAtMs'
     | 'livesElsewhere'
     | 'parents'
+    | 'workflow'
+    | 'batch'
   >;
 
 export type ToHost<Work> =

@@ -4,7 +4,8 @@ import { execFile } from 'node:child_process';
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { ParentRun, Task } from '../executor.ts';
+import type { EndedBatch } from '../../jobs/runs/ended-batch.ts';
+import type { ParentRun, Task, TaskWorkflow } from '../executor.ts';
 
 /** Returns the node's environment variables that children inherit: those in `PASSED`, or all with `inherit`. */
 export function environmentForChildren(
@@ -20,7 +21,19 @@ export function environmentForChildren(
 }
 
 export function taskEnvironment(
-  task: Pick<Task, 'job' | 'run' | 'execution' | 'attempt' | 'scheduledAtMs' | 'fence' | 'traceparent' | 'parents'>,
+  task: Pick<
+    Task,
+    | 'job'
+    | 'run'
+    | 'execution'
+    | 'attempt'
+    | 'scheduledAtMs'
+    | 'fence'
+    | 'traceparent'
+    | 'parents'
+    | 'workflow'
+    | 'batch'
+  >,
 ): Readonly<Record<string, string>> {
   const { parents = [] } = task;
   const parent = parents.at(-1);
@@ -42,7 +55,48 @@ export function taskEnvironment(
           CARILLON_PARENT_RESULT: parent.result ?? '',
           CARILLON_PARENTS: `[${parents.map(parentText).join()}]`,
         }),
+    ...(task.workflow && workflowVariables(task.workflow)),
+    ...(task.batch && batchVariables(task.batch)),
     ...(task.traceparent === undefined ? {} : { TRACEPARENT: task.traceparent }),
+  };
+}
+
+/** Linux does not start a process with a variable above 128 KiB, and also limits their total size. */
+const INPUTS_BYTES_MAX = 96 * 1024;
+/** Allows for the prefix of an input's variable, and the pointer to it. */
+const BYTES_PER_INPUT = 24;
+
+/** If the inputs are too large, the largest are omitted and counted. */
+function workflowVariables({ id, logicalTime, logicalDate, inputs }: TaskWorkflow): Readonly<Record<string, string>> {
+  const all = Object.entries(inputs);
+  const sizes = all.map((input) => ({ input, bytes: BYTES_PER_INPUT + Buffer.byteLength(JSON.stringify(input)) }));
+  let left = INPUTS_BYTES_MAX;
+  const omitted = new Set<string>();
+  for (const { input, bytes } of sizes.sort((one, other) => one.bytes - other.bytes)) {
+    left -= bytes;
+    if (left < 0) omitted.add(input[0]);
+  }
+  const passed = all.filter(([name]) => !omitted.has(name));
+  return {
+    CARILLON_WORKFLOW_RUN: id,
+    // With milliseconds, like `CARILLON_SCHEDULED_AT`.
+    CARILLON_LOGICAL_TIME: new Date(logicalTime).toISOString(),
+    CARILLON_LOGICAL_DATE: logicalDate,
+    CARILLON_WORKFLOW_INPUTS: JSON.stringify(Object.fromEntries(passed)),
+    ...Object.fromEntries(passed.map(([name, value]) => [`CARILLON_INPUT_${name}`, String(value)])),
+    ...(omitted.size === 0 ? {} : { CARILLON_INPUTS_OMITTED: String(omitted.size) }),
+  };
+}
+
+function batchVariables(batch: EndedBatch): Readonly<Record<string, string>> {
+  return {
+    CARILLON_BATCH: batch.id,
+    CARILLON_BATCH_JOB: batch.job,
+    CARILLON_BATCH_RUNS: String(batch.runs),
+    CARILLON_BATCH_SUCCEEDED: String(batch.succeeded),
+    CARILLON_BATCH_FAILED: String(batch.failed),
+    CARILLON_BATCH_CANCELLED: String(batch.cancelled),
+    CARILLON_BATCH_MISSED: String(batch.missed),
   };
 }
 

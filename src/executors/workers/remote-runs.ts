@@ -116,7 +116,7 @@ export class RemoteRuns implements Executor {
     }
     const { execution, run, job, attempt, fence, scheduledAtMs, parents = [], isTriedAgain = false } = task;
     const { input, timeoutMs } = read.options;
-    const leaseMs = task.leaseMs ?? null;
+    const { workflow, batch, leaseMs = null } = task;
     const work = {
       execution,
       run,
@@ -125,6 +125,8 @@ export class RemoteRuns implements Executor {
       fence,
       scheduledAtMs,
       parents,
+      ...(workflow === undefined ? {} : { workflow }),
+      ...(batch === undefined ? {} : { batch }),
       isTriedAgain,
       input,
       timeoutMs,

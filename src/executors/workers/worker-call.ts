@@ -4,7 +4,7 @@
  */
 import type { Excuse, RetryHint } from '../../jobs/execution.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
-import type { ParentRun } from '../executor.ts';
+import type { ParentRun, Task } from '../executor.ts';
 import type { KeptResult } from '../result-limits.ts';
 
 export interface WorkerCall {
@@ -77,7 +77,7 @@ export interface WorkerAnswer {
   readonly isReleased?: true;
 }
 
-export interface WorkerTask {
+export interface WorkerTask extends Pick<Task, 'workflow' | 'batch'> {
   readonly execution: string;
   readonly run: string;
   readonly job: string;

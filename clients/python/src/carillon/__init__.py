@@ -5,7 +5,7 @@
 
 from ._async import AsyncClient, AsyncQueue, AsyncRun, AsyncWorker
 from ._common import Item
-from ._context import Context, RunLogHandler
+from ._context import Context, EndedBatch, RunLogHandler, Workflow
 from ._errors import (
     Cancelled,
     CarillonError,
@@ -29,6 +29,7 @@ __all__ = [
     "Client",
     "Context",
     "Duration",
+    "EndedBatch",
     "Fail",
     "Item",
     "Queue",
@@ -41,4 +42,5 @@ __all__ = [
     "Snooze",
     "UnavailableError",
     "Worker",
+    "Workflow",
 ]

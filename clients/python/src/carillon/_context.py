@@ -7,7 +7,8 @@ import math
 import threading
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
-from datetime import datetime
+from dataclasses import dataclass, field, fields
+from datetime import date, datetime
 from typing import Any, NamedTuple
 
 from ._codec import parse_datetime
@@ -24,6 +25,39 @@ current_context: ContextVar[Context | None] = ContextVar("carillon_context", def
 class Progress(NamedTuple):
     percent: int | None
     text: str
+
+
+@dataclass(frozen=True)
+class Workflow:
+    """What all runs of a workflow run inherit from its root."""
+
+    id: str
+    logical_time: datetime
+    logical_date: date
+    """The date of `logical_time` in the root job's time zone."""
+    inputs: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class EndedBatch:
+    """A batch whose runs have all ended."""
+
+    id: str
+    job: str
+    runs: int = 0
+    succeeded: int = 0
+    failed: int = 0
+    cancelled: int = 0
+    missed: int = 0
+
+
+def _read_workflow(sent: Mapping[str, Any]) -> Workflow:
+    logical_date = date.fromisoformat(sent["logical_date"])
+    return Workflow(sent["id"], parse_datetime(sent["logical_time"]), logical_date, sent["inputs"])
+
+
+def _read_batch(sent: Mapping[str, Any]) -> EndedBatch:
+    return EndedBatch(**{known.name: sent[known.name] for known in fields(EndedBatch)})
 
 
 def append_output(output: str, text: str) -> str:
@@ -47,6 +81,10 @@ class Context:
     scheduled_at: datetime | None
     parents: list[dict[str, Any]]
     """The parent runs of a dependent job, each with `job`, `run`, `state` and `result`."""
+    workflow: Workflow | None
+    """The workflow run that this run belongs to."""
+    batch: EndedBatch | None
+    """The batch whose end started this run."""
 
     def __init__(self, task: Mapping[str, Any], on_update: Callable[[], object] = lambda: None) -> None:
         self.run_id = task["run"]
@@ -56,6 +94,8 @@ class Context:
         self.fence = task["fence"]
         self.scheduled_at = parse_datetime(task["scheduled_at"]) if task.get("scheduled_at") else None
         self.parents = task.get("parents", [])
+        self.workflow = _read_workflow(task["workflow"]) if task.get("workflow") else None
+        self.batch = _read_batch(task["batch"]) if task.get("batch") else None
         self._on_update = on_update
         self._cancelled = threading.Event()
         self._lock = threading.RLock()

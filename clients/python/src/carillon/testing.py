@@ -16,7 +16,7 @@ from typing import Any, Generic, Literal, TypeVar
 from ._async import AsyncClient
 from ._backend import Accepted, Submission, WorkerSpec, completed, settle
 from ._codec import convert, dumps, loads
-from ._context import Context, Progress
+from ._context import Context, EndedBatch, Progress, Workflow
 from ._errors import CarillonError
 from ._handler import End, await_handler, call_handler
 from ._options import format_fields, to_seconds
@@ -78,8 +78,11 @@ class _Recorder(Context):
 class _Inline:
     """A payload and a result come back from JSON as the class that went in."""
 
-    def __init__(self, payload: object, attempt: int, cancelled: bool) -> None:
+    def __init__(
+        self, payload: object, attempt: int, cancelled: bool, workflow: Workflow | None, batch: EndedBatch | None
+    ) -> None:
         self.context = _Recorder("test", "test-run", attempt)
+        self.context.workflow, self.context.batch = workflow, batch
         self.arguments = (type(payload), loads(dumps(payload)), self.context)
         self._cancelled = cancelled
         self._result_type: Any = Any
@@ -97,10 +100,16 @@ class _Inline:
 
 
 def run_handler(
-    handler: Callable[[P, Context], R], payload: P, *, attempt: int = 1, cancelled: bool = False
+    handler: Callable[[P, Context], R],
+    payload: P,
+    *,
+    attempt: int = 1,
+    cancelled: bool = False,
+    workflow: Workflow | None = None,
+    batch: EndedBatch | None = None,
 ) -> Outcome[R]:
     """Runs one attempt on the calling thread. With `cancelled`, the handler finds its attempt cancelled."""
-    inline = _Inline(payload, attempt, cancelled)
+    inline = _Inline(payload, attempt, cancelled, workflow, batch)
 
     def call(value: P, context: Context) -> R:
         inline.begin()
@@ -110,10 +119,16 @@ def run_handler(
 
 
 async def run_handler_async(
-    handler: Callable[[P, Context], Awaitable[R]], payload: P, *, attempt: int = 1, cancelled: bool = False
+    handler: Callable[[P, Context], Awaitable[R]],
+    payload: P,
+    *,
+    attempt: int = 1,
+    cancelled: bool = False,
+    workflow: Workflow | None = None,
+    batch: EndedBatch | None = None,
 ) -> Outcome[R]:
     """Like `run_handler`. With `cancelled`, the handler's task is cancelled when it first suspends."""
-    inline = _Inline(payload, attempt, cancelled)
+    inline = _Inline(payload, attempt, cancelled, workflow, batch)
 
     async def call(value: P, context: Context) -> R:
         inline.begin()

@@ -17,6 +17,8 @@ export interface ClientWork {
     | 'traceparent'
     | 'begunAtMs'
     | 'parents'
+    | 'workflow'
+    | 'batch'
     | 'masked'
   >;
 }

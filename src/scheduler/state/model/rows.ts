@@ -15,6 +15,7 @@ import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit, Units } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
+import type { EndedBatch } from '../../../jobs/runs/ended-batch.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
 import type { AuditCounts, AuditRow, ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
@@ -207,6 +208,8 @@ export interface RunRow extends Attributed {
   readonly sparedBy?: number;
   /** Batch id. Since feature level 9. */
   readonly batch?: string;
+  /** The batch whose end started it. Since feature level 10. */
+  readonly afterBatch?: EndedBatch;
   /** The id of its newest `member/` row, if other batches count it too. Since feature level 10. */
   readonly member?: string;
   /** The concurrency key of its serial queue, and its neighbours there while it waits. Since feature level 9. */

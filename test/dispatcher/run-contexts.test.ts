@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { writeJson } from '../../src/api/json.ts';
+import { writeWorkerResponse } from '../../src/api/workers/handlers.ts';
+import { runHandler } from '../../src/client/testing.ts';
+import { executeBatches } from '../../src/dispatcher/batches.ts';
+import { executeItem } from '../../src/dispatcher/orders.ts';
+import { taskEnvironment } from '../../src/executors/hosts/system-environment.ts';
+import type { ExecuteItem } from '../../src/executors/protocol.ts';
+import { RemoteRuns } from '../../src/executors/workers/remote-runs.ts';
+import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
+import { patchRun } from '../../src/scheduler/state/core/apply-context.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { Machine } from '../scheduler/machine.ts';
+
+const inputs = { version: '1.10', city: '$(date) "Rome"\n', dry: false };
+const workflow = { id: '0-7-wa', logicalMs: Date.UTC(2026, 10, 30, 23, 30), offsetMs: 3_600_000, inputs };
+const batch = { id: 'm1', job: 'resize', runs: 10, succeeded: 4, failed: 3, cancelled: 2, missed: 1 };
+
+function orderOf(fields: Partial<RunRow>, prepare = (_machine: Machine) => {}) {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 10, version: '' });
+  machine.node('n1');
+  machine.put({ targets: 1 });
+  const result = machine.submit({ type: 'run-job', name: 'job' });
+  assert.ok(result.type === 'run');
+  patchRun(machine.state, ...partsOfRun(result.run.id), fields);
+  prepare(machine);
+  return executeItem(machine.state, executionIdOf(result.run.id, 0, 1)) as ExecuteItem;
+}
+
+function variablesOf(order: ExecuteItem, pattern: RegExp) {
+  return Object.fromEntries(Object.entries(taskEnvironment(order)).filter(([name]) => pattern.test(name)));
+}
+
+test("a command gets its workflow run, with the date in the root's zone and the inputs as text", () => {
+  assert.deepEqual(variablesOf(orderOf({ workflow }), /WORKFLOW|LOGICAL|INPUT|SCHEDULED|BATCH/), {
+    CARILLON_SCHEDULED_AT: '',
+    CARILLON_WORKFLOW_RUN: '0-7-wa',
+    CARILLON_LOGICAL_TIME: '2026-11-30T23:30:00.000Z',
+    CARILLON_LOGICAL_DATE: '2026-12-01',
+    CARILLON_WORKFLOW_INPUTS: JSON.stringify(inputs),
+    CARILLON_INPUT_version: '1.10',
+    CARILLON_INPUT_city: inputs.city,
+    CARILLON_INPUT_dry: 'false',
+  });
+});
+
+test('inputs that would keep a process from starting are omitted and counted, the largest first', () => {
+  const large = { huge: 'x'.repeat(200_000), wide: 'é'.repeat(30_000), payload: 'y'.repeat(50_000), city: 'Rome' };
+
+  const variables = variablesOf(orderOf({ workflow: { ...workflow, inputs: large } }), /INPUT/);
+
+  assert.deepEqual(variables, {
+    CARILLON_WORKFLOW_INPUTS: JSON.stringify({ payload: large.payload, city: 'Rome' }),
+    CARILLON_INPUT_payload: large.payload,
+    CARILLON_INPUT_city: 'Rome',
+    CARILLON_INPUTS_OMITTED: '2',
+  });
+});
+
+test('a command that follows a batch gets its ID and counts', () => {
+  assert.deepEqual(variablesOf(orderOf({ afterBatch: batch }), /WORKFLOW|LOGICAL|BATCH/), {
+    CARILLON_BATCH: 'm1',
+    CARILLON_BATCH_JOB: 'resize',
+    CARILLON_BATCH_RUNS: '10',
+    CARILLON_BATCH_SUCCEEDED: '4',
+    CARILLON_BATCH_FAILED: '3',
+    CARILLON_BATCH_CANCELLED: '2',
+    CARILLON_BATCH_MISSED: '1',
+  });
+});
+
+test('the result of a parent run that has left the history comes from its step, unless a retry replaced the run', () => {
+  const parent = { job: 'extract', state: 'succeeded', workflow: workflow.id } as const;
+  const parents = ['0-7-hold', '0-7-hnew'].map((run, atMs) => ({ ...parent, run, atMs }));
+  const step = { type: 'step', uid: '0-7', job: 'extract', state: 'succeeded', sinceMs: 0, older: null } as const;
+
+  const order = orderOf({ parents }, ({ state }) =>
+    state.create(keys.step(workflow.id, '0-7'), { ...step, run: '0-7-hnew', result: '17' }),
+  );
+
+  assert.deepEqual(
+    order.parents?.map(({ result }) => result),
+    [null, '17'],
+  );
+});
+
+test('orders with large inputs or parent results are split into messages that NATS accepts', () => {
+  const text = 'x'.repeat(60_000);
+  const order = orderOf({ workflow: { ...workflow, inputs: { text } } });
+  const parents = [{ job: 'extract', run: 'r', state: 'succeeded', result: `"${text}"` }] as const;
+
+  const messages = executeBatches(Array(200).fill({ ...order, parents }));
+
+  assert.equal(messages.flat().length, 200);
+  assert.ok(messages.every((items) => JSON.stringify(items).length < 300_000));
+});
+
+test("a worker's handler gets the workflow run and the batch", async () => {
+  const runs = new RemoteRuns(new VirtualClock(0), () => {});
+  const order = orderOf({ workflow, afterBatch: batch });
+  runs.start({ ...order, config: {}, graceMs: 0, outputBytesMax: 100 }, () => {});
+
+  const response = writeWorkerResponse({
+    place: '',
+    start: runs.tasksExcept(new Set()),
+    stop: [],
+    done: [],
+    validMs: 1,
+  });
+  const [task] = JSON.parse(writeJson(response)).start;
+  const { result } = await runHandler((_input, context) => [context.workflow, context.batch], null, task);
+
+  const times = { logical_time: '2026-11-30T23:30:00Z', logical_date: '2026-12-01' };
+  assert.deepEqual(result, [{ id: '0-7-wa', ...times, inputs }, batch]);
+});
