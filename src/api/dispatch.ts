@@ -57,6 +57,7 @@ import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
 import { handleWorkerHeartbeat, handleWorkerPoll } from './workers/handlers.ts';
 import { handleWorkerStream } from './workers/stream-handler.ts';
+import { WORKFLOW_HANDLERS } from './workflows/handlers.ts';
 
 /** Never rejects: errors become problem responses. */
 export async function dispatchRequest(
@@ -102,6 +103,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...CALENDAR_HANDLERS,
   ...QUEUE_HANDLERS,
   ...PURGE_HANDLERS,
+  ...WORKFLOW_HANDLERS,
   logs: getLogs,
   events: getEvents,
   put: putJob,

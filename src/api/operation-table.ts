@@ -19,6 +19,7 @@ import { PURGE_OPERATIONS } from './queues/purge-definitions.ts';
 import { RUN_OPERATIONS } from './runs/definitions.ts';
 import { SECRET_OPERATIONS } from './secrets/definitions.ts';
 import { WORKER_OPERATIONS } from './workers/definitions.ts';
+import { WORKFLOW_OPERATIONS } from './workflows/definitions.ts';
 
 export const OPERATIONS = {
   ...JOB_OPERATIONS,
@@ -35,6 +36,7 @@ export const OPERATIONS = {
   ...FAILURE_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...PURGE_OPERATIONS,
+  ...WORKFLOW_OPERATIONS,
 };
 
 export type OperationName = keyof typeof OPERATIONS;

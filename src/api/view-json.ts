@@ -69,6 +69,9 @@ export function writeRun(view: RunView) {
       ? {}
       : { left_out: { ...view.leftOut, reason: 'overlap' } }),
     ...(view.parents === undefined ? {} : { parents: view.parents.map(writeArrival) }),
+    ...(view.workflow === undefined
+      ? {}
+      : { workflow: view.workflow.id, logical_time: writeInstant(view.workflow.logicalMs) }),
     ...(view.beginsMs === undefined ? {} : { begins_at: writeInstant(view.beginsMs) }),
     ...(view.key === undefined ? {} : { key: unescapeKey(view.key) }),
     ...(view.concurrencyKey === undefined ? {} : { concurrency_key: view.concurrencyKey }),

@@ -177,6 +177,8 @@ export class FakeBackend implements Backend {
       case 'set-pause':
       case 'set-limit':
       case 'restore':
+      case 'cancel-workflow':
+      case 'retry-workflow':
         return { type: 'refused', code: 'invalid', message: 'not here' };
       default: {
         const job = this.stored.get(intent.name);
@@ -377,6 +379,12 @@ export class FakeBackend implements Backend {
   storedLimits(): ReturnType<Backend['storedLimits']> {
     return [];
   }
+
+  workflows: Backend['workflows'] = {
+    list: async () => ({ items: [], next: null, index: this.index }),
+    get: async () => undefined,
+    affectedJobs: async () => [],
+  };
 
   async batch() {
     return undefined;

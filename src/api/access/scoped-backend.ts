@@ -12,6 +12,7 @@ import type { Backend, Failed, Submitted } from '../backend/backend.ts';
 import type { ChangeListener } from '../reads/change-feed.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
 import { coversJob, coversSecret, matchesGlob } from './scope.ts';
+import { scopedWorkflows } from './scoped-workflows.ts';
 import { authorizeIntent, authorizeJobList, checkedJob } from './scoped-writes.ts';
 
 export function scopedBackend(
@@ -80,6 +81,7 @@ export function scopedBackend(
       if (filter.job !== null) await job(filter.job);
       return unscoped.allRuns({ ...filter, ...own });
     },
+    workflows: scopedWorkflows(unscoped.workflows, { ...own, job, refuse }),
     queues: (filter) => unscoped.queues({ ...filter, ...own }),
     queue: scopedRead((name) => unscoped.queue(name)),
     failures: (filter) => unscoped.failures({ ...filter, ...own }),

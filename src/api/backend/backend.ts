@@ -34,6 +34,7 @@ import type { RunFilter, RunsPage } from '../reads/list-runs.ts';
 import type { MissedRange, MissedTimes } from '../reads/missed-times.ts';
 import type { FireRange } from '../reads/read-fires.ts';
 import type { ScheduledTime } from '../reads/scheduled-time.ts';
+import type { WorkflowReads } from '../reads/workflow-runs.ts';
 
 export type Failed = {
   readonly type: 'failed';
@@ -93,6 +94,7 @@ export type JobToRun = Pick<JobView, 'job' | 'zone' | 'modifiedIndex'>;
 
 export interface Backend {
   readonly schedules: Schedules;
+  readonly workflows: WorkflowReads;
   /**
    * Proposes the submission and waits until this server has applied it. Without a leader, waits up to 4.5 s and then
    * fails with `no-leader`. With `waitMs`, also waits for the started run to finish.

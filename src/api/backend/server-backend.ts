@@ -37,6 +37,7 @@ import { type FireRange, readFires, unplannedRuns } from '../reads/read-fires.ts
 import { readBlocker } from '../reads/run-blocker.ts';
 import { readScheduledTime } from '../reads/scheduled-time.ts';
 import { WaitingRuns } from '../reads/waiting-runs.ts';
+import { WorkflowReader } from '../reads/workflow-runs.ts';
 import { readJob } from './await-stored.ts';
 import type {
   Backend,
@@ -89,6 +90,7 @@ const CACHED_JOBS_MAX = 1_000;
 const BACKUP_SEARCH = { forMs: 1_000, waitMs: 0 };
 
 export class ServerBackend implements Backend {
+  readonly workflows: WorkflowReader;
   readonly #options: ServerBackendOptions;
   readonly #reader: DiskReader;
   readonly #state: ReadableState;
@@ -118,6 +120,7 @@ export class ServerBackend implements Backend {
       loggedMs: () => reader.get<MetaRow>(keys.meta)?.loggedMs ?? 0,
     });
     this.#waiting = new WaitingRuns(reader, clock);
+    this.workflows = new WorkflowReader(reader, () => this.#stored());
     this.#queues = new QueueReader(reader, clock);
     this.#backups = new BackupStreams({
       ...{ uuid: options.clusterUuid, version: options.version, clock },

@@ -105,7 +105,7 @@ async function readSelection(
   operation: 'queue-retry' | 'queue-discard',
 ): Promise<Selection> {
   const { query: params } = FAILURE_OPERATIONS[operation];
-  rejectUnknownFilters({ ...request, name: '' }, params, request.name);
+  rejectUnknownFilters({ ...request, name: '' }, params, { name: request.name });
   // An empty value, as from an unset shell variable, would otherwise select more than intended.
   const empty = Object.keys(FAILURE_FILTERS).find((field) => request.query[field] === '');
   if (empty !== undefined) throw invalidField(empty, '', 'a value, or omit the field', 'is empty');

@@ -13,7 +13,7 @@ import type { Params } from '../operation-definition.ts';
 import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import type { RunFilter } from '../reads/list-runs.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, type Query } from '../request.ts';
 import { addToParts, type Part, refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
 import { expectResult, submit } from '../submit.ts';
@@ -58,17 +58,17 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   return { status: 202, headers: {}, body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) } };
 }
 
-/** Rejects a filter that would be ignored, which would select more runs than intended. `job` is part of the route. */
-export function rejectUnknownFilters({ query, body, name, id }: ApiRequest, params: Params, job?: string): void {
+/** Rejects a filter that would be ignored, which would select more runs than intended. `route`: its parameters. */
+export function rejectUnknownFilters({ query, body, name, id }: ApiRequest, params: Params, route: Query = {}): void {
   const known = Object.keys({ ...params, ...COMMON_QUERY });
   const given = [...Object.keys(query), ...(name === '' ? [] : ['name']), ...(id === '' ? [] : ['id'])];
   const unknown = given.find((field) => !known.includes(field.replace(/\[.*$/s, '')));
   if (unknown !== undefined)
     throw new CodedError('invalid', `unknown field: ${withNearestName(shorten(unknown, 60), known)}`);
-  // Over NATS, the body holds the job's name and the query fields.
+  // Over NATS, the body holds the route's parameters and the query fields.
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   const isIgnored = ([field, value]: [string, unknown]): boolean =>
-    value !== '' && !Object.hasOwn(query, field) && !(field === 'name' && value === job);
+    value !== '' && !Object.hasOwn(query, field) && route[field] !== value;
   if (!isJsonMap(sent) || Object.entries(sent).some(isIgnored))
     throw new CodedError('invalid', 'the request has a body: filters belong in the query string, such as ?since=1h');
 }

@@ -117,7 +117,8 @@ async function listBusy(context: ApiContext, _request: ApiRequest): Promise<ApiR
 
 export async function writeFinishedRun(context: ApiContext, ended: FinishedRun): Promise<JsonOut> {
   const executions = await writeExecutions(context, ended.executions, null, ARRIVAL_MS);
-  return { id: ended.run.id, state: ended.run.state, reason: ended.run.reason, executions };
+  const { id, state, reason, workflow } = ended.run;
+  return { id, state, reason, workflow: workflow?.id, executions };
 }
 
 async function writeExecutions(

@@ -50,6 +50,8 @@ const RUN_FIELDS = {
     ),
   ),
   parents: optional(listOf(ARRIVAL, 'the parent runs that triggered it or that it waited for')),
+  workflow: optional(text('the workflow run that it belongs to')),
+  logical_time: optional(time('the logical time of that workflow run')),
   begins_at: optional(time('the start time of a delayed run')),
   key: optional(text('its deduplication key')),
   concurrency_key: optional(
@@ -139,6 +141,7 @@ export type ListedRun = ValueOf<typeof LISTED_RUN>;
 export const STARTED_RUN = object({
   id: text('the run ID'),
   state: word(RUN_STATES, 'its current status'),
+  workflow: optional(text('the workflow run that it belongs to')),
   begins_at: optional(time('the start time, if the run is delayed')),
   reason: optional(text('the reason for the outcome; may be empty')),
   executions: optional(listOf(EXECUTION, 'its attempts, once it has finished')),

@@ -1,0 +1,33 @@
+/** Restricts workflow runs to a token's scope. Jobs of several teams can depend on one another. */
+import type { CodedError } from '../../base/errors.ts';
+import type { JobScopeFields } from '../reads/list-jobs.ts';
+import type { WorkflowReads } from '../reads/workflow-runs.ts';
+
+interface WorkflowScope {
+  readonly fits: (job: JobScopeFields) => boolean;
+  /** Throws if the job is out of scope. */
+  readonly job: (name: string) => Promise<unknown>;
+  readonly refuse: (what: string) => CodedError;
+}
+
+export function scopedWorkflows(unscoped: WorkflowReads, { fits, job, refuse }: WorkflowScope): WorkflowReads {
+  const get: WorkflowReads['get'] = async (id, wanted) => {
+    const found = await unscoped.get(id, { ...wanted, fits });
+    if (found !== undefined && !fits(found.root)) throw refuse(`job *** (the root of workflow run ${found.id})`);
+    return found;
+  };
+  return {
+    get,
+    async list(filter) {
+      if (filter.job !== null) await job(filter.job);
+      return unscoped.list({ ...filter, fits });
+    },
+    async affectedJobs(id, from) {
+      await get(id, { stepsMax: 0 });
+      if (from !== undefined) await job(from);
+      const jobs = await unscoped.affectedJobs(id, from);
+      if (!jobs.every(fits)) throw refuse(`job *** (which would be affected in workflow run ${id})`);
+      return jobs;
+    },
+  };
+}

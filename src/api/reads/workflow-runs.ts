@@ -1,0 +1,214 @@
+/** Reads workflow runs. A token with a scope sees those whose root job it covers, and only the steps of its own jobs. */
+import { pause } from '../../base/system-clock.ts';
+import { parseRunId, parseWorkflowId, partsOfRun } from '../../jobs/ids.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
+import { logicalDateOf, NO_STEPS, stepKindOf, type WorkflowState } from '../../jobs/workflows/workflow.ts';
+import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import {
+  findWorkflow,
+  linkedWorkflows,
+  type WorkflowView,
+  workflowView,
+} from '../../scheduler/state/model/workflow-views.ts';
+import type { DiskReader } from './disk-reader.ts';
+import { readVersions } from './list-audit.ts';
+import type { JobScope, JobScopeFields } from './list-jobs.ts';
+import { type ExplainedStep, explainStep, stepRows } from './workflow-steps.ts';
+
+/** The applied log index that a result reflects. */
+type Indexed = { readonly index: number };
+
+export interface WorkflowCursor {
+  readonly createdMs: number;
+  readonly id: string;
+}
+
+export interface StepsWanted extends JobScope {
+  /** 0 omits the steps. */
+  readonly stepsMax: number;
+  /** The `nextStep` of the previous page. */
+  readonly afterStep?: string | null;
+}
+
+export interface WorkflowFilter extends StepsWanted {
+  /** The root, or a job that the workflow run has reached. */
+  readonly job: string | null;
+  readonly states: readonly WorkflowState[] | null;
+  /** Bounds of the creation time. */
+  readonly sinceMs: number | null;
+  readonly untilMs: number | null;
+  readonly date: string | null;
+  readonly limit: number;
+  readonly cursor: WorkflowCursor | null;
+}
+
+export interface ReadWorkflow extends WorkflowView {
+  readonly steps: readonly ExplainedStep[];
+  /** Null if there are no more steps. */
+  readonly nextStep: string | null;
+}
+
+export interface WorkflowsPage {
+  readonly items: readonly ReadWorkflow[];
+  readonly next: WorkflowCursor | null;
+}
+
+export interface WorkflowReads {
+  /** Newest first. Undefined if the filter names an unknown job. */
+  list(filter: WorkflowFilter): Promise<(WorkflowsPage & Indexed) | undefined>;
+  /** `id` is that of the workflow run or of one of its runs. */
+  get(
+    id: string,
+    wanted: StepsWanted,
+  ): Promise<(ReadWorkflow & Indexed & { readonly root: JobScopeFields }) | undefined>;
+  /** The jobs that cancelling or retrying the workflow run could affect; with `from`, that job and its descendants. */
+  affectedJobs(id: string, from: string | undefined): Promise<readonly JobScopeFields[]>;
+}
+
+/** Rows scanned, and steps returned, per page. A page that hits either limit is short, but has a cursor. */
+const ROWS_MAX = 20_000;
+const PAGE_STEPS_MAX = 2_000;
+const ROWS_PER_SCAN = 200;
+
+export class WorkflowReader implements WorkflowReads {
+  readonly #reader: DiskReader;
+  readonly #stored: () => Promise<number>;
+
+  /** `stored` waits until the applied entries are on disk, and returns their index. */
+  constructor(reader: DiskReader, stored: () => Promise<number>) {
+    this.#reader = reader;
+    this.#stored = stored;
+  }
+
+  async list(filter: WorkflowFilter): ReturnType<WorkflowReads['list']> {
+    const index = await this.#stored();
+    const job = filter.job === null ? null : this.#jobNamed(filter.job);
+    if (job === undefined) return undefined;
+    const items: ReadWorkflow[] = [];
+    let [rows, steps] = [0, 0];
+    for await (const { place, row } of this.#newestFirst(job, filter)) {
+      if (place.createdMs < (filter.sinceMs ?? 0)) break;
+      rows += 1;
+      if (row !== undefined && this.#matches(row, job, filter)) {
+        const item = await this.#read(row, filter);
+        items.push(item);
+        steps += item.steps.length;
+        if (filter.fits !== undefined) for (const count of Object.values(row.counts)) rows += count;
+      }
+      if (items.length === filter.limit || rows >= ROWS_MAX || steps >= PAGE_STEPS_MAX)
+        return { items, next: place, index };
+    }
+    return { items, next: null, index };
+  }
+
+  async get(id: string, wanted: StepsWanted): ReturnType<WorkflowReads['get']> {
+    const index = await this.#stored();
+    const isRun = parseRunId(id) !== undefined;
+    const own = isRun ? this.#reader.get<RunRow>(keys.run(...partsOfRun(id)))?.workflow?.id : id;
+    const row = findWorkflow(this.#reader, own ?? '');
+    return row && { ...(await this.#read(row, wanted)), root: this.#rootOf(row), index };
+  }
+
+  async affectedJobs(id: string, from: string | undefined): ReturnType<WorkflowReads['affectedJobs']> {
+    await this.#stored();
+    const row = findWorkflow(this.#reader, id);
+    if (row === undefined) return [];
+    const uids = new Set<string>();
+    const first = from === undefined ? undefined : this.#jobNamed(from);
+    if (first !== undefined) uids.add(first.uid);
+    else
+      for (const linked of linkedWorkflows(this.#reader, row))
+        for await (const { uid } of stepRows(this.#reader, linked.id)) uids.add(uid);
+    const jobs: JobScopeFields[] = [];
+    for (const uid of uids) {
+      const job = this.#reader.get<JobRow>(keys.job(uid))?.job;
+      if (job !== undefined) jobs.push(job);
+      for (const child of this.#reader.get<StatusRow>(keys.status(uid))?.children ?? [])
+        if (!uids.has(child) && isStep(this.#reader.get<JobRow>(keys.job(child)))) uids.add(child);
+      if (jobs.length % ROWS_PER_SCAN === 0) await pause();
+    }
+    return jobs;
+  }
+
+  /** A job that can only be a root has its own range of rows; other lists use the index by creation time. */
+  async *#newestFirst(
+    job: JobRow | null,
+    { untilMs, cursor }: WorkflowFilter,
+  ): AsyncIterable<{ readonly place: WorkflowCursor; readonly row: WorkflowRow | undefined }> {
+    const reader = this.#reader;
+    if (job !== null && !isStep(job)) {
+      const [from, end] = keys.workflowsOfJob(job.uid);
+      const to = cursor !== null && parseWorkflowId(cursor.id) === job.uid ? keys.workflow(cursor.id) : end;
+      for await (const rows of reader.pages(from, to, ROWS_PER_SCAN, true))
+        for (const { value } of rows) {
+          const row = decodeRow<WorkflowRow>(value);
+          yield { place: { createdMs: row.createdMs, id: row.id }, row: row.isDropped === true ? undefined : row };
+        }
+      return;
+    }
+    const end = untilMs === null ? 'workflow-start0' : `${keys.workflowStart(Math.max(0, untilMs), '')}~`;
+    const to = cursor === null ? end : keys.workflowStart(cursor.createdMs, cursor.id);
+    for await (const rows of reader.pages('workflow-start/', to, ROWS_PER_SCAN, true))
+      for (const { key } of rows) {
+        const [, at, id = ''] = key.split('/');
+        yield { place: { createdMs: Number(at), id }, row: findWorkflow(reader, id) };
+      }
+  }
+
+  #matches(row: WorkflowRow, job: JobRow | null, { untilMs, date, states, fits }: WorkflowFilter): boolean {
+    return (
+      row.createdMs <= (untilMs ?? row.createdMs) &&
+      (date === null || logicalDateOf(row) === date) &&
+      (job === null || this.#reader.get(keys.step(row.id, job.uid)) !== undefined) &&
+      (states === null || states.includes(workflowView(this.#reader, row).state)) &&
+      fits?.(this.#rootOf(row)) !== false
+    );
+  }
+
+  /** The steps are read after the workflow run's row, so a finished workflow run never has outdated steps. */
+  async #read(row: WorkflowRow, { stepsMax, afterStep = null, fits }: StepsWanted): Promise<ReadWorkflow> {
+    const view = workflowView(this.#reader, row);
+    const steps: ExplainedStep[] = [];
+    let nextStep: string | null = null;
+    if (stepsMax > 0)
+      for await (const step of stepRows(this.#reader, row.id, afterStep)) {
+        if (fits?.(this.#scopeFieldsOf(step)) === false) continue;
+        if (steps.length === stepsMax) {
+          nextStep = steps.at(-1)?.uid ?? null;
+          break;
+        }
+        steps.push(explainStep(this.#reader, row, step));
+      }
+    if (fits === undefined) return { ...view, steps, nextStep };
+    const counts = { ...NO_STEPS };
+    for await (const step of stepRows(this.#reader, row.id))
+      if (fits(this.#scopeFieldsOf(step))) counts[stepKindOf(step)] += 1;
+    return { ...view, counts, steps, nextStep };
+  }
+
+  #rootOf({ id, job }: WorkflowRow): JobScopeFields {
+    return this.#scopeFieldsOf({ uid: partsOfRun(id)[0], job });
+  }
+
+  /** For a deleted job, its last version, unless another job has taken its name. */
+  #scopeFieldsOf({ uid, job: name }: { readonly uid: string; readonly job: string }): JobScopeFields {
+    const job = this.#reader.get<JobRow>(keys.job(uid))?.job;
+    if (job !== undefined) return job;
+    const [last] = readVersions(this.#reader, name);
+    return last === undefined || last.isCurrent ? { name, metadata: null, tags: null } : last.job;
+  }
+
+  #jobNamed(name: string): JobRow | undefined {
+    const uid = this.#reader.get<NameRow>(keys.name(name))?.uid;
+    return uid === undefined ? undefined : this.#reader.get<JobRow>(keys.job(uid));
+  }
+}
+
+/** Whether the job runs in the workflow runs of its parents. */
+function isStep(row: JobRow | undefined): boolean {
+  return row !== undefined && !triggersOf(row.job).isScheduled;
+}

@@ -1,0 +1,68 @@
+/** Reads the steps of a workflow run, with what each is waiting for or why it could not run. */
+import { partsOfRun, uidKey } from '../../jobs/ids.ts';
+import { logicalDayOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
+import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { JobRow, NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { ParentRunEnd, StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { JoinRow, StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { StepView } from '../../scheduler/state/model/workflow-views.ts';
+import type { DiskReader } from './disk-reader.ts';
+
+export interface ExplainedStep extends StepView {
+  /** The parents that a waiting step still needs, or those that kept an `upstream-failed` step from running. */
+  readonly blockers: readonly string[];
+}
+
+const ROWS_PER_SCAN = 500;
+
+/** Yields the steps in the order of their keys, starting after that of the job `afterUid`. */
+export async function* stepRows(
+  reader: DiskReader,
+  id: string,
+  afterUid: string | null = null,
+): AsyncIterable<StepRow> {
+  const prefix = keys.step(id, '0-0').slice(0, -uidKey('0-0').length);
+  const from = afterUid === null ? prefix : `${keys.step(id, afterUid)}\0`;
+  for await (const rows of reader.pages(from, `${prefix}~`, ROWS_PER_SCAN))
+    for (const { value } of rows) yield decodeRow<StepRow>(value);
+}
+
+export function stepOfJob(reader: DiskReader, id: string, job: string): StepRow | undefined {
+  const uid = reader.get<NameRow>(keys.name(job))?.uid;
+  return uid === undefined ? undefined : reader.get<StepRow>(keys.step(id, uid));
+}
+
+export function explainStep(reader: DiskReader, workflow: WorkflowRow, step: StepRow): ExplainedStep {
+  const { state, run, after = [] } = step;
+  if (state === 'active')
+    return {
+      ...step,
+      state: reader.get<RunRow>(keys.run(...partsOfRun(run as string)))?.state ?? 'pending',
+      blockers: [],
+    };
+  if (state === 'waiting') return { ...step, state, blockers: awaitedParents(reader, workflow, step) };
+  const hasFailed = (parent: string): boolean => {
+    const own = stepOfJob(reader, workflow.id, parent);
+    return own !== undefined && ['failed', 'cancelled'].includes(stepKindOf(own));
+  };
+  return { ...step, state, blockers: state === 'upstream-failed' ? after.filter(hasFailed) : [] };
+}
+
+function awaitedParents(reader: DiskReader, workflow: WorkflowRow, step: StepRow): readonly string[] {
+  const [rootUid] = partsOfRun(workflow.id);
+  // A parent's run in another workflow run of the same root does not count for this one.
+  const outside = arrivalsFor(reader, workflow, step).filter((end) => !end.workflow?.startsWith(`${rootUid}-`));
+  return (step.after ?? []).filter((parent) => {
+    const own = stepOfJob(reader, workflow.id, parent);
+    if (own === undefined) return !outside.some(({ job }) => job === parent);
+    return own.state === 'waiting' || own.state === 'active';
+  });
+}
+
+function arrivalsFor(reader: DiskReader, workflow: WorkflowRow, { uid, match }: StepRow): readonly ParentRunEnd[] {
+  const job = reader.get<JobRow>(keys.job(uid))?.job;
+  const day = match ?? (job?.afterMatch === 'date' ? logicalDayOf(workflow, job.afterWindowMs ?? 0) : 'newest');
+  const row = day === 'newest' ? reader.get<StatusRow>(keys.status(uid)) : reader.get<JoinRow>(keys.join(uid, day));
+  return row?.arrived ?? [];
+}

@@ -1,0 +1,116 @@
+/** Handlers that list, show, cancel and retry workflow runs. */
+import { pauseOn } from '../../base/clock.ts';
+import { CodedError } from '../../base/errors.ts';
+import { parseRunId, parseWorkflowId } from '../../jobs/ids.ts';
+import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
+import type { Intent } from '../../scheduler/state/model/intent.ts';
+import { rejectUnknownFilters } from '../failures/replay-runs.ts';
+import type { JsonOut } from '../json.ts';
+import { quotedName, unknownJob } from '../problem.ts';
+import { invalidField, readFields } from '../query.ts';
+import type { ReadWorkflow, StepsWanted } from '../reads/workflow-runs.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  jobWallClock,
+  whileWaiting,
+} from '../request.ts';
+import { unknownRun } from '../runs/unknown-run.ts';
+import { expectResult, submit } from '../submit.ts';
+import { STEPS_MAX, WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
+import { writeWholeWorkflow, writeWorkflow } from './workflow-json.ts';
+
+export const WORKFLOW_HANDLERS = {
+  workflows: listWorkflows,
+  workflow: getWorkflow,
+  'workflow-cancel': cancelWorkflow,
+  'workflow-retry': retryWorkflow,
+};
+
+const PAGE_DEFAULT = 100;
+const POLL_MS = 250;
+const WITHOUT_STEPS: StepsWanted = { stepsMax: 0 };
+
+async function listWorkflows(context: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
+  const { since, until, steps, ...fields } = readFields(WORKFLOW_OPERATIONS.workflows.query, query);
+  const { job = null, state: states = null, date = null, limit = PAGE_DEFAULT, cursor = null } = fields;
+  const clock = await jobWallClock(context, job);
+  const [sinceMs, untilMs] = [since?.(clock) ?? null, until?.(clock) ?? null];
+  if (sinceMs !== null && untilMs !== null && sinceMs > untilMs)
+    throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
+  const stepsMax = steps === 'true' ? STEPS_MAX : 0;
+  const page = await context.backend.workflows.list({ job, states, sinceMs, untilMs, date, limit, cursor, stepsMax });
+  if (page === undefined) throw unknownJob(job ?? '');
+  const items = page.items.map(stepsMax === 0 ? writeWorkflow : writeWholeWorkflow);
+  const next = page.next === null ? null : writeWorkflowCursor(page.next);
+  return { status: 200, headers: indexHeader(page.index), body: { items, next } as JsonOut };
+}
+
+async function getWorkflow(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { wait, limit = STEPS_MAX, cursor = null } = readFields(WORKFLOW_OPERATIONS.workflow.query, request.query);
+  const id = wait === undefined ? request.id : await whileWaiting(context, () => untilEnded(context, request.id, wait));
+  const found = await readWorkflow(context, id, { stepsMax: limit, afterStep: cursor });
+  return { status: 200, headers: indexHeader(found.index), body: writeWholeWorkflow(found) as JsonOut };
+}
+
+/** Returns the ID of the workflow run, since the run that `given` refers to may leave the history meanwhile. */
+async function untilEnded(context: ApiContext, given: string, waitMs: number): Promise<string> {
+  const { clock } = context;
+  const untilMs = clock.monotonic() + waitMs;
+  let found = await readWorkflow(context, given, WITHOUT_STEPS);
+  while (!isWorkflowFinished(found.state) && clock.monotonic() < untilMs) {
+    await pauseOn(clock, Math.min(POLL_MS, untilMs - clock.monotonic()));
+    found = await readWorkflow(context, found.id, WITHOUT_STEPS);
+  }
+  return found.id;
+}
+
+function cancelWorkflow(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return changeWorkflow(context, request, (workflow) => ({ type: 'cancel-workflow', workflow }));
+}
+
+function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { query } = WORKFLOW_OPERATIONS['workflow-retry'];
+  // If `from` were ignored, other jobs would run than the caller wants.
+  rejectUnknownFilters({ ...request, id: '' }, query, { id: request.id });
+  const { from } = readFields(query, request.query);
+  const start = from === undefined ? {} : { from };
+  return changeWorkflow(context, request, (workflow) => ({ type: 'retry-workflow', workflow, ...start }), from);
+}
+
+async function changeWorkflow(
+  context: ApiContext,
+  request: ApiRequest,
+  intentFor: (workflow: string) => Intent,
+  body = '',
+): Promise<ApiResponse> {
+  await context.backend.catchUp();
+  const { id } = await readWorkflow(context, request.id, WITHOUT_STEPS);
+  const { steps } = expectResult(await submit(context, request, intentFor(id), { body }), 'workflow');
+  const found = await readWorkflow(context, id, { stepsMax: STEPS_MAX });
+  return { status: 200, headers: {}, body: { ...writeWholeWorkflow(found), changed_steps: steps } as JsonOut };
+}
+
+async function readWorkflow(
+  context: ApiContext,
+  id: string,
+  wanted: StepsWanted,
+): Promise<ReadWorkflow & { readonly index: number }> {
+  const found = await context.backend.workflows.get(id, wanted);
+  if (found !== undefined) return found;
+  throw await unknownWorkflow(context, id);
+}
+
+async function unknownWorkflow(context: ApiContext, id: string): Promise<CodedError> {
+  if (parseRunId(id) === undefined) {
+    const hint =
+      parseWorkflowId(id) === undefined ? '' : ', or it is no longer retained (see keep_runs of its root job)';
+    return new CodedError('not-found', `there is no workflow run ${quotedName(id)}${hint}`);
+  }
+  const run = (await context.backend.run(id))?.run;
+  if (run === undefined) return unknownRun(context, id);
+  if (run.workflow !== undefined) return unknownWorkflow(context, run.workflow.id);
+  return new CodedError('not-found', `run ${id} of job ${quotedName(run.job)} is not part of a workflow run`);
+}

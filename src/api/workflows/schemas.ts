@@ -1,0 +1,85 @@
+import {
+  anything,
+  as,
+  bool,
+  integer,
+  listOf,
+  mapOf,
+  object,
+  optional,
+  orNull,
+  text,
+  time,
+  type ValueOf,
+  word,
+} from '../../base/json/shape.ts';
+import { STEP_STATES, WORKFLOW_STATES } from '../../jobs/workflows/workflow.ts';
+import { RUN_STATES } from '../runs/schemas.ts';
+
+const STATES_OF_STEP = [...new Set([...RUN_STATES, ...STEP_STATES.filter((state) => state !== 'active')])];
+
+export const WORKFLOW_STEP = object(
+  {
+    job: text('the name of the job'),
+    state: word(STATES_OF_STEP, 'the state of its run; or `waiting` for parents; or its outcome without a run'),
+    reason: orNull(text('why it was skipped or missed')),
+    why: orNull(text('a human-readable reason why it did not run')),
+    run: orNull(text('its newest run; after a retry, the earlier run until the next one is created')),
+    after: listOf(text(), 'the jobs that it depends on'),
+    since: time('when it started waiting, or when its run was created'),
+    finished_at: orNull(time('when it got its outcome')),
+    duration_ms: orNull(integer('milliseconds from the start of its first attempt to the end of its run')),
+    waiting_for: orNull(listOf(text(), 'the parents that a waiting step still needs')),
+    expires_at: orNull(time('when it stops waiting')),
+    continued_in: orNull(text('the workflow run in which the job ran instead')),
+  },
+  'WorkflowStep',
+);
+export type WorkflowStep = ValueOf<typeof WORKFLOW_STEP>;
+
+const COUNTS = object({
+  waiting: integer('steps that are waiting for parents'),
+  active: integer('steps with an unfinished run'),
+  succeeded: integer('steps that succeeded'),
+  failed: integer('steps that failed, were missed, or did not run because a parent failed'),
+  cancelled: integer('steps that were cancelled'),
+  skipped: integer('steps that a pause or an overlap skipped'),
+  unneeded: integer('other steps without a run, which leave no work undone'),
+});
+
+const WORKFLOW_FIELDS = {
+  id: text('the ID of the workflow run'),
+  job: text('the name of its root job'),
+  state: word(WORKFLOW_STATES, 'its state, which includes the workflow runs in `continued_in`'),
+  logical_time: time('the scheduled time of the root, or else the time for which it was requested'),
+  logical_date: text('the date of that time in the time zone of the root job, such as `2026-12-01`'),
+  inputs: mapOf(anything(), 'the inputs of the root'),
+  backfill: bool('whether the root is a backfill'),
+  created_at: time('when the workflow run started'),
+  finished_at: orNull(time('when its last step finished')),
+  counts: as(COUNTS, 'its steps by outcome'),
+  retries: integer('how often it was retried'),
+  continued_in: listOf(text(), 'the workflow runs in which some of its jobs ran instead'),
+  by: optional(text('who started the root manually, if known')),
+  cancelled_by: optional(text('who cancelled it')),
+};
+
+const STEPS = listOf(WORKFLOW_STEP, 'one for each job that it has reached, parents first; at most 1000');
+const NEXT_STEPS = orNull(text('the `cursor` of `workflow` for more steps; null if there are none'));
+
+export const WORKFLOW_RUN = object(
+  { ...WORKFLOW_FIELDS, steps: optional(STEPS), next_steps: optional(NEXT_STEPS) },
+  'WorkflowRun',
+);
+export type WorkflowRun = ValueOf<typeof WORKFLOW_RUN>;
+
+export const WHOLE_WORKFLOW_RUN = object(
+  {
+    ...WORKFLOW_FIELDS,
+    steps: STEPS,
+    next_steps: NEXT_STEPS,
+    changed_steps: optional(integer('how many steps the request has cancelled or retried')),
+  },
+  'WholeWorkflowRun',
+);
+export type WholeWorkflowRun = ValueOf<typeof WHOLE_WORKFLOW_RUN>;

@@ -1,0 +1,60 @@
+/** Serialises workflow runs and their steps. */
+import { formatCaller } from '../../jobs/caller.ts';
+import { describeReason } from '../../jobs/runs/describe-outcome.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { logicalDateOf, STEP_REASON_DESCRIPTIONS } from '../../jobs/workflows/workflow.ts';
+import type { ReadWorkflow } from '../reads/workflow-runs.ts';
+import type { ExplainedStep } from '../reads/workflow-steps.ts';
+import { writeInstantOrNull } from '../view-json.ts';
+import type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from './schemas.ts';
+import { sortSteps } from './step-order.ts';
+
+export function writeWorkflow(view: ReadWorkflow): WorkflowRun {
+  return {
+    id: view.id,
+    job: view.job,
+    state: view.state,
+    logical_time: writeInstant(view.logicalMs),
+    logical_date: logicalDateOf(view),
+    inputs: view.inputs ?? {},
+    backfill: view.isBackfill === true,
+    created_at: writeInstant(view.createdMs),
+    finished_at: writeInstantOrNull(view.endedMs),
+    counts: view.counts,
+    retries: view.retries,
+    continued_in: view.continuedIn,
+    ...(view.by === undefined ? {} : { by: formatCaller(view.by) }),
+    ...(view.cancelledBy === undefined ? {} : { cancelled_by: formatCaller(view.cancelledBy) }),
+  };
+}
+
+export function writeWholeWorkflow(view: ReadWorkflow): WholeWorkflowRun {
+  return { ...writeWorkflow(view), steps: sortSteps(view.steps.map(writeStep)), next_steps: view.nextStep };
+}
+
+function writeStep(step: ExplainedStep): WorkflowStep {
+  const isWaiting = step.state === 'waiting';
+  return {
+    job: step.job,
+    state: step.state,
+    reason: step.reason || null,
+    why: describeStep(step),
+    run: step.run ?? null,
+    after: step.after ?? [],
+    since: writeInstant(step.sinceMs),
+    finished_at: writeInstantOrNull(step.endedMs ?? null),
+    duration_ms: step.durationMs ?? null,
+    waiting_for: isWaiting ? step.blockers : null,
+    expires_at: writeInstantOrNull(isWaiting ? (step.untilMs ?? null) : null),
+    continued_in: step.continuedIn ?? null,
+  };
+}
+
+/** Says why a step has no run, or returns null. */
+export function describeStep({ state, reason = '', blockers, continuedIn }: ExplainedStep): string | null {
+  if (state === 'continued') return `it joined workflow run ${continuedIn}`;
+  if (state === 'upstream-failed')
+    return blockers.length === 0 ? describeReason(state) : `${blockers.join(' and ')} did not succeed`;
+  if ((state !== 'skipped' && state !== 'missed') || reason === '') return null;
+  return (STEP_REASON_DESCRIPTIONS as Readonly<Record<string, string>>)[reason] ?? describeReason(reason);
+}
