@@ -19,7 +19,7 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly notifying: number;
   /** Waiting steps that need a parent from outside this workflow run. */
   readonly matching: number;
-  /** The job uid of the newest step; `StepRow.older` leads to the others. Null once retention has removed them all. */
+  /** The job name of the newest step; `StepRow.older` leads to the others. Null once retention has removed them all. */
   readonly newestStep: string | null;
   /** The workflow runs in which some of its jobs ran instead. */
   readonly continuedIn?: readonly string[];
@@ -28,17 +28,19 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   /** Cleared by a retry. */
   readonly isCancelled?: true;
   readonly cancelledBy?: Caller;
-  /** The time of its timer in `later/…`, at which its steps are reviewed (`review-workflow.ts`). */
-  readonly timerMs?: number;
-  /** The next step of a review that did not fit into one entry. */
+  /** The next step to examine, while its steps are being reviewed (`review-workflow.ts`). */
   readonly cursor?: string;
+  /** No step stops waiting before this time. */
+  readonly deadlineMs?: number;
+  /** The time of its timer in `later/…`, at which a review starts or continues. */
+  readonly timerMs?: number;
   /** The key of its row in `ended-workflow/…`, while it has ended. */
   readonly listed?: string;
   /** Retention is removing its steps. It can no longer be read or retried. */
   readonly isDropped?: true;
 }
 
-/** `step/<uid>/<key>/<uid of the job>`: what became of one job in one workflow run. */
+/** `step/<uid>/<key>/<escaped job name>`: what became of one job in one workflow run. It outlives its job. */
 export interface StepRow {
   readonly type: 'step';
   readonly uid: string;

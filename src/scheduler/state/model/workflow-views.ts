@@ -90,11 +90,11 @@ export function ownStateOf({ endedMs, counts, notifying, matching, isCancelled }
 
 /** Yields the steps from the newest to the root's. */
 export function* stepsOf(source: Rows, { id, newestStep }: Pick<WorkflowRow, 'id' | 'newestStep'>): Iterable<StepRow> {
-  for (let uid = newestStep; uid !== null; ) {
-    const step = source.get<StepRow>(keys.step(id, uid));
+  for (let job = newestStep; job !== null; ) {
+    const step = source.get<StepRow>(keys.step(id, job));
     if (step === undefined) return;
     yield step;
-    uid = step.older;
+    job = step.older;
   }
 }
 
