@@ -23,7 +23,7 @@ async function answering(...answers: (Readonly<Record<string, unknown>> | null)[
   await once(server.listen(0, '127.0.0.1'), 'listening');
   after(() => server.close());
   const env = { CARILLON_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
-  return { heads, cli: (...args: string[]) => carillon(args, { env, input: '{}' }) };
+  return { heads, cli: (...args: string[]) => carillon(args, { env, input: '{}\n\n{}\n{}\n' }) };
 }
 
 test('run wait goes on through a restart of the server', async () => {
@@ -51,6 +51,7 @@ test('run-many exits with status 1 and ends with a summary if runs are refused',
   const { code, out, error } = await cli('job', 'run-many', 'a');
 
   assert.deepEqual([code, out], [1, 'r1\n']);
+  assert.match(error, /^standard input:1: the backlog is full\nstandard input:4: the backlog is full\n/);
   assert.match(error, /\nwarning: 2 of 3 runs were refused: 2 overloaded \(the backlog is full\)\n$/);
 });
 

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { parseReply } from '../../../client/client.ts';
 import { describeRefusals, type RunProblem } from '../../../jobs/runs/describe-refusals.ts';
+import { splitRuns } from '../../formats/run-list.ts';
 import { type ClientFlags, readText, type Session, sessionAction, withoutWarnings } from '../common/session.ts';
 import { waitForBatch } from '../run/wait.ts';
 
@@ -34,9 +35,9 @@ async function runMany(
   { wait = false, requestId = crypto.randomUUID() }: ManyFlags,
   { name, file }: { readonly name: string; readonly file: string },
 ): Promise<number> {
-  const text = readText(file, 'the list of runs in').trim();
-  const lines = text.split(/\r?\n/).filter((line) => line.trim() !== '');
-  const runs = text.startsWith('[') ? text : `[${lines.join(',')}]`;
+  const source = file === '-' ? 'standard input' : file;
+  const given = splitRuns(readText(file, 'the list of runs in'), source);
+  const runs = `[${given.map(({ text }) => text).join(',')}]`;
   // `session.ask` would print the server's summary of the refusals first, where a long list hides it.
   const reply = await withoutWarnings(session)({ operation: 'run-many', name, body: `{"runs":${runs}}`, requestId });
   if (session.isJson && !wait) session.print(`${reply.text}\n`);
@@ -47,7 +48,7 @@ async function runMany(
   const refused: RunProblem[] = [];
   for (const [place, { id, problem }] of made.entries()) {
     if (id === undefined) refused.push(problem ?? {});
-    if (id === undefined) session.note(`run ${place + 1}: ${problem?.detail ?? 'refused'}`);
+    if (id === undefined) session.note(`${source}:${given[place]?.line}: ${problem?.detail ?? 'refused'}`);
     else if (!session.isJson) session.print(`${id}\n`);
   }
   if (refused.length > 0) session.warn(describeRefusals(refused, made.length));
