@@ -1,14 +1,20 @@
-/** Preserves executor options as the client wrote them, where parsing and re-serialising would change them. */
+/** Preserves executor options and inputs as the client wrote them, where parsing and re-serialising would change them. */
 import { compactJson, membersOf, partsOf } from '../base/json/json-parts.ts';
 import type { ParsedText } from '../base/text/decode.ts';
 import { isJsonMap, type Json, type JsonMap } from '../jobs/values/field-types.ts';
 import { inputText, WRITTEN_INPUT, withInput } from '../jobs/values/raw-input.ts';
 import { type JsonOut, RawJson } from './json.ts';
+import { withDeclaredTexts } from './raw-inputs.ts';
 
-/** Restores the original spelling of `executor_config` values. `text` lazily returns the document's JSON source. */
-export function withRawOptions(document: Json, text: () => string): Json {
+/**
+ * Restores the original spelling of `executor_config` and `inputs` values. `text` lazily returns the document's JSON
+ * source. For `isFile`, see `withDeclaredTexts`.
+ */
+export function withRawOptions(document: Json, text: () => string, isFile = false): Json {
   if (!isJsonMap(document)) return document;
   const fields = Object.entries(document).map(([name, value]) => {
+    if (name.toLowerCase() === 'inputs' && isJsonMap(value))
+      return [name, withDeclaredTexts(value, membersOf(text()).get(name) ?? '{}', isFile)];
     const isConfig = name.toLowerCase() === 'executor_config' && isJsonMap(value);
     if (!isConfig || !Object.values(value).some(mayDiffer)) return [name, value];
     return [name, withTexts(value, membersOf(membersOf(text()).get(name) ?? '{}'))];
@@ -25,14 +31,14 @@ export function writeOptions(config: JsonMap): Readonly<Record<string, JsonOut>>
 }
 
 /** Applies `withRawOptions` to a parsed document, or to each document of a parsed list. */
-export function withRawTexts({ value, text }: ParsedText): unknown {
-  if (!Array.isArray(value)) return withRawOptions(value as Json, () => text);
+export function withRawTexts({ value, text }: ParsedText, isFile = false): unknown {
+  if (!Array.isArray(value)) return withRawOptions(value as Json, () => text, isFile);
   let items: readonly string[] | undefined;
   const textAt = (index: number) => () => {
     items ??= partsOf(text);
     return items[index] ?? '';
   };
-  return value.map((item: Json, index) => withRawOptions(item, textAt(index)));
+  return value.map((item: Json, index) => withRawOptions(item, textAt(index), isFile));
 }
 
 function withTexts(config: JsonMap, texts: ReadonlyMap<string, string>): JsonMap {

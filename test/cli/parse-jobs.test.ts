@@ -189,3 +189,25 @@ test('the line of a job is found behind other JSON documents', async () => {
 
   assert.equal(await lineNumberOf({ ...second.place, item: undefined }, 'executor_config.command'), 3);
 });
+
+for (const [file, text] of [
+  ['a.yaml', 'inputs: {a: 1.10, b: 2.0, c: 3, d: {allowed: [1.9, 1.10]}, e: {type: number, default: 0.50}}'],
+  [
+    'a.json',
+    '{"inputs": {"a": 1.10, "b": 2.0, "c": 3, "d": {"allowed": [1.9, 1.10]}, "e": {"type": "number", "default": 0.50}}}',
+  ],
+] as const)
+  test(`inputs in ${file} keep their text unless they are declared as numbers`, async () => {
+    const [d, e] = [
+      { allowed: ['1.9', '1.10'], default: null },
+      { type: 'number', default: 0.5 },
+    ];
+
+    assert.deepEqual(await valuesOf(text, file), [{ inputs: { a: '1.10', b: '2.0', c: 3, d, e } }]);
+  });
+
+test('an input keeps its leading zeros and all its digits, whatever its name', async () => {
+  assert.deepEqual(await valuesOf('inputs: {input: 007, id: 12345678901234567890, commit: 1234e56}'), [
+    { inputs: { input: '007', id: '12345678901234567890', commit: '1234e56' } },
+  ]);
+});

@@ -8,7 +8,7 @@ import { fullJob, type Job } from '../../jobs/job.ts';
 import { type RunOverrides, type SuppliedOverrides, withRunOverrides } from '../../jobs/run.ts';
 import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/referenced-secrets.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
-import { asVariables, readInputs } from '../../jobs/values/inputs.ts';
+import { asWrittenVariables, readInputs } from '../../jobs/values/inputs.ts';
 import { readVariables } from '../../jobs/values/variables.ts';
 import type { DesiredJob, Intent, JobResult } from '../../scheduler/state/model/intent.ts';
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
@@ -123,7 +123,7 @@ function changesCode({ inputs }: Job, { executorConfig }: RunOverrides): boolean
   const { command, env = '' } = executorConfig ?? {};
   const variables = readVariables(String(env));
   if (command !== undefined || typeof variables === 'string') return true;
-  const valid = asVariables(readInputs(inputs, variables, []));
+  const valid = asWrittenVariables(inputs, variables, readInputs(inputs, variables, []));
   return Object.entries(variables).some(([name, value]) => valid[name] !== value);
 }
 

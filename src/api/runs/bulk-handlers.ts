@@ -17,6 +17,7 @@ import { checkJson, type JsonOut, parseBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
 import { invalid, problem } from '../problem.ts';
 import { readFields } from '../query.ts';
+import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
@@ -175,7 +176,7 @@ function readRun(
     throw invalid('the run', [{ field: unknown ?? '', value: null, allowed, message: 'is not allowed' }]);
   }
   const written = rawEnqueueOptions(given);
-  const { payload, inputs = null } = given;
+  const { payload, inputs = null } = withSuppliedTexts(job.inputs, given, () => text);
   const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
   const change = parseOverrides(job, wanted, membersOf(text).get('payload'));
   forbidSecretReferences(request, change);

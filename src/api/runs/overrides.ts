@@ -19,7 +19,7 @@ import { jsonOfText, payloadOptionOf } from '../../jobs/runs/follow-executor.ts'
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
-import { asVariables, type InputValues, readInputs, withRunInputs } from '../../jobs/values/inputs.ts';
+import { asWrittenVariables, readInputs, withRunInputs } from '../../jobs/values/inputs.ts';
 import { WRITTEN_INPUT, withInput } from '../../jobs/values/raw-input.ts';
 import {
   isObjectText,
@@ -95,7 +95,7 @@ export function parseOverrides(
   if (payload !== undefined && payload !== null && kindOf(executor)?.payload === null)
     fail('payload', payload, 'none', `the ${executor} executor takes no payload`);
   else if (payload !== undefined) config = { ...config, ...payloadOf(job, payload, written) };
-  const options = withInputs(job, config, readInputs(job.inputs, inputs, faults));
+  const options = withInputs(job, config, inputs, faults);
   if (faults.length === 0 && options.executorConfig !== undefined) {
     const { faults: found } = checkOptions(executor, withRunOverrides(job, options).executorConfig ?? {});
     faults.push(...found);
@@ -119,11 +119,16 @@ function looksLikeJson(text: string): boolean {
 }
 
 /** Passes inputs as environment variables, or as input fields if the executor takes JSON. */
-function withInputs({ executor, executorConfig }: Job, config: ExecutorConfig, inputs: InputValues): SuppliedOverrides {
+function withInputs(job: Job, config: ExecutorConfig, given: Json, faults: ValidationError[]): SuppliedOverrides {
+  const { executor, executorConfig } = job;
+  const inputs = readInputs(job.inputs, given, faults);
   if (Object.keys(inputs).length === 0)
     return Object.keys(config).length === 0 ? {} : { executor, executorConfig: config };
   if (!takesJson(executor)) {
-    const env = joinVariables(String(config['env'] ?? ''), writeVariables(asVariables(inputs)));
+    const env = joinVariables(
+      String(config['env'] ?? ''),
+      writeVariables(asWrittenVariables(job.inputs, given, inputs)),
+    );
     return { executor, executorConfig: { ...config, env } };
   }
   if ('input' in config) return { executor, executorConfig: withRunInputs(config, inputs), supplied: { inputs } };

@@ -1,5 +1,6 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 import { CodedError } from '../../base/errors.ts';
+import { decodeText } from '../../base/text/decode.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
@@ -13,6 +14,7 @@ import type { JobToRun, Submitted } from '../backend/backend.ts';
 import { jobPath, writeJob } from '../job-json.ts';
 import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
+import { withSuppliedTexts } from '../raw-inputs.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -72,7 +74,9 @@ async function runWithOverrides(
       'cannot be used together with at, delay, priority or a key',
     );
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job) } : {};
-  const change = parseOverrides(fullJob(view.job), given, payloadText(request));
+  const job = fullJob(view.job);
+  const exact = withSuppliedTexts(job.inputs, given, () => decodeText(request.body, 'the body'));
+  const change = parseOverrides(job, exact, payloadText(request));
   forbidSecretReferences(request, change);
   await requireOverrideSupport(context, change);
   const isChanged = Object.keys(change).length > 0;

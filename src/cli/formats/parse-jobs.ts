@@ -32,7 +32,7 @@ export async function parseJobTexts(text: string, { file, what }: TextSource): P
   } else if (!isNamedYaml && isNotYaml(text)) return parseJson(text, what);
   const parsed = await parseYamlTexts(text, what);
   return parsed.map((part) => ({
-    value: withRawTexts(part),
+    value: withRawTexts(part, true),
     place: { text, linesBefore: 0, document: part.document },
     warnings: part.warnings,
   }));
@@ -55,7 +55,7 @@ function parseJson(text: string, what: string): readonly JobText[] {
     const place = { text: part.text, linesBefore, document: 0 };
     linesBefore += part.text.split('\n').length - 1;
     offset = begin + part.text.length;
-    return { value: withRawTexts(part), place };
+    return { value: withRawTexts(part, true), place };
   });
 }
 

@@ -77,8 +77,13 @@ const ALIASES_MAX = 100_000;
 /** Converts a job to JSON. In string fields, a scalar such as `1.10` keeps its source text. */
 function jobOf(value: unknown): JsonOut {
   if (!isMap(value)) return jsonOf(value);
+  return Object.fromEntries(Object.entries(value).map(([name, own]) => [name, fieldOf(name.toLowerCase(), own)]));
+}
+
+function fieldOf(name: string, value: unknown): JsonOut {
+  if (name !== 'executor_config' || !isMap(value)) return jsonOf(value, STRING_FIELDS.has(name));
   return Object.fromEntries(
-    Object.entries(value).map(([name, own]) => [name, jsonOf(own, STRING_FIELDS.has(name.toLowerCase()))]),
+    Object.entries(value).map(([option, own]) => [option, jsonOf(own, false, option === 'input')]),
   );
 }
 
@@ -100,9 +105,7 @@ function jsonOf(value: unknown, isText = false, isInput = false): JsonOut {
   }
   if (Array.isArray(value)) return value.map((item) => jsonOf(item, isText, isInput));
   if (!isMap(value)) return value as JsonOut;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, own]) => [name, jsonOf(own, isText, isInput || name === 'input')]),
-  );
+  return Object.fromEntries(Object.entries(value).map(([name, own]) => [name, jsonOf(own, isText, isInput)]));
 }
 
 function isMap(value: unknown): value is Readonly<Record<string, unknown>> {

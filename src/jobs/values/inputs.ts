@@ -155,6 +155,25 @@ export function asVariables(values: Readonly<Record<string, Value>>): Readonly<R
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)]));
 }
 
+const DECIMAL = /^-?\d+(?:\.\d+)?$/;
+
+/**
+ * Converts the `values` that `readInputs` found in `given` to variables. A number keeps the digits it was given with,
+ * unless it selects one of the allowed values.
+ */
+export function asWrittenVariables(
+  known: Inputs | null,
+  given: Json,
+  values: InputValues,
+): Readonly<Record<string, string>> {
+  const textOf = (name: string, value: Value): string => {
+    const sent = isJsonMap(given) ? given[name] : undefined;
+    const isKept = typeof value === 'number' && typeof sent === 'string' && known?.[name]?.allowed === undefined;
+    return isKept && DECIMAL.test(sent) ? sent : String(value);
+  };
+  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, textOf(name, value)]));
+}
+
 interface Fields {
   /** Defaults for fields that `input` does not set. */
   readonly before?: Readonly<Record<string, Value>>;
