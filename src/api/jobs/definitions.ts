@@ -1,4 +1,4 @@
-import { listOf } from '../../base/json/shape.ts';
+import { integer, listOf, object, oneOf, optional, text } from '../../base/json/shape.ts';
 import { pageOf } from '../common-schemas.ts';
 import {
   CHECK,
@@ -80,11 +80,18 @@ export const JOB_OPERATIONS = {
     answer: CHECK,
   },
   plan: {
-    does: 'shows what a list of jobs would change, without saving them',
+    does: 'shows what a list of jobs would change, without saving them. As an object, the body also lists calendars and limits to assume in place of the stored ones',
     role: 'viewer',
     http: ['POST /v1/plan'],
     nats: 'job.plan',
-    body: listOf(JOB_DOCUMENT),
+    body: oneOf(
+      listOf(JOB_DOCUMENT),
+      object({
+        jobs: listOf(JOB_DOCUMENT),
+        calendars: optional(listOf(object({ name: text(), closed: listOf(text()) }))),
+        limits: optional(listOf(object({ name: text(), units: optional(integer()), rate: optional(text()) }))),
+      }),
+    ),
     answer: listOf(PLANNED),
   },
   apply: {

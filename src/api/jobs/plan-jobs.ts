@@ -4,30 +4,28 @@
  */
 
 import { fullJob, type Job, type Json } from '../../jobs/job.ts';
-import { type SharedLimit, unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
+import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { previewTimes } from '../../jobs/schedule/preview.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
+import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { checkJson, type JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { plannedChanges } from './job-diff.ts';
+import { type PlanRequest, readPlanRequest } from './plan-request.ts';
 import { jobError, prepareJob } from './prepare-job.ts';
-import { readList, writeRejectedJob } from './put-list.ts';
+import { writeRejectedJob } from './put-list.ts';
 import { unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
 
 export async function planJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { backend } = context;
-  const documents = readList(request);
-  // Catch up first, so that a change just made through another server is not reported as still to be made.
-  await backend.catchUp();
-  const { limits } = await backend.limits();
+  const { documents, ...assumed } = await readPlanRequest(context.backend, request);
   const answers: JsonOut[] = [];
   for (const document of documents) {
     try {
-      answers.push(await planJob(context, request, { document: checkJson(document), limits }));
+      answers.push(await planJob(context, request, { document: checkJson(document), ...assumed }));
     } catch (error) {
       answers.push(writeRejectedJob(document, error));
     }
@@ -35,23 +33,23 @@ export async function planJobs(context: ApiContext, request: ApiRequest): Promis
   return { status: 200, headers: {}, body: answers };
 }
 
-interface Planning {
+interface Planning extends Omit<PlanRequest, 'documents'> {
   readonly document: Json;
-  readonly limits: readonly SharedLimit[];
 }
 
-async function planJob(context: ApiContext, request: ApiRequest, { document, limits }: Planning): Promise<JsonOut> {
+async function planJob(context: ApiContext, request: ApiRequest, planning: Planning): Promise<JsonOut> {
+  const { document, limits, schedules } = planning;
   const { backend } = context;
   const fields = isJsonMap(document) ? withFieldNames(document) : {};
   const name = fields['name'];
   const stored = typeof name === 'string' ? (await backend.job(name))?.job : undefined;
   const staysDisabled = stored?.job.disabled === true && !setsDisabled(fields);
-  const prepared = await prepareJob(context, request, staysDisabled ? { ...fields, disabled: true } : document);
+  const prepared = await prepareJob(context, request, staysDisabled ? { ...fields, disabled: true } : document, limits);
   const { full: job, warnings } = prepared;
   await context.mayPut?.(prepared);
   const missingLimit = job.limits && unknownLimit(limits, job.limits);
   if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });
-  const calendar = context.backend.schedules.lackOf(job);
+  const calendar = schedules.lackOf(job);
   if (calendar) throw jobError(prepared, { code: 'invalid', message: calendar, field: 'calendars' });
 
   const before = stored && fullJob(stored.job);
@@ -71,14 +69,14 @@ async function planJob(context: ApiContext, request: ApiRequest, { document, lim
       ...(unknown.length === 0 ? {} : { warnings: unknown }),
     };
   }
-  const after = nextTimes(context, job, stored);
+  const after = nextTimes(context, schedules, job, stored);
   return {
     ...version,
     outcome: stored === undefined ? 'created' : 'changed',
     ...kept,
     ...parents,
     changes: changes.map((change) => ({ ...change })),
-    next_before: before === undefined ? [] : nextTimes(context, before, stored).times,
+    next_before: before === undefined ? [] : nextTimes(context, backend.schedules, before, stored).times,
     next_after: after.times,
     zone: after.zone,
     ...(warnings.length === 0 ? {} : { warnings }),
@@ -110,10 +108,10 @@ async function storedAncestors({ backend }: ApiContext, job: Job): Promise<reado
 
 const TIMES = 3;
 
-function nextTimes({ backend, clock }: ApiContext, job: Job, stored: JobView | undefined) {
+function nextTimes({ backend, clock }: ApiContext, schedules: Schedules, job: Job, stored: JobView | undefined) {
   const nowMs = clock.now();
   const { defaultZone } = backend.facts();
-  const source = backend.schedules.preview(job, { nowMs, defaultZone, anchorMs: stored?.anchorMs, before: stored });
+  const source = schedules.preview(job, { nowMs, defaultZone, anchorMs: stored?.anchorMs, before: stored });
   const { times } = previewTimes(source, TIMES);
   return { times: times.map(({ atMs }) => writeInstant(atMs)), zone: source.context.zone.zone };
 }

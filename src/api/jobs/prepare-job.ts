@@ -5,7 +5,7 @@ import { decodeText } from '../../base/text/decode.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
-import { limitWarnings } from '../../jobs/placement/concurrency-limit.ts';
+import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { hasExecutor } from '../../jobs/placement/node-executors.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { needsLevel9, parseSchedule } from '../../jobs/schedule/schedule.ts';
@@ -37,7 +37,12 @@ export async function readPreparedJob(context: ApiContext, request: ApiRequest):
   return prepareJob(context, request, document);
 }
 
-export async function prepareJob(context: ApiContext, request: ApiRequest, document: Json): Promise<PreparedJob> {
+export async function prepareJob(
+  context: ApiContext,
+  request: ApiRequest,
+  document: Json,
+  limits?: readonly SharedLimit[],
+): Promise<PreparedJob> {
   const { backend, zones, executors: own, programs, clock, messages } = context;
   const { defaultZone, defaultTargets, nodes, executors: others, level } = backend.facts();
   const executors = [...new Set([...own, ...others])];
@@ -60,7 +65,7 @@ export async function prepareJob(context: ApiContext, request: ApiRequest, docum
       ...warnings,
       ...earlyWarnings(job, level),
       ...recentTimeWarnings(job, level, checking.nowMs),
-      ...(job.limits === null ? [] : limitWarnings(backend.storedLimits(), job.limits)),
+      ...(job.limits === null ? [] : limitWarnings(limits ?? backend.storedLimits(), job.limits)),
       ...channelWarnings(job, messages),
       ...secretWarnings(context, job),
       ...notRun,

@@ -69,6 +69,16 @@ export interface JobPosition {
   readonly item: number | undefined;
 }
 
+export interface FilePosition {
+  readonly file: string;
+  readonly place: JobPosition;
+}
+
+/** Returns a location such as `jobs/db.yaml:12`. */
+export async function locationOf({ file, place }: FilePosition, field?: string): Promise<string> {
+  return `${file === '-' ? 'standard input' : file}:${await lineNumberOf(place, field)}`;
+}
+
 /**
  * Finds the line number of a job or field for error messages, by parsing its file again. `field` is a path such as
  * `tags.role`. For a missing field, returns the line of its closest ancestor.
@@ -94,6 +104,8 @@ export async function lineNumberOf({ text, linesBefore, document, item }: JobPos
     offset = (pair.key as Node).range?.[0] ?? offset;
     rest = rest.slice(nameOf(pair.key).length + 1);
     node = pair.value;
+    if (isSeq(node) && /^\d+$/.test(rest))
+      offset = (node.items[Number(rest)] as Node | undefined)?.range?.[0] ?? offset;
   }
   return linesBefore + lines.linePos(offset).line;
 }

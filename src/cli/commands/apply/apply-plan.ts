@@ -1,4 +1,7 @@
-/** Applies a plan (jobs to create, update and delete). Jobs that changed since it was made are left untouched. */
+/**
+ * Applies a plan: saves calendars and limits, then jobs, and deletes in the opposite order. Whatever has changed since
+ * the plan was made is left untouched.
+ */
 import type { PutOutcome } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { failureOf, isRequestError, type Problem, parseItems } from '../../../client/client.ts';
@@ -6,21 +9,47 @@ import { cellText, type Document, type Session } from '../common/session.ts';
 import { pauseOf, putPaused } from '../job/carry-over-pauses.ts';
 import { batchesOf } from '../job/put.ts';
 import { storedJob } from '../job/stored-jobs.ts';
+import { applyResources } from './apply-resources.ts';
 import type { JobPlan, PlannedPut } from './plan.ts';
+import { resourceCounts } from './plan-text.ts';
+import type { ResourceChange } from './resource-plan.ts';
 
 export interface Applied {
   readonly stored: number;
   readonly removed: number;
   readonly failed: number;
+  /** The changes made to calendars and limits. */
+  readonly resources: readonly ResourceChange[];
 }
 
-export async function applyPlan(session: Session, { puts, removals }: JobPlan): Promise<Applied> {
-  const documents = puts.map(versionedDocument);
-  const paused = new Set(
-    documents.filter((document, place) => puts[place]?.planned.outcome === 'created' && pauseOf(document)),
-  );
-  const applied = { stored: 0, removed: 0, failed: 0 };
+export async function applyPlan(session: Session, plan: JobPlan): Promise<Applied> {
+  const { removals, resources: { changes = [] } = {} } = plan;
+  const applied = { stored: 0, removed: 0, failed: 0, resources: [] as ResourceChange[] };
+  /** Why a job must not be saved, by its name. */
+  const blocked = new Map<unknown, string>();
+  const changeResources = async (wanted: readonly ResourceChange[]): Promise<void> => {
+    for await (const [change, failure] of applyResources(session, wanted)) {
+      if (failure === undefined) applied.resources.push(change);
+      else {
+        applied.failed += 1;
+        session.fail(failure);
+        for (const job of change.jobs) blocked.set(job, `${change.kind} ${change.name}`);
+      }
+    }
+  };
   try {
+    await changeResources(changes.filter(({ after }) => after !== null));
+    for (const {
+      planned: { name },
+    } of plan.puts.filter(({ planned }) => blocked.has(planned.name))) {
+      applied.failed += 1;
+      session.fail(new CodedError('conflict', `job ${name} was not saved, because its ${blocked.get(name)} was not`));
+    }
+    const puts = plan.puts.filter(({ planned }) => !blocked.has(planned.name));
+    const documents = puts.map(versionedDocument);
+    const paused = new Set(
+      documents.filter((document, place) => puts[place]?.planned.outcome === 'created' && pauseOf(document)),
+    );
     for (const part of batchesOf(documents, paused)) {
       const [first = {}] = part;
       const outcomes = paused.has(first) ? [await applyPaused(session, first)] : await applyBatch(session, part);
@@ -42,6 +71,7 @@ export async function applyPlan(session: Session, { puts, removals }: JobPlan): 
         session.fail(withJobName(failure, job));
       }
     }
+    if (applied.failed === 0) await changeResources(changes.filter(({ after }) => after === null));
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
     const done = `${summaryText(applied)}; plan and apply again to continue`;
@@ -50,9 +80,14 @@ export async function applyPlan(session: Session, { puts, removals }: JobPlan): 
   return applied;
 }
 
-export function summaryText({ stored, removed, failed }: Applied): string {
+export function summaryText({ stored, removed, failed, resources }: Applied): string {
   const count = (jobs: number) => `${jobs} ${jobs === 1 ? 'job is' : 'jobs are'}`;
-  const others = [...(removed > 0 ? [`${removed} removed`] : []), ...(failed > 0 ? [`${failed} refused`] : [])];
+  const others = [
+    ...(removed > 0 ? [`${removed} removed`] : []),
+    ...resourceCounts(resources.filter(({ after }) => after !== null)).map((text) => `${text} stored`),
+    ...resourceCounts(resources.filter(({ after }) => after === null)).map((text) => `${text} removed`),
+    ...(failed > 0 ? [`${failed} refused`] : []),
+  ];
   return [`${count(stored)} stored`, ...others].join(', ');
 }
 

@@ -1,20 +1,20 @@
-/** Loads jobs from files and directories, collecting all errors and warnings. */
+/** Loads jobs, calendars and limits from files and directories, collecting all errors and warnings. */
 import { readdirSync, realpathSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { unknownFields, unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
-import { type JobPosition, lineNumberOf, parseJobTexts } from '../../formats/parse-jobs.ts';
+import { type FilePosition, locationOf, parseJobTexts } from '../../formats/parse-jobs.ts';
 import { type Document, readText } from '../common/session.ts';
 import { readDocument } from '../job/put-documents.ts';
+import { isResource, type LoadedResource, readResource } from './resource-files.ts';
 
-export interface LoadedJob {
+export interface LoadedJob extends FilePosition {
   readonly document: Document;
-  readonly file: string;
-  readonly place: JobPosition;
 }
 
 export interface LoadedJobs {
   readonly jobs: readonly LoadedJob[];
+  readonly resources: readonly LoadedResource[];
   /** Whether any file had content. An explicit `[]` counts as content, because it is deliberate. */
   readonly hasLists: boolean;
   /** Error messages, each prefixed with its file. */
@@ -30,24 +30,29 @@ export async function loadJobs(paths: readonly string[]): Promise<LoadedJobs> {
   const faults: string[] = [];
   const ignored: string[] = [];
   const warnings: string[] = [];
-  const jobs = new Map<string, LoadedJob>();
+  const defined = new Map<string, LoadedJob | LoadedResource>();
   let hasLists = false;
   for (const file of filesIn(paths, { ignored, faults })) {
-    const inFile = await jobsIn(file, { faults, warnings });
+    const inFile = await definitionsIn(file, { faults, warnings });
     hasLists ||= inFile !== undefined;
     for (const found of inFile ?? []) {
-      const name = String(found.document['name']);
-      const other = jobs.get(name);
-      if (other === undefined) jobs.set(name, found);
-      else faults.push(`${await locationOf(found)}: job ${name} is already defined in ${await locationOf(other)}`);
+      const subject = 'kind' in found ? `${found.kind} ${found.definition.name}` : `job ${found.document['name']}`;
+      const other = defined.get(subject);
+      if (other === undefined) defined.set(subject, found);
+      else faults.push(`${await locationOf(found)}: ${subject} is already defined in ${await locationOf(other)}`);
     }
   }
-  return { jobs: [...jobs.values()], hasLists, faults, ignored, warnings };
-}
-
-/** Returns a location such as `jobs/db.yaml:12`. */
-export async function locationOf({ file, place }: LoadedJob, field?: string): Promise<string> {
-  return `${file === '-' ? 'standard input' : file}:${await lineNumberOf(place, field)}`;
+  const jobs = [...defined.values()].filter((found) => 'document' in found);
+  const resources = [...defined.values()].filter((found) => 'kind' in found);
+  const sources = new Set(resources.flatMap(({ source }) => (source === undefined ? [] : [resolve(source)])));
+  return {
+    jobs,
+    resources,
+    hasLists,
+    faults,
+    ignored: ignored.filter((path) => !sources.has(resolve(path))),
+    warnings,
+  };
 }
 
 const JOB_FILE = /\.(?:ya?ml|json)$/i;
@@ -88,11 +93,11 @@ function filesIn(paths: readonly string[], { ignored, faults }: Collected<'ignor
 }
 
 /** Returns undefined if the file is empty. */
-async function jobsIn(
+async function definitionsIn(
   file: string,
   { faults, warnings }: Collected<'faults' | 'warnings'>,
-): Promise<readonly LoadedJob[] | undefined> {
-  const jobs: LoadedJob[] = [];
+): Promise<readonly (LoadedJob | LoadedResource)[] | undefined> {
+  const definitions: (LoadedJob | LoadedResource)[] = [];
   try {
     const text = readText(file, 'job file');
     const parsed = text.trim() === '' ? [] : await parseJobTexts(text, { file, what: file });
@@ -102,24 +107,22 @@ async function jobsIn(
       const items: readonly unknown[] = Array.isArray(value) ? value : [value];
       for (const [at, item] of items.entries()) {
         const own = { ...place, item: Array.isArray(value) ? at : undefined };
-        const found = await readJob(item, { file, place: own }, faults);
-        if (found !== undefined) jobs.push(found);
+        const found = isResource(item)
+          ? await readResource(item, { file, place: own }, { faults, warnings })
+          : await readJob(item, { file, place: own }, faults);
+        if (found !== undefined) definitions.push(found);
       }
     }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
     faults.push(error.message);
   }
-  return jobs;
+  return definitions;
 }
 
 /** Returns undefined, and records an error, if the job fails client-side validation. */
-async function readJob(
-  value: unknown,
-  at: Omit<LoadedJob, 'document'>,
-  faults: string[],
-): Promise<LoadedJob | undefined> {
-  const where = (field?: string) => locationOf({ ...at, document: {} }, field);
+async function readJob(value: unknown, at: FilePosition, faults: string[]): Promise<LoadedJob | undefined> {
+  const where = (field?: string) => locationOf(at, field);
   let document: Document;
   try {
     document = readDocument('a job', value);

@@ -1,22 +1,26 @@
-/** `carillon plan` and `carillon apply`: manage jobs declaratively from a directory of files. */
+/** `carillon plan` and `carillon apply`: manage jobs, calendars and limits declaratively from a directory of files. */
 import { writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { parseJsonText } from '../../../base/text/decode.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
 import { describeBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { isJsonMap, type Json } from '../../../jobs/values/field-types.ts';
 import { CLIENT_FAILED, exitOnUsageError, PLAN_HAS_CHANGES } from '../../exit-codes.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
+import { namesText } from '../common/output.ts';
 import { type ClientFlags, collect, readText, type Session, sessionAction } from '../common/session.ts';
 import { applyPlan, summaryText } from './apply-plan.ts';
 import { type LoadedJobs, loadJobs } from './job-directory.ts';
-import { type JobPlan, type PlannedPut, planJobs } from './plan.ts';
-import { isEmpty, planJson, planText } from './plan-text.ts';
+import { buildPlan, type JobPlan, type PlannedPut } from './plan.ts';
+import { isEmpty, planJson, planText, resourceCounts } from './plan-text.ts';
 
 export interface PlanFlags extends ClientFlags {
   readonly file?: readonly string[];
   readonly prune?: boolean;
   readonly label?: readonly string[];
+  readonly pruneCalendars?: readonly string[];
+  readonly pruneLimits?: readonly string[];
 }
 
 interface ApplyFlags extends PlanFlags {
@@ -48,8 +52,8 @@ export function planCommand(): Command {
 export function applyCommand(): Command {
   const apply = filesCommand('apply', 'validate job files and apply their changes');
   apply
-    .option('--plan <file>', 'apply a plan saved by carillon plan --out; jobs that have changed since are skipped')
-    .option('--yes', 'delete jobs without asking for confirmation')
+    .option('--plan <file>', 'apply a plan saved by carillon plan --out; whatever has changed since is skipped')
+    .option('--yes', 'delete without asking for confirmation')
     .addHelpText(
       'after',
       '\nExamples:\n  carillon apply -f jobs\n  carillon apply -f jobs --prune --label team=db --yes\n  carillon apply --plan jobs.plan',
@@ -64,7 +68,7 @@ export function applyCommand(): Command {
       if (isJson) print(planJson(jobPlan));
       return 0;
     }
-    if (jobPlan.removals.length > 0 && flags.yes !== true) await confirmRemoval(session, jobPlan);
+    if (flags.yes !== true) await confirmRemoval(session, jobPlan);
     const applied = await applyPlan(session, jobPlan);
     if (isJson) print(planJson(jobPlan));
     else print(`${summaryText(applied)}\n`);
@@ -80,15 +84,28 @@ export function filesCommand(name: string, description: string): Command {
     .allowExcessArguments()
     .option(
       '-f, --file <path>',
-      'YAML or JSON job file, a directory of them, or - for standard input (repeatable)',
+      'YAML or JSON file with jobs, calendars and limits, a directory of them, or - for standard input (repeatable)',
       collect,
     )
     .option('--prune', 'delete jobs that match --label and are not in any file')
-    .option('--label <name=value>', 'label that selects the jobs --prune may delete (repeatable)', collect);
+    .option('--label <name=value>', 'label that selects the jobs --prune may delete (repeatable)', collect)
+    .option(
+      '--prune-calendars <pattern>',
+      "delete calendars that match a name pattern, such as 'db-*', and are not in any file (repeatable)",
+      collect,
+    )
+    .option(
+      '--prune-limits <pattern>',
+      "delete limits that match a name pattern, such as 'db-*', and are not in any file (repeatable)",
+      collect,
+    );
 }
 
 /** A saved plan is complete, so the flags that select files are rejected. */
-function savedPlan(path: string, { file, prune, label }: PlanFlags, others: readonly string[]): JobPlan {
+function savedPlan(path: string, flags: PlanFlags, others: readonly string[]): JobPlan {
+  const { file, prune, label, pruneCalendars, pruneLimits } = flags;
+  if (pruneCalendars !== undefined || pruneLimits !== undefined)
+    throw new CodedError('invalid', '--plan cannot be used with --prune-calendars or --prune-limits');
   if ([file, prune, label].every((flag) => flag === undefined) && others.length === 0) return readPlan(path);
   throw new CodedError('invalid', '--plan cannot be used with -f, --prune or --label');
 }
@@ -111,7 +128,8 @@ export async function planFiles(
   for (const parseWarning of found.warnings) session.warn(parseWarning);
   if (!found.hasLists && found.faults.length === 0)
     throw new CodedError('invalid', `no job in ${paths.join(', ')}: job files end in .yaml, .yml or .json`);
-  const plan = await planJobs(session, found.jobs, labels);
+  const { pruneCalendars: calendar = [], pruneLimits: limit = [] } = flags;
+  const plan = await buildPlan(session, found, { labels, calendar, limit });
   const faults = [...found.faults, ...plan.faults].sort(byLocation.compare);
   for (const fault of faults) session.fail(new CodedError('invalid', fault));
   if (faults.length > 0) {
@@ -132,16 +150,9 @@ function labelsOf({ prune = false, label: labels = [] }: PlanFlags): readonly st
   throw new CodedError('invalid', message);
 }
 
-const SHOWN_MAX = 5;
-
 function noteIgnored({ note }: Session, { ignored }: LoadedJobs): void {
   if (ignored.length === 0) return;
-  note(`ignored, since job files end in .yaml, .yml or .json: ${shown(ignored)}`);
-}
-
-function shown(names: readonly string[]): string {
-  const more = names.length > SHOWN_MAX ? ` and ${names.length - SHOWN_MAX} more` : '';
-  return `${names.slice(0, SHOWN_MAX).join(', ')}${more}`;
+  note(`ignored, since job files end in .yaml, .yml or .json: ${namesText(ignored)}`);
 }
 
 function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan, labels: readonly string[] = []): void {
@@ -153,9 +164,9 @@ function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan,
       warned.set(warning, names);
     }
   for (const [warning, names] of warned)
-    warn(`${names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${shown(names)})`}: ${warning}`);
+    warn(`${names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${namesText(names)})`}: ${warning}`);
   if (kept.length > 0)
-    note(`disabled by an operator and left disabled: ${shown(kept)}; to enable: carillon job enable NAME${where}`);
+    note(`disabled by an operator and left disabled: ${namesText(kept)}; to enable: carillon job enable NAME${where}`);
   const unlabelled = puts.filter(({ found: { document } }) => {
     const metadata = new Map(Object.entries(document['metadata'] ?? {}));
     return labels.some((label) => {
@@ -165,30 +176,34 @@ function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan,
   });
   if (unlabelled.length > 0)
     warn(
-      `without the label, so --prune will never remove them: ${shown(unlabelled.map(({ planned }) => `${planned.name}`))}`,
+      `without the label, so --prune will never remove them: ${namesText(unlabelled.map(({ planned }) => `${planned.name}`))}`,
     );
 }
 
-async function confirmRemoval(session: Session, { removals }: JobPlan): Promise<void> {
-  const jobs = removals.length === 1 ? '1 job' : `${removals.length} jobs`;
+async function confirmRemoval(session: Session, { removals, resources }: JobPlan): Promise<void> {
+  const others = resourceCounts(resources?.changes.filter(({ after }) => after === null) ?? []);
+  const subject = [...others, ...(removals.length === 0 ? [] : [pluralize(removals.length, 'job')])].join(' and ');
+  if (subject === '') return;
+  const history = removals.length === 0 ? '' : ' with their history';
   if (!isInteractive())
-    throw new CodedError('invalid', `nothing was stored: ${jobs} would be removed with their history, so add --yes`);
+    throw new CodedError('invalid', `nothing was stored: ${subject} would be removed${history}, so add --yes`);
   for (const { name } of removals) {
     const backlog = await readBacklog(session, String(name));
     const runs = backlog === undefined ? '' : describeBacklog(backlog);
     if (runs !== '') session.warn(`removing job ${name} cancels ${runs}`);
   }
-  await confirm(`Remove ${jobs} with their history?`, 'nothing was stored');
+  await confirm(`Remove ${subject}${history}?`, 'nothing was stored');
 }
 
-const FORMAT = 1;
+/** Plans with calendars or limits have their own format, which older versions refuse instead of applying it in part. */
+const FORMATS = { jobs: 1, resources: 2 } as const;
 /** File mode of a saved plan, whose jobs may contain passwords. */
 const OWNER_ONLY = 0o600;
 
 /** Saves a plan for `apply --plan`, including the job versions it was based on. */
 function writePlan(path: string, { puts, removals, ...plan }: JobPlan): void {
   const saved = {
-    carillon_plan: FORMAT,
+    carillon_plan: plan.resources === undefined ? FORMATS.jobs : FORMATS.resources,
     ...plan,
     puts: puts.map(({ found: { document, file }, planned }): PlannedPut => ({ found: { document, file }, planned })),
     removals: removals.map(({ name, modified_index, next, zone }) => ({ name, modified_index, next, zone })),
@@ -202,6 +217,7 @@ function writePlan(path: string, { puts, removals, ...plan }: JobPlan): void {
 
 function readPlan(path: string): JobPlan {
   const saved = parseJsonText(readText(path, 'plan'), `plan ${path}`) as Json;
-  if (isJsonMap(saved) && saved['carillon_plan'] === FORMAT) return saved as unknown as JobPlan;
+  if (isJsonMap(saved) && Object.values(FORMATS).some((format) => format === saved['carillon_plan']))
+    return saved as unknown as JobPlan;
   throw new CodedError('invalid', `plan ${path}: write it with carillon plan --out ${path}; pass job files with -f`);
 }

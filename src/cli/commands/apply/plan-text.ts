@@ -1,39 +1,112 @@
-/** Formats a plan (the jobs that `carillon apply` would add, change and remove) as text or JSON. */
+/** Formats a plan (what `carillon apply` would add, change and remove) as text or JSON. */
 import type { PlannedJob } from '../../../api/job-schemas.ts';
-import { formatTime, oneLine } from '../common/output.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { RESOURCE_KINDS, type ResourceKind } from '../../../jobs/resources.ts';
+import { formatTime, namesText, oneLine } from '../common/output.ts';
 import { cellText, type Document } from '../common/session.ts';
 import type { JobPlan, PlannedPut } from './plan.ts';
+import type { Definition, ResourceChange } from './resource-plan.ts';
 
 type Change = NonNullable<PlannedJob['changes']>[number];
 
-export function isEmpty({ puts, removals }: JobPlan): boolean {
-  return puts.length === 0 && removals.length === 0;
+export function isEmpty({ puts, removals, resources }: JobPlan): boolean {
+  return puts.length === 0 && removals.length === 0 && (resources?.changes.length ?? 0) === 0;
 }
 
 export function planText(plan: JobPlan): string {
-  const { puts, removals, unchanged } = plan;
-  if (isEmpty(plan)) return `no change: ${unchanged === 1 ? '1 job is' : `${unchanged} jobs are`} as the files say\n`;
-  const parts = [...puts.map(putText), ...removals.map(removalText)];
-  const count = (outcome: string) => puts.filter(({ planned }) => planned.outcome === outcome).length;
-  const sums = [
-    `${count('created')} to add`,
-    `${count('changed')} to change`,
-    `${removals.length} to remove`,
-    `${unchanged} unchanged`,
+  const { puts, removals, resources } = plan;
+  const { created, changed, removed, unchanged } = countsOf(plan);
+  if (isEmpty(plan)) {
+    const all = [pluralize(plan.unchanged, 'job'), ...countTexts((kind) => resources?.unchanged[kind] ?? 0)];
+    return `no change: ${all.join(', ')} ${unchanged === 1 ? 'is' : 'are'} as the files say\n`;
+  }
+  const changes = resources?.changes ?? [];
+  const parts = [
+    ...changes.filter(({ after }) => after !== null).map(resourceText),
+    ...puts.map(putText),
+    ...removals.map(removalText),
+    ...changes.filter(({ after }) => after === null).map(resourceText),
   ];
-  return `${parts.join('\n')}\n${sums.join(', ')}\n`;
+  return `${parts.join('\n')}\n${created} to add, ${changed} to change, ${removed} to remove, ${unchanged} unchanged\n`;
 }
 
-export function planJson({ puts, removals, unchanged }: JobPlan): string {
+/** Counts jobs, calendars and limits together. */
+function countsOf({ puts, removals, unchanged, resources }: JobPlan) {
+  const outcomes = [...puts.map(({ planned }) => planned.outcome), ...(resources?.changes ?? []).map(outcomeOf)];
+  const count = (outcome: string) => outcomes.filter((one) => one === outcome).length;
+  const { calendar = 0, limit = 0 } = resources?.unchanged ?? {};
+  return {
+    created: count('created'),
+    changed: count('changed'),
+    removed: removals.length + count('removed'),
+    unchanged: unchanged + calendar + limit,
+  };
+}
+
+/** Returns texts such as `2 calendars` and `1 limit`. */
+export function resourceCounts(changes: readonly ResourceChange[]): readonly string[] {
+  return countTexts((kind) => changes.filter((change) => change.kind === kind).length);
+}
+
+function countTexts(countOf: (kind: ResourceKind) => number): readonly string[] {
+  return RESOURCE_KINDS.flatMap((kind) => (countOf(kind) === 0 ? [] : [pluralize(countOf(kind), kind)]));
+}
+
+export function planJson(plan: JobPlan): string {
+  const { puts, removals, resources } = plan;
   const jobs = puts.map(({ found: { file }, planned: { modified_index: _version, parents: _parents, ...job } }) => ({
     ...job,
     file,
     changes: job.changes ?? [],
   }));
   const removed = removals.map(({ name, next }) => ({ name, outcome: 'removed', next_before: timesOf(next) }));
-  const count = (outcome: string) => puts.filter(({ planned }) => planned.outcome === outcome).length;
-  const counts = { created: count('created'), changed: count('changed'), removed: removals.length, unchanged };
-  return `${JSON.stringify({ ...counts, jobs: [...jobs, ...removed] })}\n`;
+  const listOf = (kind: ResourceKind) =>
+    resources?.changes
+      .filter((change) => change.kind === kind)
+      .map((change) => {
+        const { name, file, jobs: users } = change;
+        return { name, outcome: outcomeOf(change), file, changes: fieldChanges(change), jobs: users };
+      });
+  const lists = { jobs: [...jobs, ...removed], calendars: listOf('calendar'), limits: listOf('limit') };
+  return `${JSON.stringify({ ...countsOf(plan), ...lists })}\n`;
+}
+
+function outcomeOf({ before, after }: ResourceChange): 'created' | 'changed' | 'removed' {
+  return before === null ? 'created' : after === null ? 'removed' : 'changed';
+}
+
+function fieldChanges({ before, after }: ResourceChange): readonly Change[] {
+  const read = (definition: Definition | null, field: string) => (definition as Document | null)?.[field] ?? null;
+  return ['closed', 'units', 'rate']
+    .map((field) => ({ field, before: read(before, field), after: read(after, field) }))
+    .filter((change) => change.before !== change.after);
+}
+
+const SIGNS = { created: '+', changed: '~', removed: '-' } as const;
+
+function resourceText(change: ResourceChange): string {
+  const { kind, name, before, after, file = '-', jobs } = change;
+  const rows = fieldChanges(change).flatMap((one) =>
+    one.field === 'closed' ? closureRows(one) : changeRows(one, before === null),
+  );
+  const users: readonly Row[] = jobs.length === 0 ? [] : [['used by', namesText(jobs)]];
+  const from = file === '-' ? '' : `  (${file})`;
+  return `${SIGNS[outcomeOf(change)]} ${kind} ${name}${from}\n${aligned(after === null ? [] : [...rows, ...users])}`;
+}
+
+const CLOSURES_SHOWN_MAX = 20;
+
+/** Lists the removed and the added entries of a calendar. */
+function closureRows({ field, before, after }: Change): readonly Row[] {
+  const [old, now] = [new Set(before as readonly string[] | null), new Set(after as readonly string[] | null)];
+  const only = (sign: string, own: ReadonlySet<string>, other: ReadonlySet<string>) => {
+    const lines = [...own].filter((line) => !other.has(line));
+    const more = lines.length > CLOSURES_SHOWN_MAX ? [`and ${lines.length - CLOSURES_SHOWN_MAX} more`] : [];
+    return [...lines.slice(0, CLOSURES_SHOWN_MAX), ...more].map((line) => `${sign}${line}`);
+  };
+  const lines = [...only('- ', old, now), ...only(before === null ? '' : '+ ', now, old)];
+  if (lines.length === 0) return [[field, before === null ? 'never' : 'the same entries, in another order']];
+  return lines.map((line, place) => [place === 0 ? field : '', line]);
 }
 
 function putText({ found: { file }, planned }: PlannedPut): string {

@@ -7,11 +7,24 @@ import { CodedError } from '../../../base/errors.ts';
 import { parseItems, validationErrorText } from '../../../client/client.ts';
 import { fetchList } from '../../../client/pagination.ts';
 import { parentsIn, sortParentsFirst } from '../../../jobs/dependencies.ts';
+import type { ResourceKind } from '../../../jobs/resources.ts';
+import { locationOf } from '../../formats/parse-jobs.ts';
 import { LABEL } from '../../import/previous-jobs.ts';
 import { metadataQuery } from '../common/name-values.ts';
+import { namesText } from '../common/output.ts';
 import { cellText, type Document, type Session } from '../common/session.ts';
 import { batchesOf } from '../job/put.ts';
-import { type LoadedJob, locationOf } from './job-directory.ts';
+import type { LoadedJob, LoadedJobs } from './job-directory.ts';
+import {
+  allJobs,
+  limitChangeWarnings,
+  namesUsedBy,
+  type PrunePatterns,
+  planResources,
+  type ResourceChange,
+  type ResourcePlan,
+  usersOf,
+} from './resource-plan.ts';
 
 export interface PlannedPut {
   readonly found: Pick<LoadedJob, 'document' | 'file'>;
@@ -31,20 +44,53 @@ export interface JobPlan {
   /** Jobs that stay disabled: an operator disabled them and their files do not set `disabled`. */
   readonly kept: readonly string[];
   readonly unchanged: number;
+  /** Calendars and limits; absent if only jobs are managed. */
+  readonly resources?: ResourcePlan;
   /** If there are any errors, the plan must not be applied. */
   readonly faults: readonly string[];
 }
 
-/** If `labels` is given, jobs that have all of them and are in no file are pruned. */
-export async function planJobs(
+export interface Pruning extends PrunePatterns {
+  /** If given, jobs that have all of these labels and are in no file are pruned. */
+  readonly labels: readonly string[] | undefined;
+}
+
+/** Also prints the warnings about changed limits. */
+export async function buildPlan(session: Session, loaded: LoadedJobs, pruning: Pruning): Promise<JobPlan> {
+  const resources = await planResources(session, loaded.resources, pruning);
+  const plan = await planJobs(session, loaded.jobs, pruning.labels, resources?.changes ?? []);
+  if (resources === undefined) return plan;
+  if (resources.changes.length === 0) return { ...plan, resources };
+
+  const puts = plan.puts.map(({ found }) => found.document);
+  const replaced = new Set([...puts, ...plan.removals].map(({ name }) => name));
+  const untouched = (await allJobs(session)).filter(({ name }) => !replaced.has(name));
+  const changes = resources.changes.map((change) => ({ ...change, jobs: usersOf(change, [...puts, ...untouched]) }));
+  for (const warning of changes.flatMap((change) => limitChangeWarnings(change, untouched))) session.warn(warning);
+  const faults = changes.flatMap((change) => pruningErrors(change, loaded));
+  return { ...plan, resources: { ...resources, changes }, faults: [...plan.faults, ...faults] };
+}
+
+function pruningErrors({ kind, name, after, jobs }: ResourceChange, { resources }: LoadedJobs): readonly string[] {
+  if (after !== null) return [];
+  const refusal = `${kind} ${name} cannot be removed`;
+  if (jobs.length > 0)
+    return [`${refusal}: it is used by ${namesText(jobs)}; define it in a file, or narrow --prune-${kind}s`];
+  // Guards against the wrong directory, or one that manages only jobs.
+  if (resources.some((resource) => resource.kind === kind)) return [];
+  return [`${refusal}: the files define no ${kind} at all; to remove it anyway: carillon ${kind} delete ${name}`];
+}
+
+async function planJobs(
   session: Session,
   jobs: readonly LoadedJob[],
   labels: readonly string[] | undefined,
+  resources: readonly ResourceChange[],
 ): Promise<JobPlan> {
   const byDocument = new Map(jobs.map((found) => [found.document, found]));
   const planned: LocatedPut[] = [];
   for (const part of batchesOf(sortParentsFirst(jobs.map(({ document }) => document)))) {
-    for (const [place, item] of (await ask(session, part)).entries())
+    for (const [place, item] of (await ask(session, part, resources)).entries())
       planned.push({ found: byDocument.get(part[place] as Document) as LoadedJob, planned: item });
   }
   const names = new Set(jobs.map(({ document }) => document['name']));
@@ -60,15 +106,34 @@ export async function planJobs(
   };
 }
 
-/** Asks the server to validate and diff a batch of jobs. Splits the batch if the response is too large for NATS. */
-async function ask(session: Session, part: readonly Document[]): Promise<readonly PlannedJob[]> {
+const OLD_SERVER =
+  'this server cannot plan jobs together with changes to their calendars or limits: upgrade it, or first apply only the files with the calendars and limits';
+
+/** Asks the server to validate and diff a batch of jobs. Splits the batch if the request or response is too large. */
+async function ask(
+  session: Session,
+  part: readonly Document[],
+  resources: readonly ResourceChange[],
+): Promise<readonly PlannedJob[]> {
+  const assumed = (kind: ResourceKind) => {
+    const used = new Set(resources.length === 0 ? [] : part.flatMap((job) => namesUsedBy(job, kind)));
+    return resources.flatMap((change) => (change.kind === kind && used.has(change.name) ? (change.after ?? []) : []));
+  };
+  const [calendars, limits] = [assumed('calendar'), assumed('limit')];
+  const isPlain = calendars.length + limits.length === 0;
   try {
-    const reply = await session.ask({ operation: 'plan', body: JSON.stringify(part) });
+    const body = JSON.stringify(isPlain ? part : { jobs: part, calendars, limits });
+    const reply = await session.ask({ operation: 'plan', body });
     return parseItems(reply) as unknown as readonly PlannedJob[];
   } catch (error) {
+    if (!isPlain && error instanceof CodedError && error.message.includes('is not a list'))
+      throw new CodedError('invalid', OLD_SERVER, { cause: error });
     if (!(error instanceof CodedError && error.code === 'too-large') || part.length === 1) throw error;
     const half = Math.ceil(part.length / 2);
-    return [...(await ask(session, part.slice(0, half))), ...(await ask(session, part.slice(half)))];
+    return [
+      ...(await ask(session, part.slice(0, half), resources)),
+      ...(await ask(session, part.slice(half), resources)),
+    ];
   }
 }
 

@@ -153,3 +153,11 @@ function changeText({ field, before, after, secret }: FieldChange): string {
 function shown(value: unknown): string {
   return shorten(cellText(value), VALUE_MAX);
 }
+
+const NAMES_SHOWN_MAX = 5;
+
+/** Lists the first few names, and counts the rest. */
+export function namesText(names: readonly string[]): string {
+  const more = names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : '';
+  return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more}`;
+}

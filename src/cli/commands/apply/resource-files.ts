@@ -1,0 +1,85 @@
+/** Reads the documents in job files that define a calendar or a limit, which their field `kind` marks. */
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { CodedError, type ValidationError } from '../../../base/errors.ts';
+import { withNearestName } from '../../../base/text/nearest-name.ts';
+import { validationErrorText } from '../../../client/client.ts';
+import { type Definitions, RESOURCE_KINDS, type ResourceKind, readDefinition } from '../../../jobs/resources.ts';
+import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
+import { readClosures } from '../../formats/calendar-file.ts';
+import { type FilePosition, locationOf } from '../../formats/parse-jobs.ts';
+
+export interface LoadedResource extends FilePosition {
+  readonly kind: ResourceKind;
+  readonly definition: Definitions[ResourceKind];
+  /** The file that a calendar's days were read from. */
+  readonly source?: string;
+}
+
+interface Collected {
+  readonly faults: string[];
+  readonly warnings: string[];
+}
+
+const FIELDS: Readonly<Record<ResourceKind, readonly string[]>> = {
+  calendar: ['kind', 'name', 'closed', 'file'],
+  limit: ['kind', 'name', 'units', 'rate'],
+};
+/** Exported calendars and limits have these fields too. */
+const READ_ONLY_FIELDS: readonly string[] = ['created_at', 'modified_at', 'by', 'ends_on', 'used'];
+
+/** Whether the document is meant as a calendar or limit. Kubernetes manifests have a `kind` too, and are not. */
+export function isResource(value: unknown): value is JsonMap {
+  if (!isJsonMap(value)) return false;
+  const has = (...fields: readonly string[]) => Object.keys(value).some((key) => fields.includes(key.toLowerCase()));
+  return has('kind', 'closed', 'units') && !has('apiversion', 'command', 'executor');
+}
+
+/** Records errors, but still returns a resource with a valid name, so that its jobs cause no further errors. */
+export async function readResource(
+  value: JsonMap,
+  at: FilePosition,
+  { faults, warnings }: Collected,
+): Promise<LoadedResource | undefined> {
+  const document = Object.fromEntries(Object.entries(value).map(([key, own]) => [key.toLowerCase(), own]));
+  const kind = RESOURCE_KINDS.find((one) => one === String(document['kind']).toLowerCase());
+  if (kind === undefined) {
+    const given =
+      document['kind'] === undefined ? 'kind is missing' : `unknown kind ${JSON.stringify(document['kind'])}`;
+    faults.push(`${await locationOf(at, 'kind')}: ${given}: write kind: calendar or kind: limit; a job has no kind`);
+    return undefined;
+  }
+  const { name, file = null, closed = null } = document;
+  const fail = async (field: string, message: string): Promise<void> => {
+    faults.push(
+      `${await locationOf(at, field)}: ${typeof name === 'string' ? `${kind} ${name}` : `a ${kind}`}: ${message}`,
+    );
+  };
+  const fields = FIELDS[kind];
+  for (const field of Object.keys(document).filter((one) => !fields.includes(one) && !READ_ONLY_FIELDS.includes(one)))
+    await fail(field, `unknown field ${withNearestName(field, fields)}; fields of a ${kind}: ${fields.join(', ')}`);
+
+  const source = kind === 'calendar' && file !== null ? sourceOf(String(file), at.file) : undefined;
+  if (source !== undefined && closed !== null) await fail('file', 'closed and file cannot be used together');
+  else if (source !== undefined) {
+    try {
+      const read: { closed: readonly string[]; warnings?: readonly string[] } = await readClosures(source);
+      document['closed'] = read.closed;
+      warnings.push(...(read.warnings ?? []).map((warning) => `calendar ${name}: ${warning}`));
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      await fail('file', error.message);
+      document['closed'] = [];
+    }
+  }
+  const errors: ValidationError[] = [];
+  const definition = readDefinition(kind, document, errors);
+  for (const error of errors) await fail(error.field, validationErrorText(error));
+  return definition.name === '' ? undefined : { ...at, kind, definition, ...(source === undefined ? {} : { source }) };
+}
+
+/** A path is relative to the file that contains it. */
+function sourceOf(path: string, file: string): string {
+  if (/^[a-z]+:\/\//i.test(path) || isAbsolute(path)) return path;
+  const relative = join(dirname(file), path);
+  return relative === '-' ? resolve(relative) : relative;
+}

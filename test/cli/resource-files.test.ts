@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { loadJobs } from '../../src/cli/commands/apply/job-directory.ts';
+
+async function load(text: string) {
+  const folder = await mkdtemp(join(tmpdir(), 'carillon-resources-'));
+  await writeFile(join(folder, 'a.yaml'), text);
+  await writeFile(join(folder, 'holidays.ics'), 'not read, since no document refers to it');
+  const loaded = await loadJobs([folder]).finally(() => rm(folder, { recursive: true }));
+  return { ...loaded, faults: loaded.faults.map((fault) => fault.replaceAll(`${folder}/`, '')) };
+}
+
+test('other spellings of a calendar or limit give the definition that a server would show', async () => {
+  const { resources, faults, ignored } = await load(`
+- {Kind: Calendar, Name: 2026, Closed: [2026-12-25, ' 12-26 ', ''], by: ann}
+- kind: calendar
+  name: text
+  closed: |
+    sat-sun
+
+    12-25 # Christmas
+- {kind: limit, name: text, units: '3', rate: none, used: 1}
+- {kind: limit, name: mail, rate: 60 / 1m}
+`);
+
+  assert.deepEqual([faults, ignored.length], [[], 1]);
+  assert.deepEqual(
+    resources.map(({ definition }) => definition),
+    [
+      { name: '2026', closed: ['2026-12-25', '12-26'] },
+      { name: 'text', closed: ['sat-sun', '12-25 # Christmas'] },
+      { name: 'text', units: 3 },
+      { name: 'mail', units: 10_000, rate: '60/minute' },
+    ],
+  );
+});
+
+for (const [text, fault] of [
+  ['kind: calendar\nname: a\nclosed:\n  - sat\n  - 02-30', /^a.yaml:5: calendar a: closed.1 "02-30": has a date that/],
+  ['kind: calendar\nname: a', /^a.yaml:1: calendar a: closed.* is missing/],
+  ['kind: calendar\nname: a\nfile: gone.ics', /^a.yaml:3: calendar a: calendar file gone.ics: there is no such file/],
+  ['kind: calendar\nname: a\nclosed: []\nfile: b', /^a.yaml:4: calendar a: closed and file cannot be used together/],
+  ['kind: calender\nname: a', /^a.yaml:1: unknown kind "calender": write kind: calendar or kind: limit/],
+  ['name: a\nunits: 1', /^a.yaml:1: kind is missing/],
+  ['kind: limit\nname: a', /^a.yaml:1: limit a: units.* is missing/],
+  ['kind: limit\nname: a\nunits: 1.5', /^a.yaml:3: limit a: units 1.5: /],
+  ['kind: limit\nname: a\nrate: 100', /^a.yaml:3: limit a: rate 100: .*100\/minute/],
+  ['kind: limit\nname: DB\nunits: 1', /^a.yaml:2: limit DB: name "DB": /],
+  [
+    'kind: limit\nname: a\nunits: 1\nrates: 1/second',
+    /^a.yaml:4: limit a: unknown field rates \(did you mean rate\?\)/,
+  ],
+  ['- {kind: limit, name: a, units: 1}\n- {kind: limit, name: a, units: 2}', /^a.yaml:2: limit a is already defined/],
+] as const)
+  test(`the error in ${JSON.stringify(text)} is reported once, with its line`, async () => {
+    const { faults } = await load(text);
+
+    assert.equal(faults.length, 1, faults.join('\n'));
+    assert.match(faults[0] ?? '', fault);
+  });
