@@ -73,13 +73,34 @@ describe('carillon rehearse', () => {
     );
   });
 
-  test('jobs that a file removes are left out', async () => {
+  test('jobs that a file removes are reported as stopped', async () => {
     const file = join(await temporaryDirectory(), 'none.yaml');
     await writeFile(file, '[]\n');
 
     const rehearsed = await node.cli('rehearse', '-f', file, '--prune', '--label', 'team=db', ...STRETCH);
 
     assert.match(rehearsed.out, /: 3 runs now, 0 after the change\n/);
+    assert.match(rehearsed.out, /\ndump: stops running \(3 runs now, 0 after the change\): the job is removed\n$/);
+  });
+
+  test('the calendars and limits of the files are rehearsed, and not stored', async () => {
+    const file = join(await temporaryDirectory(), 'all.json');
+    const job = { schedule: '0 * * * *', command: 'true', targets: 1 };
+    const documents = [
+      { kind: 'calendar', name: 'always', closed: ['mon-sun'] },
+      { kind: 'limit', name: 'none', units: 0 },
+      { ...job, name: 'dump', calendars: ['always'] },
+      { ...job, name: 'held', limits: { none: 1 } },
+    ];
+    await writeFile(file, JSON.stringify(documents));
+
+    const rehearsed = await node.cli('rehearse', '-f', file, ...STRETCH, '--json');
+
+    const { stopped, after } = JSON.parse(rehearsed.out);
+    const why = 'its calendars are closed at all its scheduled times';
+    assert.deepEqual(stopped, [{ job: 'dump', why, runs_now: 3, runs_after: 0, permanent: true }]);
+    assert.deepEqual([after.runs, after.findings[0].job, after.findings[0].kind], [0, 'held', 'missed']);
+    assert.deepEqual((await node.call('GET', '/v1/calendars')).items, []);
   });
 
   test('what cannot be rehearsed is refused with what to write', async () => {

@@ -1,21 +1,23 @@
 /**
  * Collects the findings of a rehearsal (a simulation of the cluster): runs that were missed, skipped, late, overlapping
- * or cut off. Reasons are worded as in `carillon job why`.
+ * or cut off, and missed deadlines. Reasons are worded as in `carillon job why`.
  */
-import type { ExecutionState } from '../../jobs/execution.ts';
+import { BLACKOUT, type ExecutionState } from '../../jobs/execution.ts';
 import type { FireReason } from '../../jobs/fire.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { LiveNode } from '../../jobs/job-check.ts';
 import { describeEnding } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { missingParents } from '../../jobs/triggers.ts';
+import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { jobRow, statusRow } from '../../scheduler/state/core/apply-context.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../scheduler/state/model/rows.ts';
+import { Deadlines } from './deadlines.ts';
 
-export const FINDING_KINDS = ['missed', 'skipped', 'late', 'overlapping', 'cut-off'] as const;
+export const FINDING_KINDS = ['missed', 'skipped', 'late', 'overlapping', 'cut-off', 'missed-deadline'] as const;
 export type FindingKind = (typeof FINDING_KINDS)[number];
 
 /** The times of one job that had the same outcome for the same reason. */
@@ -43,15 +45,26 @@ export class Findings {
   readonly #found = new Map<string, Finding>();
   /** Maps each pending run to the reason why it is waiting. */
   readonly #waits = new Map<string, string>();
+  /** Maps each started run to its time, until it ends or a blackout terminates it. */
+  readonly #running = new Map<string, number>();
+  readonly #deadlines: Deadlines;
+  /** The number of started runs by job uid. */
+  readonly runsByJob = new Map<string, number>();
   runs = 0;
 
-  constructor(state: State, nodes: () => readonly Pick<LiveNode, 'tags'>[]) {
+  constructor(state: State, schedules: Schedules, nodes: () => readonly Pick<LiveNode, 'tags'>[]) {
     this.#state = state;
     this.#nodes = nodes;
+    this.#deadlines = new Deadlines(state, schedules, (missed) => this.#add({ ...missed, kind: 'missed-deadline' }));
   }
 
-  /** Call this after the log entry that produced the event has been applied. */
-  onEvent(event: StateEvent): void {
+  /** Call this after the log entry that produced the events has been applied. */
+  onEvents(events: readonly StateEvent[]): void {
+    for (const event of events) this.#onEvent(event);
+    this.#deadlines.onEvents(events);
+  }
+
+  #onEvent(event: StateEvent): void {
     switch (event.type) {
       case 'fired':
         return this.#fired(event);
@@ -60,7 +73,10 @@ export class Findings {
         return;
       case 'assigned':
         return this.#assigned(event.execution);
+      case 'finished':
+        return this.#finished(event);
       case 'run-ended':
+        this.#running.delete(event.run);
         this.#waits.delete(event.run);
         return this.#ended(event);
       default:
@@ -72,6 +88,7 @@ export class Findings {
   all(endMs: number): readonly Finding[] {
     for (const [run, why] of this.#waits) this.#late(run, endMs, why);
     this.#waits.clear();
+    this.#deadlines.close(endMs);
     const order = ({ kind }: Finding) => FINDING_KINDS.indexOf(kind);
     return [...this.#found.values()].sort((left, right) =>
       left.job === right.job ? order(left) - order(right) : left.job < right.job ? -1 : 1,
@@ -100,6 +117,8 @@ export class Findings {
     this.#late(run, this.#state.meta.loggedMs, this.#waits.get(run) ?? `waited ${describeWait('', NOTHING_KNOWN)}`);
     this.#waits.delete(run);
     const { uid, row } = this.#rowOf(run);
+    this.runsByJob.set(uid, (this.runsByJob.get(uid) ?? 0) + 1);
+    if (row !== undefined) this.#running.set(run, timeOf(row));
     const before = row?.older == null ? undefined : this.#state.get<RunRow>(keys.run(uid, row.older));
     if (before?.state === 'running')
       this.#add({
@@ -119,9 +138,20 @@ export class Findings {
     if (byMs >= meantMs + LATE_MS) this.#add({ uid, kind: 'late', why, atMs, byMs });
   }
 
+  /** Records a run that a blackout terminated, once, and even if a retry succeeds afterwards. */
+  #finished({ execution, outcome, reason }: Extract<StateEvent, { type: 'finished' }>): void {
+    if (reason !== BLACKOUT) return;
+    const run = parseExecutionId(execution)?.run ?? '';
+    const atMs = this.#running.get(run);
+    if (atMs === undefined) return;
+    this.#running.delete(run);
+    const why = describeEnding({ outcome, exit_code: null, signal: null, reason });
+    this.#add({ uid: partsOfRun(run)[0], kind: 'cut-off', why, atMs });
+  }
+
   /** Records a run that was cut off (lost, timed out or cancelled). Simulated runs never fail in any other way. */
   #ended({ run, finished }: Extract<StateEvent, { type: 'run-ended' }>): void {
-    const cut = finished?.executions.find(({ state }) => CUT_OFF.has(state));
+    const cut = finished?.executions.find(({ state, reason }) => CUT_OFF.has(state) && reason !== BLACKOUT);
     if (finished === null || cut === undefined || finished.run.state === 'succeeded') return;
     const { state: outcome, exitCode, signal, reason } = cut;
     const why = describeEnding({ outcome, exit_code: exitCode, signal, reason });

@@ -24,7 +24,9 @@ import { openChain } from '../../scheduler/leader/planning/chain.ts';
 import { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { createSchedulerActor } from '../../scheduler/leader/scheduler-actor.ts';
 import { apply } from '../../scheduler/state/apply.ts';
+import { jobNamed, statusRow } from '../../scheduler/state/core/apply-context.ts';
 import { State } from '../../scheduler/state/core/state.ts';
+import { hasReachedMaxRuns } from '../../scheduler/state/limits/max-runs.ts';
 import { type ClientCommand, type Command, decodeCommand } from '../../scheduler/state/model/command.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import type { CompleteAnswer } from '../../scheduler/state/model/intent.ts';
@@ -33,6 +35,7 @@ import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
 import { VolatileStorage } from '../../store/sorted-rows.ts';
 import { type Finding, Findings } from './findings.ts';
 import { type NodeGone, SimulatedNodes } from './simulated-nodes.ts';
+import { type Activities, type JobActivity, whyIdle } from './stopped-jobs.ts';
 
 export interface Scenario {
   readonly fromMs: number;
@@ -65,6 +68,8 @@ export interface ScenarioNode
 export interface Rehearsed {
   readonly findings: readonly Finding[];
   readonly runs: number;
+  /** By job name. */
+  readonly jobs: Activities;
   /** Where the simulation ended, which is earlier than requested if it hit `runsMax`. */
   readonly untilMs: number;
 }
@@ -127,11 +132,17 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
         pace: PACE,
         dispatcher: (leader) => {
           const { tookMs } = scenario;
-          return new SimulatedNodes({ state: this.#state, leader, tookMs, downMs: DOWN_MS });
+          return new SimulatedNodes({
+            state: this.#state,
+            leader,
+            schedules: this.#schedules,
+            tookMs,
+            downMs: DOWN_MS,
+          });
         },
       }),
     });
-    this.#findings = new Findings(this.#state, () => scenario.nodes);
+    this.#findings = new Findings(this.#state, this.#schedules, () => scenario.nodes);
   }
 
   run(): Rehearsed {
@@ -148,7 +159,25 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
       this.#timeline.runNext();
     }
     const endMs = this.#findings.runs > runsMax ? fromMs + this.#timeline.nowMs : untilMs;
-    return { findings: this.#findings.all(endMs), runs: this.#findings.runs, untilMs: endMs };
+    return {
+      findings: this.#findings.all(endMs),
+      runs: this.#findings.runs,
+      jobs: this.#activities(endMs),
+      untilMs: endMs,
+    };
+  }
+
+  #activities(endMs: number): Activities {
+    const activities = new Map<string, JobActivity>();
+    for (const { job } of this.#scenario.jobs) {
+      const row = jobNamed(this.#state, job.name);
+      if (row === undefined) continue;
+      const isSpent = hasReachedMaxRuns(job, statusRow(this.#state, row.uid));
+      const why = whyIdle(job, this.#schedules.sourceOf(row, endMs), activities, isSpent);
+      const runs = this.#findings.runsByJob.get(row.uid) ?? 0;
+      activities.set(job.name, why === undefined ? { runs } : { runs, whyIdle: why });
+    }
+    return activities;
   }
 
   /** Stands in for Raft: commits and applies each proposal immediately. */
@@ -165,8 +194,8 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
       if (event.type === 'answered' && event.result.type === 'refused')
         throw new CodedError(event.result.code, event.result.message);
       if (event.type === 'apply-failed') throw new Error(event.stack);
-      this.#findings.onEvent(event);
     }
+    this.#findings.onEvents(events);
     this.#scheduler.send({ type: 'events', events });
     if (this.#isFlushing || this.#state.unflushed < CHANGED_ROWS_MAX) return;
     this.#isFlushing = true;
@@ -192,10 +221,12 @@ class Rehearsal implements Actor<RaftRequest, RaftAnswer> {
     for (const { job, createdMs } of jobs) {
       const anchorMs = this.#anchorOf(job, Math.floor(createdMs / 1_000) * 1_000);
       const opening = openChain(this.#schedules, job, { nowMs, anchorMs, defaultZone: settings.defaultZone });
+      // A stored job whose limit has been deleted runs without it, but could not be saved again.
+      const units = Object.entries(job.limits ?? {}).filter(([name]) => limits.some((limit) => limit.name === name));
       this.#call({
         type: 'put-job',
         nowMs,
-        job: shortJob({ ...job, keepRuns: 1 }),
+        job: shortJob({ ...job, limits: units.length === 0 ? null : Object.fromEntries(units), keepRuns: 1 }),
         closing: null,
         opening,
         firstRun: null,

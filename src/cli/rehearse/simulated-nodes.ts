@@ -1,13 +1,16 @@
 /** Simulated nodes for a rehearsal: an attempt takes time but runs nothing. They replace the leader's dispatcher. */
 import { abandonedFinish, rowsOf } from '../../dispatcher/orders.ts';
 import { openNames } from '../../dispatcher/sessions.ts';
-import { type Finish, UNKNOWN_FINISH } from '../../jobs/execution.ts';
+import { BLACKOUT, type Finish, UNKNOWN_FINISH } from '../../jobs/execution.ts';
 import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';
 import type { Job } from '../../jobs/job.ts';
+import { closedAt } from '../../jobs/schedule/business-days.ts';
 import type { Dispatching, Leader } from '../../scheduler/leader/leader.ts';
+import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
+import { currentVersions } from '../../scheduler/state/cluster/records.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
-import type { RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
 
 /** A message saying that a node has failed permanently. */
 export interface NodeGone {
@@ -18,6 +21,7 @@ export interface NodeGone {
 export interface NodesOptions {
   readonly state: State;
   readonly leader: Leader;
+  readonly schedules: Schedules;
   readonly tookMs: (job: Job, run: RunRow) => number;
   /** How long a node may be silent before the leader declares it down and closes its session. */
   readonly downMs: number;
@@ -71,12 +75,29 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
     const wantedMs = tookMs(job, found.run);
     const limitMs = timeLimitMs(job) || Number.POSITIVE_INFINITY;
     this.#startedMs.set(execution, leader.nowMs);
-    leader.after(Math.min(wantedMs, limitMs), () => {
-      this.#end(execution, { outcome: wantedMs > limitMs ? 'timed-out' : 'succeeded' });
+    const lastsMs = Math.min(wantedMs, limitMs);
+    const blackoutMs = this.#blackoutStart(found.job, leader.nowMs, leader.nowMs + lastsMs);
+    leader.after(blackoutMs === undefined ? lastsMs : blackoutMs - leader.nowMs, () => {
+      if (blackoutMs !== undefined) this.#end(execution, { outcome: 'timed-out', reason: BLACKOUT });
+      else this.#end(execution, { outcome: wantedMs > limitMs ? 'timed-out' : 'succeeded' });
     });
   }
 
-  #end(execution: string, how: Pick<Finish, 'outcome'>): void {
+  /** Returns the first instant before `untilMs` at which the job is in a blackout. */
+  #blackoutStart(row: JobRow, fromMs: number, untilMs: number): number | undefined {
+    const { state, schedules } = this.#options;
+    if (row.job.blackout === null) return undefined;
+    const exceptions = { calendars: currentVersions(state, row.job.blackout) };
+    const { closures } = schedules.sourceOf({ ...row, exceptions }, fromMs);
+    for (let atMs = fromMs; closures !== undefined && atMs < untilMs; ) {
+      const period = closedAt(closures, atMs);
+      if (period.isClosed) return atMs;
+      atMs = period.untilMs + 1;
+    }
+    return undefined;
+  }
+
+  #end(execution: string, how: Pick<Finish, 'outcome'> & Partial<Finish>): void {
     const startedAtMs = this.#startedMs.get(execution);
     if (startedAtMs === undefined) return;
     this.#startedMs.delete(execution);

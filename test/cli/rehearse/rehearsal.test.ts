@@ -7,6 +7,7 @@ import {
   type ScenarioJob,
   type ScenarioNode,
 } from '../../../src/cli/rehearse/rehearsal.ts';
+import { stoppedJobs } from '../../../src/cli/rehearse/stopped-jobs.ts';
 import { fullJob, type Job } from '../../../src/jobs/job.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../../src/scheduler/state/model/settings.ts';
@@ -200,4 +201,115 @@ test('a time that waits for other jobs names them', () => {
     'bills missed 11:00: a job that it depends on (after) did not finish with the required outcome in time: hand',
     'sums late 11:00: waited for load to finish',
   ]);
+});
+
+test('a job whose limit has been deleted runs without it', () => {
+  assert.equal(play({ jobs: [job('one', { limits: { gone: 1 } })] }).runs, 3);
+});
+
+test('a blackout cuts off a run in progress, once, whether or not it is retried', () => {
+  const once = { schedule: '0 12 * * *', blackout: ['freeze'] };
+  const starts: string[] = [];
+
+  const rehearsed = play({
+    jobs: [
+      job('cut', { ...once, targets: 2 }),
+      job('retried', { ...once, retries: 1 }),
+      job('in-time', { ...once, schedule: '55 11 * * *' }),
+      job('only-calendar', { schedule: once.schedule, calendars: ['freeze'] }),
+    ],
+    nodes: [node('a1', { slots: 9 }), node('a2', { slots: 9 })],
+    calendars: [{ name: 'freeze', closed: ['mon 12:05-13:00'] }],
+    tookMs: ({ name }) => {
+      starts.push(name);
+      return 10 * MINUTE_MS;
+    },
+  });
+
+  assert.deepEqual(told(rehearsed), [
+    'cut cut-off 11:00: was terminated by a blackout',
+    'retried cut-off 11:00: was terminated by a blackout',
+  ]);
+  assert.equal(starts.filter((name) => name === 'retried').length, 2);
+});
+
+test('deadlines are missed by runs that start or succeed too late, or never', () => {
+  const once = { schedule: '0 12 * * *' };
+
+  const rehearsed = play({
+    jobs: [
+      job('by-clock', { ...once, mustSucceedBy: '12:09' }),
+      job('child', { schedule: '', parentJob: 'by-clock', mustStartWithinMs: 1_000, mustSucceedBy: 9 * MINUTE_MS }),
+      job('closed', { calendars: ['always'], mustSucceedBy: MINUTE_MS }),
+      job('in-time', { mustStartWithinMs: 1_000, mustSucceedBy: 11 * MINUTE_MS }),
+      job('no-node', { tags: { role: 'db' }, mustStartWithinMs: 45 * MINUTE_MS }),
+      job('waits', { ...once, after: ['by-clock'], mustStartWithinMs: 5 * MINUTE_MS, mustSucceedBy: '12:30' }),
+    ],
+    nodes: [node('a1', { slots: 9 })],
+    calendars: [{ name: 'always', closed: ['mon-sun'] }],
+  });
+
+  assert.deepEqual(
+    told(rehearsed).filter((text) => text.includes('missed-deadline')),
+    [
+      'by-clock missed-deadline 11:00: no run succeeded in time: must_succeed_by is 12:09',
+      'child missed-deadline 11:10: no run succeeded in time: must_succeed_by is 9m',
+      'no-node missed-deadline 11:00 12:00: no run started in time: must_start_within is 45m',
+      'waits missed-deadline 11:00: no run started in time: must_start_within is 5m',
+    ],
+  );
+});
+
+const MONTHLY = { schedule: '0 3 1 * *' };
+
+for (const [what, before, after, expected] of [
+  ['disabled', {}, { disabled: true }, 'the job is disabled'],
+  ['closed by a calendar', {}, { calendars: ['noon'] }, 'no run starts in this period'],
+  [
+    'always closed',
+    MONTHLY,
+    { schedule: '0 12 * * *', blackout: ['noon'] },
+    'its calendars are closed at all its scheduled times',
+  ],
+  ['monthly and disabled', MONTHLY, { ...MONTHLY, disabled: true }, 'the job is disabled'],
+  ['made manual', {}, { schedule: '@manually' }, 'it has no schedule or other trigger'],
+  ['expired during the period', {}, { expiresAtMs: FROM_MS + HOUR_MS }, 'the job has expired'],
+  ['out of runs', {}, { maxRuns: 1 }, 'the job has reached max_runs'],
+  ['left without a node', {}, { tags: { role: 'db' } }, 'no run starts in this period'],
+  [
+    'left without its webhook',
+    { schedule: '@manually', webhookSecret: 'long-enough' },
+    { schedule: '@manually' },
+    'it has no schedule or other trigger',
+  ],
+  ['only run less often', {}, { schedule: '0 12 * * *' }, undefined],
+  ['disabled already', { disabled: true }, { disabled: true }, undefined],
+] as const)
+  test(`a job that is ${what} is ${expected === undefined ? 'not ' : ''}reported as stopped`, () => {
+    const calendars = [{ name: 'noon', closed: ['mon-sun 11:00-15:00'] }];
+    const jobsOf = (changes: Partial<Job>) => play({ jobs: [job('one', changes)], calendars }).jobs;
+
+    const stopped = stoppedJobs(jobsOf(before), jobsOf(after));
+
+    assert.deepEqual(
+      stopped.map(({ why }) => why),
+      expected === undefined ? [] : [expected],
+    );
+  });
+
+test('the descendants of a stopped job stop too, unless another parent is enough', () => {
+  const child = (name: string, after: string[], afterAny = false) => job(name, { schedule: '', after, afterAny });
+  const others = [job('b'), child('both', ['a', 'b']), child('any', ['a', 'b'], true), child('last', ['both'])];
+  const jobsOf = (disabled: boolean) => play({ jobs: [job('a', { disabled }), ...others] }).jobs;
+
+  const stopped = stoppedJobs(jobsOf(false), jobsOf(true));
+
+  assert.deepEqual(
+    stopped.map(({ job, why, runsBefore }) => [job, why, runsBefore]),
+    [
+      ['a', 'the job is disabled', 3],
+      ['both', 'it depends on a, which nothing triggers', 3],
+      ['last', 'it depends on both, which nothing triggers', 3],
+    ],
+  );
 });

@@ -4,7 +4,7 @@ import { rehearsedText } from '../../../src/cli/commands/rehearse/rehearse-text.
 
 test('a change that only adds runs in time is not said to make no difference', () => {
   const untilMs = Date.UTC(2026, 10, 23);
-  const rehearsed = (runs: number) => ({ runs, findings: [], untilMs });
+  const rehearsed = (runs: number) => ({ runs, findings: [], jobs: new Map(), untilMs });
 
   const text = rehearsedText({ fromMs: Date.UTC(2026, 10, 22), untilMs, before: rehearsed(3), after: rehearsed(27) });
 

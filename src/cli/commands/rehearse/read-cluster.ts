@@ -7,7 +7,7 @@ import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages } from '../../../client/pagination.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
 import type { Job, Json } from '../../../jobs/job.ts';
-import { parseRate } from '../../../jobs/placement/rate-limit.ts';
+import { sharedLimitOf } from '../../../jobs/resources.ts';
 import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../../scheduler/state/model/settings.ts';
 import type { Scenario, ScenarioJob } from '../../rehearse/rehearsal.ts';
@@ -32,7 +32,7 @@ export async function readCluster(session: Session): Promise<Cluster> {
   return {
     jobs: parseItems(jobs),
     members: parseItems(members) as readonly unknown[] as readonly Member[],
-    limits: (parseItems(limits) as readonly unknown[] as readonly Limit[]).map(readLimit),
+    limits: (parseItems(limits) as readonly unknown[] as readonly Limit[]).map(sharedLimitOf),
     calendars: parseItems(calendars) as readonly unknown[] as readonly CalendarAnswer[],
     zones: openZones(),
     settings: {
@@ -43,9 +43,16 @@ export async function readCluster(session: Session): Promise<Cluster> {
   };
 }
 
-function readLimit({ name, units, rate: written = '' }: Limit): Cluster['limits'][number] {
-  const rate = parseRate(written);
-  return { name, units, ...(rate === undefined ? {} : { rate }) };
+/** Returns the cluster with the calendars and limits that it has once the plan is applied. */
+export function withResources(cluster: Cluster, plan: JobPlan | undefined): Cluster {
+  const calendars = new Map(cluster.calendars.map((calendar) => [calendar.name, calendar]));
+  const limits = new Map(cluster.limits.map((limit) => [limit.name, limit]));
+  for (const { kind, name, after } of plan?.resources?.changes ?? []) {
+    if (after === null) (kind === 'calendar' ? calendars : limits).delete(name);
+    else if ('closed' in after) calendars.set(name, after);
+    else limits.set(name, sharedLimitOf(after));
+  }
+  return { ...cluster, calendars: [...calendars.values()], limits: [...limits.values()] };
 }
 
 export function jobsOf({ jobs, zones, settings }: Cluster, nowMs: number, plan?: JobPlan): readonly ScenarioJob[] {

@@ -8,7 +8,7 @@ import { isManualOnly, triggersOf } from '../../../jobs/triggers.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
 import { type Rehearsed, rehearse, type Scenario } from '../../rehearse/rehearsal.ts';
 import { filesCommand, type PlanFlags, planFiles } from '../apply/plan-commands.ts';
-import { duration } from '../common/output.ts';
+import { duration, namesText } from '../common/output.ts';
 import { collect, type Session, sessionAction } from '../common/session.ts';
 import { didYouMean } from '../common/suggestions.ts';
 import {
@@ -20,6 +20,7 @@ import {
   nodesOf,
   readCluster,
   readHistory,
+  withResources,
 } from './read-cluster.ts';
 import { rehearsedJson, rehearsedText } from './rehearse-text.ts';
 
@@ -36,7 +37,7 @@ const RUNS_MAX = 200_000;
 export function rehearseCommand(): Command {
   const command = filesCommand(
     'rehearse',
-    'simulate which runs would be late, skipped or missed, with and without a change',
+    'simulate which runs would be late, skipped, missed or cut off, and which jobs would stop, with and without a change',
   );
   command
     .option('--last <duration>', `length of the simulated period, such as 30d (default: ${LAST})`)
@@ -48,7 +49,7 @@ export function rehearseCommand(): Command {
     )
     .addHelpText(
       'after',
-      '\nEvery simulated run succeeds. It takes as long as the real run did, or else the median for its job (one minute without\nhistory). The current nodes, limits, calendars and pauses are used.\n\nExamples:\n  carillon rehearse\n  carillon rehearse -f jobs --last 30d\n  carillon rehearse --without a1',
+      '\nEvery simulated run succeeds. It takes as long as the real run did, or else the median for its job (one minute without\nhistory). The current nodes and pauses are used, and the current limits and calendars unless the files change them.\n\nExamples:\n  carillon rehearse\n  carillon rehearse -f jobs --last 30d\n  carillon rehearse --without a1',
     );
   sessionAction<RehearseFlags>(command, async (session, flags, ...others) => {
     const hasFiles = flags.file !== undefined || others.length > 0;
@@ -57,10 +58,10 @@ export function rehearseCommand(): Command {
     const cluster = await readCluster(session);
     const { untilMs, fromMs, without } = periodOf(flags, cluster);
     const history = await readHistory(session, fromMs);
-    const simulate = (jobs: Scenario['jobs'], gone: typeof without): Rehearsed => {
+    const simulate = (setup: Cluster, jobs: Scenario['jobs'], gone: typeof without): Rehearsed => {
       const nodes = nodesOf(cluster.members, gone);
       const { runsMax, ...script } = {
-        ...cluster,
+        ...setup,
         fromMs,
         untilMs,
         jobs,
@@ -80,8 +81,8 @@ export function rehearseCommand(): Command {
     const wanted = plan === undefined ? stored : jobsOf(cluster, untilMs, plan);
     noteUnknown(session, history, wanted);
     noteUnscheduledParents(session, wanted);
-    const before = simulate(stored, new Map());
-    const after = hasFiles || without.size > 0 ? simulate(wanted, without) : undefined;
+    const before = simulate(cluster, stored, new Map());
+    const after = hasFiles || without.size > 0 ? simulate(withResources(cluster, plan), wanted, without) : undefined;
     const result = { fromMs, untilMs, before, ...(after === undefined ? {} : { after }) };
     session.print(session.isJson ? rehearsedJson(result) : rehearsedText(result));
     return 0;
@@ -112,8 +113,6 @@ function pastOf(flag: string, text: string, clock: { readonly nowMs: number; rea
   return atMs;
 }
 
-const NAMES_MAX = 5;
-
 function noteUnknown({ note }: Session, history: History, jobs: Scenario['jobs']): void {
   const names = jobs.flatMap(({ job }) => (job.disabled || history.knows(job) ? [] : [job.name]));
   if (names.length === 0) return;
@@ -136,9 +135,4 @@ function noteUnscheduledParents({ note }: Session, jobs: Scenario['jobs']): void
   }
   if (names.length > 0)
     note(`manual and event-triggered runs are not simulated, so scheduled jobs wait in vain for: ${namesText(names)}`);
-}
-
-function namesText(names: readonly string[]): string {
-  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
-  return `${names.slice(0, NAMES_MAX).join(', ')}${more}`;
 }

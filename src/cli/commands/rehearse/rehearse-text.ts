@@ -2,6 +2,7 @@
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { compare, type Difference, FINDING_KINDS, type Finding } from '../../rehearse/findings.ts';
 import type { Rehearsed } from '../../rehearse/rehearsal.ts';
+import { type StoppedJob, stoppedJobs } from '../../rehearse/stopped-jobs.ts';
 import { duration, formatTime } from '../common/output.ts';
 
 export interface Rehearsals {
@@ -26,7 +27,10 @@ export function rehearsedText({ fromMs, untilMs, before, after }: Rehearsals): s
     return `${[head, ...(found.length === 0 ? ['all in time'] : found)].join('\n')}\n`;
   }
   const all = compare(before.findings, after.findings);
-  const lines = all.flatMap((one) => (one.isSame ? [] : [`${one.job}: ${changeText(one)}${becauseOf(one)}`]));
+  const lines = [
+    ...stoppedJobs(before.jobs, after.jobs).map(stoppedText),
+    ...all.flatMap((one) => (one.isSame ? [] : [`${one.job}: ${changeText(one)}${becauseOf(one)}`])),
+  ];
   const same = FINDING_KINDS.flatMap((kind) => {
     const count = all.reduce((sum, one) => (one.isSame && one.kind === kind ? sum + one.after : sum), 0);
     return count === 0 ? [] : [countText({ kind, count })];
@@ -37,6 +41,11 @@ export function rehearsedText({ fromMs, untilMs, before, after }: Rehearsals): s
 
 /** Deliberately does not say "no change": the number of runs may still differ. */
 const NOTHING_WORSE = 'the change makes no run late, overlapping, skipped or missed';
+
+function stoppedText({ job, why, runsBefore, runsAfter, isPermanent }: StoppedJob): string {
+  const runs = `${pluralize(runsBefore, 'run')} now, ${runsAfter} after the change`;
+  return isPermanent ? `${job}: stops running (${runs}): ${why}` : `${job}: ${why} (${runs})`;
+}
 
 function countText({ kind, count }: Pick<Finding, 'kind' | 'count'>): string {
   return `${count} ${WORDS[kind]}`;
@@ -53,6 +62,7 @@ const WORDS: Readonly<Record<Finding['kind'], string>> = {
   late: 'late',
   overlapping: 'overlapping',
   'cut-off': 'cut off',
+  'missed-deadline': 'past the deadline',
 };
 
 function becauseOf({ why, latestByMs, timesMs }: Pick<Finding, 'why' | 'latestByMs' | 'timesMs'>): string {
@@ -67,8 +77,14 @@ export function rehearsedJson({ fromMs, untilMs, before, after }: Rehearsals): s
     from: new Date(fromMs).toISOString(),
     until: new Date(untilMs).toISOString(),
     now: part(before),
-    ...(after === undefined ? {} : { after: part(after) }),
+    ...(after === undefined
+      ? {}
+      : { after: part(after), stopped: stoppedJobs(before.jobs, after.jobs).map(stoppedJson) }),
   })}\n`;
+}
+
+function stoppedJson({ job, why, runsBefore, runsAfter, isPermanent }: StoppedJob) {
+  return { job, why, runs_now: runsBefore, runs_after: runsAfter, permanent: isPermanent };
 }
 
 function findingJson({ job, kind, why, count, timesMs, latestByMs }: Finding) {
