@@ -262,6 +262,15 @@ groups:
           description: "Scheduled backups are not completing. The leader's log shows why."
           runbook: docs/backup.md#scheduled-backups
 
+      - alert: CarillonCalendarEnding
+        expr: min by (job, cluster_name, calendar) (carillon_calendar_remaining_seconds * on (job, instance) group_left (cluster_name) carillon_cluster_info) < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "The calendar {{ $labels.calendar }} of {{ $labels.cluster_name }} has no dates beyond the next 30 days"
+          description: "After its last date, jobs run on holidays. Add later dates, or declare that none will follow."
+          runbook: docs/schedules.md#when-a-calendar-ends
+
   - name: carillon-machines
     rules:
       - alert: CarillonDiskLow

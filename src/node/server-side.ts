@@ -17,6 +17,7 @@ import {
   sessionCheck,
   stateCheck,
 } from '../api/backend/state-checks.ts';
+import { UsedCalendars } from '../api/calendars/used-calendars.ts';
 import {
   type BackendMessage,
   ChangeFeed,
@@ -145,6 +146,7 @@ export class ServerSide {
     const { config, platform, self } = this.#options;
     const reader = new DiskReader(consensus.reader);
     const names = new JobNames(reader);
+    const calendars = new UsedCalendars(reader);
     this.consensus = consensus;
     this.#reader = reader;
     this.#names = names;
@@ -166,7 +168,7 @@ export class ServerSide {
       progressNow: () => this.progress ?? NO_PROGRESS,
       readOutput: (execution) => (outputStorage === null ? undefined : readOutput(outputStorage, execution)),
       outputs: output,
-      checks: () => this.#checks(reader),
+      checks: () => [...this.#checks(reader), ...calendars.checks(platform.clock.now())],
       metrics: platform.metricsText ?? (() => Promise.resolve('')),
     });
   }

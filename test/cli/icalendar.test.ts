@@ -39,9 +39,7 @@ test('hours have the offset of their zone, and a line for each day and each offs
   ]);
   const windows = 'TZID="W. Europe Standard Time"';
   assert.deepEqual(await closed(`DTSTART;${windows}:20270501T180000 | DTEND;${windows}:20270504T060000`), [
-    '2027-05-01 18:00-24:00 +02:00',
-    '2027-05-02..2027-05-03',
-    '2027-05-04 00:00-06:00 +02:00',
+    '2027-05-01 18:00 +02:00..2027-05-04 06:00 +02:00',
   ]);
   assert.deepEqual(await closed('DTSTART:20270603T100000 | DURATION:PT90M'), ['2027-06-03 10:00-11:30']);
   assert.deepEqual(await closed('DTSTART:20270603T100000Z | DURATION:PT1H'), ['2027-06-03 10:00-11:00 +00:00']);
@@ -68,14 +66,14 @@ test('endless events go on for five years, or for as many closures as a calendar
     yearly.closed,
     [2026, 2027, 2028, 2029, 2030].map((year) => `${year}-12-25`),
   );
-  assert.equal(yearly.until, '2031-12-19');
+  assert.equal(yearly.until, '2030-12-25');
 
   const twice = [
     'DTSTART:20261201T080000 | DURATION:PT1H | RRULE:FREQ=DAILY',
     'DTSTART:20261201T120000 | DURATION:PT1H | RRULE:FREQ=DAILY',
   ];
   const daily = await closuresOf(calendarOf(...twice), 'the file', options);
-  assert.ok(daily.closed.length === 2_000 && daily.until === '2029-09-10', `${daily.closed.length} ${daily.until}`);
+  assert.ok(daily.closed.length === 1_998 && daily.until === '2029-09-08', `${daily.closed.length} ${daily.until}`);
 });
 
 test('a rule that never matches leaves only the start of its event', async () => {
@@ -204,11 +202,14 @@ test('a line that is no day is named as an editor counts lines', async (context)
   );
 });
 
-test('a calendar file in another encoding is named in a whole sentence', async (context) => {
+test('a calendar file in another encoding is read as Windows-1252, with a warning', async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'closures-'));
   context.after(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'ansi.ics');
-  writeFileSync(file, Buffer.from('12-25 # No\u00ebl\n', 'latin1'));
+  writeFileSync(file, Buffer.from('12-25 # No\u00ebl \u0080\n', 'latin1'));
 
-  await assert.rejects(readClosures(file), /: calendar file \S+ansi\.ics is not UTF-8/);
+  assert.deepEqual(await readClosures(file), {
+    closed: ['12-25 # Noël €', ''],
+    warnings: [`calendar file ${file} is not UTF-8, so it was read as Windows-1252`],
+  });
 });

@@ -303,6 +303,8 @@ tests:
         values: 4000x80
       - series: 'carillon_backup_late_seconds{job="carillon", instance="s1:8080"}'
         values: 3000+15x80
+      - series: 'carillon_calendar_remaining_seconds{job="carillon", instance="s1:8080", calendar="holidays"}'
+        values: 2592600-15x80
       - series: 'carillon_disk_free_bytes{job="carillon", instance="s1:8080"}'
         values: 9e7x80
       - series: 'carillon_node_up{job="carillon", instance="s1:8080", node_name="a1", kind="agent", version="0.9.0"}'
@@ -352,6 +354,8 @@ tests:
         eval_time: 20m
         exp_samples:
           - labels: '{alertname="CarillonBackupLate"}'
+            value: 1
+          - labels: '{alertname="CarillonCalendarEnding"}'
             value: 1
           - labels: '{alertname="CarillonClockWrong"}'
             value: 1

@@ -67,6 +67,27 @@ test('a time moves to the next or the previous business day, and two that meet a
   }
 });
 
+test('a time moves off the days that a period covers in the time zone of its job', () => {
+  const machine = setup(['2026-01-02 12:00 Z..2026-01-04 20:00 Z']);
+  const monthly = { ...DAILY, schedule: '0 9 4 * *', onClosed: 'next' } as const;
+  const tokyo = machine.put(monthly);
+  // The period ends at 10:00 on the 4th in Honolulu, so that day is a business day.
+  const honolulu = machine.put({ ...monthly, name: 'honolulu', timezone: 'Pacific/Honolulu' });
+
+  pass(machine, 5, tokyo);
+
+  assert.deepEqual(outcomes(machine, tokyo), ['05 open']);
+  assert.equal(machine.status(honolulu).nextMs, Date.UTC(2026, 1, 4, 19));
+});
+
+test('hours with an offset do not make a closed day, even if they cover it', () => {
+  const machine = setup(['2026-01-04 00:00-24:00 +09:00']);
+
+  const uid = machine.put({ ...DAILY, schedule: '0 9 4 * *', onClosed: 'next' });
+
+  assert.equal(machine.status(uid).nextMs, Date.UTC(2026, 1, 4));
+});
+
 test('past times are read by the calendar of then, and closed days that have passed stay skipped', () => {
   const machine = setup(['2026-01-02..2026-01-03']);
   const moves = machine.put({ ...DAILY, onClosed: 'next' });

@@ -33,3 +33,12 @@ test('months go on over the ends of years', () => {
   assert.deepEqual(monthAfter({ year: 2026, month: 12 }, 1), { year: 2027, month: 1 });
   assert.deepEqual(monthAfter({ year: 2026, month: 1 }, -1), { year: 2025, month: 12 });
 });
+
+test('a period with offsets is shown as written', () => {
+  const days = daysOf(['2027-01-09 20:00 +01:00..2027-01-11 06:00 +01:00 # freeze'], { year: 2027, month: 1 });
+
+  assert.deepEqual(
+    days.slice(8, 11).map(({ state, note }) => `${state}: ${note}`),
+    ['partly: 20:00–24:00, freeze', 'closed: freeze', 'partly: 00:00–06:00, freeze'],
+  );
+});

@@ -20,7 +20,7 @@ export interface Day {
 
 export function daysOf(lines: readonly string[], { year, month }: Month): readonly Day[] {
   // Hours with a UTC offset are shown as written, not converted.
-  const closed = lines.map((line) => line.replace(/(:\d\d)\s+(?:Z|[+-]\d\d:\d\d)(?=\s|$)/i, '$1'));
+  const closed = lines.map((line) => line.replace(/(:\d\d)\s+(?:Z|[+-]\d\d:\d\d)(?=[\s.#]|$)/gi, '$1'));
   const calendar = readCalendar(closed);
   const remarked = closed.flatMap((text) => {
     const [, remark] = /\S.*?\s#\s*(.*\S)/.exec(text) ?? [];

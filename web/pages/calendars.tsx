@@ -2,6 +2,7 @@
 import { type ReactNode, useMemo, useState } from 'react';
 import type { CalendarAnswer } from '../../src/api/calendars/schemas.ts';
 import { CLOSURE_SYNTAX } from '../../src/jobs/schedule/calendar.ts';
+import { endWarnings } from '../../src/jobs/schedule/calendar-end.ts';
 import { encodeSegment } from '../api/client.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
 import { useApi, useWrites } from '../api/queries.ts';
@@ -69,7 +70,7 @@ function NewCalendar(props: { readonly known: readonly CalendarAnswer[]; readonl
 }
 
 function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
-  const { name, closed, modified_at: modifiedAt, by } = calendar;
+  const { name, closed, ends_on: end = null, modified_at: modifiedAt, by } = calendar;
   const zone = useZone();
   const [isConfirming, setIsConfirming] = useState(false);
   const writes = useWrites();
@@ -81,6 +82,7 @@ function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
   };
   return (
     <Card title={name} note={`changed ${formatTimeWithZone(modifiedAt, zone)}${by === undefined ? '' : ` by ${by}`}`}>
+      <CalendarEnd name={name} end={end} />
       <MonthOf name={name} closed={closed} />
       <details>
         <summary>Closed days and hours</summary>
@@ -100,6 +102,12 @@ function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
       )}
     </Card>
   );
+}
+
+function CalendarEnd({ name, end }: { readonly name: string; readonly end: string | null }): ReactNode {
+  const [warning] = endWarnings(name, end, Date.now());
+  if (warning !== undefined) return <p className="warning">The {warning}.</p>;
+  return <p>{end === null ? 'Never ends.' : `Ends on ${end}.`}</p>;
 }
 
 interface CalendarEditorProps {

@@ -2,18 +2,20 @@ import { CodedError, noSuch, type ValidationError } from '../../base/errors.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../../jobs/names.ts';
 import { CALENDAR_BYTES_MAX, CLOSURE_SYNTAX, CLOSURES_MAX, readCalendar } from '../../jobs/schedule/calendar.ts';
+import { calendarEnd, endWarnings } from '../../jobs/schedule/calendar-end.ts';
+import { readPeriod } from '../../jobs/schedule/closed-period.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { parseJson, shorten } from '../json.ts';
 import { invalid } from '../problem.ts';
 import { readJobsQuery } from '../query.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import type { CalendarAnswer } from './schemas.ts';
 
 export const CALENDAR_HANDLERS = {
-  calendars: async ({ backend }: ApiContext) => ok((await backend.calendars()).map(writeCalendar)),
-  calendar: async ({ backend }: ApiContext, { name }: ApiRequest) => ok(writeCalendar(await find(backend, name))),
+  calendars: listCalendars,
+  calendar: showCalendar,
   'calendar-put': putCalendar,
   'calendar-delete': deleteCalendar,
 };
@@ -21,12 +23,26 @@ export const CALENDAR_HANDLERS = {
 const NAME = new RegExp(`^${RECORD_NAME_PATTERN}$`);
 const NAMES_MAX = 5;
 
+async function listCalendars({ backend, clock }: ApiContext): Promise<ApiResponse> {
+  const calendars = (await backend.calendars()).map(writeCalendar);
+  const warnings = calendars.flatMap(({ name, ends_on: end = null }) => endWarnings(name, end, clock.now()));
+  const more = warnings.length > NAMES_MAX ? [`and ${warnings.length - NAMES_MAX} more`] : [];
+  return ok(calendars, [...warnings.slice(0, NAMES_MAX), ...more]);
+}
+
+async function showCalendar({ backend, clock }: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
+  const calendar = writeCalendar(await find(backend, name));
+  return ok(calendar, endWarnings(name, calendar.ends_on ?? null, clock.now()));
+}
+
 async function putCalendar(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
   const closed = readClosed(request);
+  if (closed.some((text) => readPeriod(text) !== undefined))
+    await requireFeatureLevel(context, 'periods in calendars', 10);
   const intent = { type: 'set-record', kind: 'calendar', name, value: { closed } } as const;
   expectResult(await submit(context, request, intent, { body: JSON.stringify(closed) }), 'record');
-  return ok(writeCalendar(await find(context.backend, name)));
+  return showCalendar(context, request);
 }
 
 /** Refuses while jobs use the calendar: they would start running on closed days. */
@@ -48,8 +64,8 @@ async function deleteCalendar(context: ApiContext, request: ApiRequest): Promise
   return ok(writeCalendar(found));
 }
 
-function ok(body: ApiResponse['body']): ApiResponse {
-  return { status: 200, headers: {}, body };
+function ok(body: ApiResponse['body'], warnings: readonly string[] = []): ApiResponse {
+  return { status: 200, headers: warningHeader(warnings), body };
 }
 
 async function find(backend: ApiContext['backend'], name: string): Promise<RecordRow<'calendar'>> {
@@ -83,9 +99,11 @@ function readClosed({ name, body }: ApiRequest): readonly string[] {
 }
 
 function writeCalendar({ name, value, createdMs, modifiedMs, by }: RecordRow<'calendar'>): CalendarAnswer {
+  const end = calendarEnd(value.closed);
   return {
     name,
     closed: value.closed,
+    ...(end === null ? {} : { ends_on: end }),
     created_at: writeInstant(createdMs),
     modified_at: writeInstant(modifiedMs),
     ...(by === undefined ? {} : { by: formatCaller(by) }),

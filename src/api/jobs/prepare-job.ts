@@ -66,6 +66,7 @@ export async function prepareJob(
       ...earlyWarnings(job, level),
       ...recentTimeWarnings(job, level, checking.nowMs),
       ...(job.limits === null ? [] : limitWarnings(limits ?? backend.storedLimits(), job.limits)),
+      ...backend.schedules.calendarWarnings(job, checking.nowMs),
       ...channelWarnings(job, messages),
       ...secretWarnings(context, job),
       ...notRun,

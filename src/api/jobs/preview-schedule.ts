@@ -6,7 +6,7 @@ import { previousInstant } from '../../jobs/schedule/next.ts';
 import { type PreviewedTime, previewTimes } from '../../jobs/schedule/preview.ts';
 import { dependsOnName, parseSchedule } from '../../jobs/schedule/schedule.ts';
 import { checkTiming, timingWarnings, withStoredSchedule, zoneOf } from '../../jobs/schedule/schedule-check.ts';
-import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { parseInstant, writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { describeParents, triggersOf } from '../../jobs/triggers.ts';
 import { calendarsOf } from '../../scheduler/state/cluster/records.ts';
 import { runsLeft } from '../../scheduler/state/limits/max-runs.ts';
@@ -49,7 +49,14 @@ export async function previewSchedule(context: ApiContext, request: ApiRequest):
   const spent = left === 0 ? [`the schedule has ended after its last run (max_runs: ${job.maxRuns})`] : [];
   const disabled = job.disabled ? ['the job is disabled: it does not run at these times until it is enabled'] : [];
   const example = job.name === '' && dependsOnName(job.schedule) ? [EXAMPLE] : [];
-  const headers = warningHeader([...example, ...timingWarnings(job, timing, timingContext), ...spent, ...disabled]);
+  const ending = backend.schedules.calendarWarnings(job, nowMs, parseInstant(body.times.at(-1)?.utc ?? ''));
+  const headers = warningHeader([
+    ...example,
+    ...timingWarnings(job, timing, timingContext),
+    ...spent,
+    ...disabled,
+    ...ending,
+  ]);
   return { status: 200, headers, body };
 }
 

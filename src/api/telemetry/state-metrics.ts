@@ -11,6 +11,7 @@ import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow, NameRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { UsedCalendars } from '../calendars/used-calendars.ts';
 import type { DiskReader } from '../reads/disk-reader.ts';
 import { finishedRuns } from '../reads/job-runs.ts';
 import { readListedRun } from '../reads/list-runs.ts';
@@ -54,10 +55,12 @@ const JOBS_PER_TURN = 50;
 
 export class StateMetrics {
   readonly #options: StateMetricsOptions;
+  readonly #calendars: UsedCalendars;
   #lastRuns = new Map<string, LastRun>();
 
   constructor(options: StateMetricsOptions) {
     this.#options = options;
+    this.#calendars = new UsedCalendars(options.reader);
   }
 
   /** Called before each scrape. */
@@ -70,6 +73,8 @@ export class StateMetrics {
     metrics.replace('carillon_node_up', nodes);
     metrics.replace('carillon_oldest_message_seconds', [{ labels: {}, value: oldestSeconds }]);
     metrics.replace('carillon_oldest_pending_run_seconds', [{ labels: {}, value: waitedMs / 1_000 }]);
+    const calendars = isLeader() ? this.#calendars.remainingSeconds(clock.now()) : [];
+    metrics.replace('carillon_calendar_remaining_seconds', calendars);
     this.#showMessages();
     for (const [name, samples] of jobs) metrics.replace(name, samples);
   }

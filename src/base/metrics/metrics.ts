@@ -114,6 +114,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'job_name',
   ),
   carillon_jobs: gauge('Number of stored jobs.', 'an unexpected drop means that jobs were deleted'),
+  carillon_calendar_remaining_seconds: gauge(
+    "Time until the end of a calendar's last day; negative after it.",
+    'reported by the leader, for calendars that jobs use and that have an end. After it, holidays are working days',
+    'calendar',
+  ),
   carillon_pending_runs: gauge('Runs waiting for a slot.', 'if it stays above 0, there are too few slots'),
   carillon_delayed_runs: gauge('Delayed runs of all jobs.', 'their start time has not come yet'),
   carillon_timers: gauge(

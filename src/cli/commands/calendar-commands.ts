@@ -1,31 +1,44 @@
 /** `carillon calendar`: manages calendars, the days and hours on which jobs do not run. */
 import type { Command } from 'commander';
+import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
-import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
+import { type ClientReply, parseItems, parseReply, type SendRequest } from '../../client/client.ts';
+import { calendarEnd, declaredEnd } from '../../jobs/schedule/calendar-end.ts';
+import { withoutPeriods } from '../../jobs/schedule/closed-period.ts';
 import { readClosures } from '../formats/calendar-file.ts';
 import { table } from './common/output.ts';
-import { cellText, clientGroup, requestAction, sessionAction } from './common/session.ts';
+import { type ClientFlags, cellText, clientGroup, requestAction, sessionAction } from './common/session.ts';
 
 export function calendarCommands(): Command {
   const calendar = clientGroup('calendar', 'manage calendars: days and hours on which jobs do not run');
-  sessionAction(
+  sessionAction<ClientFlags & { readonly ends?: string }>(
     calendar
       .command('put')
-      .description('create or replace a calendar from an iCalendar file or a list of closed days and hours')
+      .description(
+        'create or replace a calendar from an iCalendar file, a CSV file of holidays, or a list of closed days and hours',
+      )
       .argument('<name>', 'calendar name, such as holidays')
       .argument(
         '[file]',
         'path, URL, or - for standard input; a list has lines such as 2026-12-25, 12-25, sat-sun or mon-fri 18:00-24:00',
         '-',
       )
+      .option(
+        '--ends <date>',
+        'last day that the calendar covers, or never; warnings start 60 days before (default: its last date)',
+      )
       .addHelpText(
         'after',
         "\nAll-day events become closed days, other events closed hours. Recurring events are expanded for five years.\nIf the URL cannot be fetched, the calendar is left unchanged.\n\nExample:\n  printf 'sat-sun\\n12-25\\n' | carillon calendar put holidays",
       ),
-    async ({ ask, isJson, print }, _flags, name = '', file = '-') => {
-      const { closed, until } = await readClosures(file);
-      const reply = await ask({ operation: 'calendar-put', name, body: JSON.stringify({ closed }) });
-      const extent = until === undefined ? '' : `, with ${pluralize(closed.length, 'closure')} until ${until}`;
+    async ({ ask, isJson, print, warn }, { ends }, name = '', file = '-') => {
+      const { closed: read, warnings = [] } = await readClosures(file);
+      for (const warning of warnings) warn(warning);
+      const closed = ends === undefined ? read : withEnd(read, ends);
+      const reply = await putCalendar(ask, name, closed);
+      const until = calendarEnd(closed);
+      const count = closed.filter((line) => /^\s*[^\s#]/.test(line)).length;
+      const extent = until === null ? '' : `, with ${pluralize(count, 'closure')} until ${until}`;
       print(isJson ? `${reply.text}\n` : `${name} is set${extent}: jobs refer to it in calendars\n`);
       return 0;
     },
@@ -37,7 +50,12 @@ export function calendarCommands(): Command {
       .description('show the closed days and hours of a calendar')
       .argument('<name>', 'calendar name'),
     (_flags, name) => ({ operation: 'calendar', name }),
-    (reply) => (parseReply(reply)['closed'] as string[]).map((line) => `${line}\n`).join(''),
+    (reply, { note }, name) => {
+      const closed = parseReply(reply)['closed'] as string[];
+      const end = calendarEnd(closed);
+      if (end !== null && reply.header('Carillon-Warning') === undefined) note(`calendar ${name} ends on ${end}`);
+      return closed.map((line) => `${line}\n`).join('');
+    },
   );
   requestAction(
     calendar.command('delete').description('delete calendars that no job uses').argument('<name...>', 'calendar names'),
@@ -47,12 +65,32 @@ export function calendarCommands(): Command {
   return calendar;
 }
 
+/** Servers below feature level 10 refuse periods, so they get the same time as days and hours. */
+export async function putCalendar(ask: SendRequest, name: string, closed: readonly string[]): Promise<ClientReply> {
+  const [body, plain] = [JSON.stringify({ closed }), JSON.stringify({ closed: withoutPeriods(closed) })];
+  try {
+    return await ask({ operation: 'calendar-put', name, body });
+  } catch (error) {
+    const isRefused = error instanceof CodedError && (error.code === 'invalid' || error.code === 'conflict');
+    if (!isRefused || plain === body) throw error;
+    return ask({ operation: 'calendar-put', name, body: plain });
+  }
+}
+
+function withEnd(closed: readonly string[], end: string): readonly string[] {
+  const line = `# ends: ${end}`;
+  if (declaredEnd(line) === undefined)
+    throw new CodedError('invalid', `--ends ${end}: must be a date such as 2027-12-31, or never`);
+  return [...closed.filter((text) => declaredEnd(text) === undefined), line];
+}
+
 function listText(reply: ClientReply): string {
   const rows = parseItems(reply).map((calendar) => [
     cellText(calendar['name']),
     String((calendar['closed'] as unknown[]).length),
     cellText(calendar['modified_at']),
     cellText(calendar['by']),
+    calendarEnd(calendar['closed'] as string[]) ?? 'never',
   ]);
-  return rows.length === 0 ? 'there are no calendars\n' : table(['NAME', 'LINES', 'CHANGED', 'BY'], rows, '');
+  return rows.length === 0 ? 'there are no calendars\n' : table(['NAME', 'LINES', 'CHANGED', 'BY', 'ENDS'], rows, '');
 }

@@ -1,11 +1,11 @@
-/** Reads a calendar from a file or URL: either iCalendar, or one closed day or time range per line. */
-import { CodedError, messageOf, type ValidationError } from '../../base/errors.ts';
+/** Reads a calendar from a file or URL: iCalendar, a table of holidays, or one closed day or time range per line. */
+import { CodedError, messageOf } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
-import { describeFormat } from '../../base/text/detect-format.ts';
-import { readCalendar } from '../../jobs/schedule/calendar.ts';
+import { describeCompression, describeFormat } from '../../base/text/detect-format.ts';
 import { createIntlZones } from '../../jobs/schedule/time/intl-zones.ts';
 import { extractBasicAuth } from '../commands/common/server-address.ts';
 import { readText } from '../commands/common/session.ts';
+import { type HolidayList, readHolidayList } from './holiday-list.ts';
 import { closuresOf, type ExpandedCalendar, isICalendar } from './icalendar.ts';
 
 const DOWNLOAD_MS_MAX = 60_000;
@@ -16,26 +16,36 @@ export async function readClosures(
 ): Promise<Pick<ExpandedCalendar, 'closed'> & Partial<ExpandedCalendar>> {
   const isAddress = /^(?:https?|webcals?):\/\//i.test(file);
   const what = isAddress ? `the response from ${hostOf(file)}` : file === '-' ? 'the input' : file;
-  const text = isAddress ? await download(file, what) : readText(file, 'calendar file');
-  if (isICalendar(text)) return closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() });
+  const notes: string[] = [];
+  const decode = (bytes: Uint8Array, subject: string): string => decodeCalendar(bytes, subject, notes);
+  const text = isAddress ? decode(await download(file, what), what) : readText(file, 'calendar file', decode);
+  const { warnings: own, ...calendar } = isICalendar(text)
+    ? await closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() })
+    : readList(text, what);
+  const warnings = [...notes, ...own];
+  return warnings.length === 0 ? calendar : { ...calendar, warnings };
+}
+
+function readList(text: string, what: string): HolidayList {
   const foreign = text.trimStart().startsWith('<') ? describeFormat(text) : undefined;
   if (foreign !== undefined) throw new CodedError('invalid', `${what} is not a calendar: it looks like ${foreign}`);
+  if (/^\s*(?:\{|\[\s*["{])/.test(text))
+    throw new CodedError('invalid', `${what} is not a calendar: it looks like JSON; write one date per line`);
   if (text.trim() === '')
     throw new CodedError('invalid', `${what} is empty, and a calendar needs closed days or hours`);
-  const closed = text.split(/\r\n?|\n/);
-  const faults: ValidationError[] = [];
-  // Validate locally for correct line numbers: the server counts from 0 and skips empty lines.
-  readCalendar(
-    closed.map((line) => line.trim() || '#'),
-    faults,
-  );
-  const [fault] = faults;
-  if (fault === undefined) return { closed };
-  const line = Number(fault.field.replace('closed.', '')) + 1;
-  throw new CodedError(
-    'invalid',
-    `${what}, line ${line}: '${fault.value}' ${fault.message}; allowed: ${fault.allowed}`,
-  );
+  return readHolidayList(text, what);
+}
+
+/** Falls back to Windows-1252, as Excel saves CSV. A wrong guess garbles only the names, which are comments. */
+function decodeCalendar(bytes: Uint8Array, what: string, warnings: string[]): string {
+  try {
+    return decodeText(bytes, what);
+  } catch (error) {
+    if (describeCompression(bytes) !== undefined || bytes.includes(0)) throw error;
+    warnings.push(`${what} is not UTF-8, so it was read as Windows-1252`);
+    // Streaming avoids a shortcut in some Node versions that decodes this encoding as Latin-1.
+    return new TextDecoder('windows-1252').decode(bytes, { stream: true }).replace(/^ï»¿/, '');
+  }
 }
 
 /** Errors show only the host, because the URL of a private calendar is a secret. */
@@ -44,7 +54,7 @@ function hostOf(address: string): string {
   throw new CodedError('invalid', `${address} is not a valid calendar URL`);
 }
 
-async function download(address: string, what: string): Promise<string> {
+async function download(address: string, what: string): Promise<Uint8Array> {
   const url = new URL(address.replace(/^webcals?:/i, 'https:'));
   const headers = extractBasicAuth(url);
   try {
@@ -57,7 +67,7 @@ async function download(address: string, what: string): Promise<string> {
       if (size > DOWNLOAD_BYTES_MAX) throw new CodedError('invalid', `${what} is too long for a calendar`);
       bytes.push(part);
     }
-    return decodeText(Buffer.concat(bytes), what);
+    return Buffer.concat(bytes);
   } catch (cause) {
     if (cause instanceof CodedError) throw cause;
     const reason = messageOf((cause as Error).cause ?? cause);

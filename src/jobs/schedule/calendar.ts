@@ -7,19 +7,22 @@
  *   sat, mon-fri                      every week
  *   mon-fri 00:00-08:00               part of those days; 22:00-06:00 ends on the next day
  *   2026-12-24 14:00-18:00 +01:00     a fixed UTC offset, so the same instants for all jobs
+ *   2026-12-24 14:00..2027-01-02 06:00  a period, with or without offsets (`closed-period.ts`)
  *   open 2026-12-19                   an exception that overrides all other entries
  *   2026-12-25 # Christmas Day        a comment, which may also be on its own line
  */
 import type { ValidationError } from '../../base/errors.ts';
 import { Heap } from '../../base/heap.ts';
+import { readPeriod } from './closed-period.ts';
 import { DAY_SECONDS, dateOf, dayNumberOf, daysInMonth, WEEKDAYS, weekdayOf } from './time/civil-date.ts';
 import { parseInstant } from './time/instant.ts';
+import { offsetAt, type ZoneTable } from './time/zone.ts';
 
 export const CLOSURES_MAX = 2_000;
 /** Kept small because a calendar is stored together with its earlier versions. */
 export const CALENDAR_BYTES_MAX = 64 * 1024;
 /** The most days that one closure may span. */
-const DAYS_MAX = 3_660;
+export const DAYS_MAX = 3_660;
 const LENGTH_MAX = 200;
 /** Across all closures, counting repeats. Parsing a calendar blocks the server, so its cost must be bounded. */
 const ALL_DAYS_MAX = 100_000;
@@ -35,6 +38,8 @@ export interface Calendar {
   readonly open: ReadonlySet<string | number>;
   /** Alternating start and end instants of the closures that have a fixed UTC offset, in ascending order. */
   readonly edgesMs: readonly number[];
+  /** The same for the periods among them. */
+  readonly periodEdgesMs: readonly number[];
   /** All seven weekdays are closed (a way to suspend many jobs), so searches for the next time can stop at once. */
   readonly isNeverOpen: boolean;
 }
@@ -50,10 +55,11 @@ export function readCalendar(closures: readonly string[], faults: ValidationErro
   const closed = new Map<string | number, readonly Hours[]>();
   const open = new Set<string | number>();
   const fixed: Hours[] = [];
+  const periods: Hours[] = [];
   let allDays = 0;
   for (const [index, text] of closures.entries()) {
     if (text.startsWith('#') && text.length <= LENGTH_MAX) continue;
-    const read = text.length > LENGTH_MAX ? INVALID_CLOSURE : readClosure(text);
+    const read = text.length > LENGTH_MAX ? INVALID_CLOSURE : readEntry(text);
     if (typeof read === 'string') {
       const value = text.slice(0, LENGTH_MAX);
       faults.push({ field: `closed.${index}`, value, allowed: CLOSURE_SYNTAX, message: read });
@@ -65,6 +71,7 @@ export function readCalendar(closures: readonly string[], faults: ValidationErro
       faults.push({ field: `closed.${index}`, value: text, allowed: `${ALL_DAYS_MAX} days in all closures`, message });
       break;
     }
+    if (read.instantsMs !== undefined) periods.push(read.instantsMs);
     for (const [day, hours] of read.parts) {
       if (read.isOpen) open.add(day);
       else if (read.offset !== undefined) fixed.push(fixedHours(Number(day), hours, read.offset));
@@ -72,7 +79,18 @@ export function readCalendar(closures: readonly string[], faults: ValidationErro
     }
   }
   const isNeverOpen = open.size === 0 && WEEKDAYS.every((day) => closed.get(day)?.some(isWholeDay));
-  return { closed, open, edgesMs: edgesOf(fixed), isNeverOpen };
+  return { closed, open, edgesMs: edgesOf(fixed), periodEdgesMs: edgesOf(periods), isNeverOpen };
+}
+
+/** Adds the days of a time zone that periods with a UTC offset cover completely, so that they are no business days. */
+export function calendarInZone(calendar: Calendar, zone: ZoneTable): Calendar {
+  if (calendar.periodEdgesMs.length === 0) return calendar;
+  const closed = new Map(calendar.closed);
+  const edges = calendar.periodEdgesMs.map((atMs) => (atMs + offsetAt(zone, atMs)) / 1_000 / DAY_SECONDS);
+  for (let at = 0; at < edges.length; at += 2)
+    for (let day = Math.ceil(edges[at] as number); day + 1 <= (edges[at + 1] as number); day += 1)
+      closed.set(day, [[0, DAY_SECONDS]]);
+  return { ...calendar, closed };
 }
 
 function fixedHours(day: number, hours: Hours, offset: string): Hours {
@@ -103,8 +121,28 @@ function isWholeDay([from, to]: Hours): boolean {
   return from === 0 && to === DAY_SECONDS;
 }
 
-/** Returns an error message if the closure is invalid. */
-function readClosure(text: string) {
+interface Entry {
+  readonly parts: readonly (readonly [day: string | number, hours: Hours])[];
+  readonly isOpen: boolean;
+  readonly offset: string | undefined;
+  readonly instantsMs?: Hours;
+}
+
+/** Returns an error message if the entry is invalid. */
+function readEntry(text: string): Entry | string {
+  const period = readPeriod(text);
+  if (period === undefined) return readClosure(text);
+  if (typeof period === 'string') return period;
+  const { closures, ...instants } = period;
+  let entry: Entry = { parts: [], isOpen: false, offset: undefined };
+  for (const read of closures.map(readClosure)) {
+    if (typeof read === 'string') return read;
+    entry = { ...read, ...instants, parts: [...entry.parts, ...read.parts] };
+  }
+  return entry;
+}
+
+function readClosure(text: string): Entry | string {
   const match = CLOSURE_PATTERN.exec(text.replace(/\s*#.*$/, '').trim());
   if (match === null) return INVALID_CLOSURE;
   const { day = '', lastDay = day, weekdays = '', from = '00:00', to = '24:00', offset } = match.groups ?? {};

@@ -233,9 +233,9 @@ function readToken(flags: ClientFlags): string | undefined {
   throw new CodedError('invalid', `${source}: not a token; allowed: visible ASCII characters`);
 }
 
-export function readText(file: string, what: string): string {
+export function readText(file: string, what: string, decode: typeof decodeText = decodeText): string {
   try {
-    return decodeText(readFileSync(file === '-' ? 0 : file), `${what} ${file}`);
+    return decode(readFileSync(file === '-' ? 0 : file), `${what} ${file}`);
   } catch (cause) {
     if (cause instanceof CodedError) throw cause;
     const { code } = cause as NodeJS.ErrnoException;

@@ -3,7 +3,8 @@
 import { isSameJson } from '../../../base/json/same-json.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { closedAt } from '../../../jobs/schedule/business-days.ts';
-import { type Calendar, readCalendar } from '../../../jobs/schedule/calendar.ts';
+import { type Calendar, calendarInZone, readCalendar } from '../../../jobs/schedule/calendar.ts';
+import { calendarEnd, endMs, endWarnings } from '../../../jobs/schedule/calendar-end.ts';
 import type { FireSource, ScheduleInContext } from '../../../jobs/schedule/catch-up.ts';
 import { matchingDays } from '../../../jobs/schedule/cron/cron.ts';
 import type { CronList } from '../../../jobs/schedule/cron/match-list.ts';
@@ -37,6 +38,7 @@ export interface Origin {
 export class Schedules {
   readonly #compiled = new Map<string, Schedule>();
   readonly #calendars = new Map<string, Calendar>();
+  readonly #calendarEnds = new Map<string, string | null>();
   readonly zones: Zones;
   readonly #rows: Pick<RowSource, 'get'>;
 
@@ -76,7 +78,7 @@ export class Schedules {
     const { startsAtMs, expiresAtMs, disabled } = timed.job;
     const zone = this.zones.table(timed.zone) ?? UTC;
     const { clockChange } = timed.exceptions ?? {};
-    const moves = this.#moves(timed.exceptions ?? {});
+    const moves = this.#moves(timed.exceptions ?? {}, timed.zone);
     const { calendars } = moves;
     return {
       schedule: this.#moved(timed, moves),
@@ -113,11 +115,22 @@ export class Schedules {
     return unknownCalendar(this.#rows, job);
   }
 
+  /** Warns about the job's calendars that have ended, end soon, or end before `neededMs`, unless the job expires first. */
+  calendarWarnings(job: Job, nowMs: number, neededMs = nowMs): readonly string[] {
+    return Object.entries(currentVersions(this.#rows, calendarsOf(job))).flatMap(([name, version]) => {
+      const end = memoize(this.#calendarEnds, `${name}/${version}`, () =>
+        calendarEnd(closuresAt(this.#rows, name, version)),
+      );
+      const expiresFirst = end !== null && job.expiresAtMs !== null && job.expiresAtMs <= endMs(end);
+      return expiresFirst ? [] : endWarnings(name, end, nowMs, neededMs);
+    });
+  }
+
   /** Returns the schedule with its days moved by the job's calendars. */
-  #moved({ job, exceptions }: ScheduledJob, moves: DayMoves): Schedule {
+  #moved({ job, zone, exceptions }: ScheduledJob, moves: DayMoves): Schedule {
     const schedule = this.of(job);
     if ((moves.direction === null && moves.pins.length === 0) || schedule.type !== 'cron') return schedule;
-    return memoize(this.#compiled, `${keyOf(job)}\n${JSON.stringify(exceptions)}`, () => {
+    return memoize(this.#compiled, `${keyOf(job)}\n${zone}\n${JSON.stringify(exceptions)}`, () => {
       const lines = schedule.lines.map((line) => {
         const days = runDays((year, month) => matchingDays(line, year, month), moves);
         return { ...line, days };
@@ -126,8 +139,12 @@ export class Schedules {
     });
   }
 
-  #moves({ calendars: versions = {}, movesTo, pins = [] }: ScheduleExceptions): DayMoves {
-    const calendars = Object.entries(versions).map(([name, version]) => this.#calendar(name, version));
+  #moves({ calendars: versions = {}, movesTo, pins = [] }: ScheduleExceptions, zone: string): DayMoves {
+    const calendars = Object.entries(versions).map(([name, version]) =>
+      memoize(this.#calendars, `${name}/${version}/${zone}`, () =>
+        calendarInZone(this.#calendar(name, version), this.zones.table(zone) ?? UTC),
+      ),
+    );
     return { calendars, direction: movesTo === undefined ? null : movesTo === 'next' ? 1 : -1, pins };
   }
 
@@ -146,7 +163,7 @@ export class Schedules {
     )
       return before.pins ?? [];
     const now = (at.nowMs + offsetAt(this.zones.table(at.zone) ?? UTC, at.nowMs)) / 1_000;
-    return pinsAfterChange(schedule.lines, this.#moves(before), this.#moves(after), now);
+    return pinsAfterChange(schedule.lines, this.#moves(before, at.zone), this.#moves(after, at.zone), now);
   }
 
   #calendar(name: string, version: number): Calendar {
