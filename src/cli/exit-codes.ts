@@ -119,14 +119,14 @@ export const OTHER_EXITS = {
     {
       code: 1,
       meaning:
-        'a run failed without an exit code; `carillon plan`: the files would change jobs; `carillon health`: the node is unhealthy; `carillon message test`: a receiver was not reached, or none is configured',
+        'a run failed without an exit code; a workflow run failed or is incomplete; `carillon plan`: the files would change jobs; `carillon health`: the node is unhealthy; `carillon message test`: a receiver was not reached, or none is configured',
     },
     { code: JOB_TIMED_OUT, meaning: "the run exceeded the job's timeout" },
     {
       code: CLIENT_FAILED,
       meaning: 'the command failed: invalid arguments, no connection, or a rejected request',
     },
-    { code: JOB_CANCELLED, meaning: 'the run was cancelled, or Ctrl-C interrupted the command and the run continues' },
+    { code: JOB_CANCELLED, meaning: 'the run or workflow run was cancelled, or Ctrl-C interrupted the command and the run continues' },
   ],
 } as const satisfies Readonly<Record<string, readonly ExitCode[]>>;
 

@@ -26,6 +26,7 @@ export type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/fa
 export type { Fire, Job, JobDocument } from '../api/job-schemas.ts';
 export type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 export type { Execution, ListedRun, Run, WholeRun } from '../api/runs/schemas.ts';
+export type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from '../api/workflows/schemas.ts';
 export type { ErrorCode } from '../base/errors.ts';
 export type { BatchRun } from './connection.ts';
 export type { FailureFilter } from './failures.ts';

@@ -6,8 +6,10 @@ import type { Job } from '../api/job-schemas.ts';
 import { BATCH_RUN_PARAMS, type OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
 import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
+import type { WholeWorkflowRun } from '../api/workflows/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
+import { isWorkflowFinished } from '../jobs/workflows/workflow.ts';
 import {
   type Client,
   type ClientCall,
@@ -38,6 +40,7 @@ import {
 } from './typed-call.ts';
 import { workerPort } from './work/client-port.ts';
 import { type CloseOptions, type Work, Worker, type WorkOptions } from './worker.ts';
+import { fetchWorkflow, pollWorkflow } from './workflows.ts';
 
 /** How long the request that starts a run waits for it. Most runs finish in that time. */
 const FIRST_WAIT = '5s';
@@ -153,6 +156,16 @@ export class Connection {
     throw new CodedError(
       'deadline',
       `run ${run} is still ${last.state} after ${timeoutMs / 1_000} s; it has not been cancelled`,
+    );
+  }
+
+  /** Like `wait`, for a whole workflow run, given its ID or that of one of its runs. Check the result's `state`. */
+  async waitForWorkflow(id: string, timeoutMs = Number.POSITIVE_INFINITY): Promise<WholeWorkflowRun> {
+    const last = await fetchWorkflow(this.#ask, (await pollWorkflow(this.#ask, id, { timeoutMs })).id);
+    if (isWorkflowFinished(last.state)) return last;
+    throw new CodedError(
+      'deadline',
+      `workflow run ${last.id} is still ${last.state} after ${timeoutMs / 1_000} s; it has not been cancelled`,
     );
   }
 

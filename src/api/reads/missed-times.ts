@@ -99,8 +99,9 @@ export async function readMissed(
   };
 }
 
-/** Ignores periods without a schedule (`reading`): those are lost runs, or triggers by a parent job. */
+/** Periods without a schedule (`reading`) are lost runs or triggers by a parent job; of these, only an expired join lacks parents. */
 function lackingParents({ job }: JobRow, arrived: StatusRow['arrived'], stretches: readonly Found[]) {
+  if (!triggersOf(job).isScheduled && stretches[0]?.reason === 'parents') return missingParents(job, arrived, 0);
   const newest = stretches.find(({ reading }) => reading !== null);
   if (!newest?.reading || job.after === null || !triggersOf(job).isScheduled) return [];
   const sinceMs = dayStartOf(newest.reading.context, newest.lastMs);
@@ -121,6 +122,8 @@ const NOTHING: MissedTimes = {
 /** Undefined if the time ran, may still run, or has been or is being backfilled. */
 function kindOf({ outcome, reason, isMadeUp, fills }: FireRow): Found['kind'] | undefined {
   if (isMadeUp === true || fills !== undefined || outcome === 'ran' || outcome === 'open') return undefined;
+  // A backfill would run the job without its parent's result. Retrying the workflow run is the remedy.
+  if (reason === 'upstream-failed') return undefined;
   if (reason === 'paused' || reason === RESTORED) return reason;
   return outcome;
 }

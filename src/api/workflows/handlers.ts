@@ -30,6 +30,8 @@ export const WORKFLOW_HANDLERS = {
 };
 
 const PAGE_DEFAULT = 100;
+/** Few enough for a NATS message: a write cannot be repeated with a smaller page. */
+const CHANGE_STEPS_MAX = 200;
 const POLL_MS = 250;
 const WITHOUT_STEPS: StepsWanted = { stepsMax: 0 };
 
@@ -89,7 +91,7 @@ async function changeWorkflow(
   await context.backend.catchUp();
   const { id } = await readWorkflow(context, request.id, WITHOUT_STEPS);
   const { steps } = expectResult(await submit(context, request, intentFor(id), { body }), 'workflow');
-  const found = await readWorkflow(context, id, { stepsMax: STEPS_MAX });
+  const found = await readWorkflow(context, id, { stepsMax: CHANGE_STEPS_MAX });
   return { status: 200, headers: {}, body: { ...writeWholeWorkflow(found), changed_steps: steps } as JsonOut };
 }
 

@@ -6,7 +6,7 @@ import { isRequestError } from '../../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
 import { relativeTime, table } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
-import { backfillTimes, checkTimesLimit, pausedText, recordedTimes } from './backfill-runs.ts';
+import { type BackfillRun, backfillTimes, checkTimesLimit, notAwaitedText, pausedText, recordedTimes } from './backfill-runs.ts';
 import { unmetParents, unmetParentsText, wavesOf } from './dependency-order.ts';
 import { excludedText, fetchMissed, type MissedFlags, whyText } from './missed-times.ts';
 
@@ -14,6 +14,7 @@ interface Flags extends MissedFlags {
   readonly from?: string;
   readonly to?: string;
   readonly dryRun?: boolean;
+  readonly waitWorkflow?: boolean;
 }
 
 /** Backfills up to `parallel` jobs at once, one run per job at a time. */
@@ -46,6 +47,11 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
     note(`${pausedJobs.length} of these jobs are paused and will be skipped: ${advice}`);
   }
   let exitCode = 0;
+  const { waitWorkflow = false } = flags;
+  let hasWorkflows = false;
+  const onFinished = ({ workflow }: BackfillRun): void => {
+    hasWorkflows ||= workflow !== undefined;
+  };
   const backfillJob = async (line: MissedLine): Promise<void> => {
     const { job: name } = line;
     try {
@@ -55,10 +61,10 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
         return note(unmetParentsText(name, lacking));
       }
       const times = await recordedTimes(session, line, flags);
-      const outcome = await backfillTimes(session, name, times, { parallel: 1, onFinished: () => {} });
-      const { succeeded, failed, left } = outcome;
+      const outcome = await backfillTimes(session, name, times, { parallel: 1, waitWorkflow, onFinished });
+      const { succeeded, failed, left, waiting } = outcome;
       if (failed + left > 0) exitCode ||= JOB_FAILED;
-      const text = [`${succeeded} succeeded`, ...(failed > 0 ? [`${failed} failed`] : [])].join(', ');
+      const text = [`${succeeded} succeeded`, ...(failed > 0 ? [`${failed} failed`] : []), ...(waiting === undefined ? [] : [`${waiting} waiting for other parents`])].join(', ');
       print(
         isJson
           ? `${JSON.stringify({ job: name, ...outcome })}\n`
@@ -80,6 +86,7 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
     };
     await Promise.all(Array.from({ length: parallel }, worker));
   }
+  if (hasWorkflows && !waitWorkflow && !isJson) note(notAwaitedText(session));
   return exitCode;
 }
 

@@ -3,6 +3,7 @@ import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply, pollUntilFinished } from '../../../client/client.ts';
+import { pollWorkflow } from '../../../client/workflows.ts';
 import type { Document, Session } from '../common/session.ts';
 import type { RunResponse } from '../run/finished-run.ts';
 import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-times.ts';
@@ -14,6 +15,10 @@ export interface BackfillRun {
   readonly time: string;
   readonly run: string;
   readonly state: string;
+  /** Absent if no job depends on this one. */
+  readonly workflow?: string;
+  /** Present if the backfill has waited for the workflow run. */
+  readonly workflowState?: string;
 }
 
 export interface Outcome {
@@ -21,16 +26,24 @@ export interface Outcome {
   readonly failed: number;
   /** Runs not started because the job was paused during the backfill. */
   readonly left: number;
+  /** Workflow runs that need a parent from elsewhere. Absent if there are none. */
+  readonly waiting?: number;
+}
+
+interface BackfillOptions {
+  readonly parallel: number;
+  readonly waitWorkflow: boolean;
+  onFinished(filled: BackfillRun): void;
 }
 
 export async function backfillTimes(
   session: Session,
   name: string,
   times: readonly string[],
-  { parallel, onFinished }: { readonly parallel: number; onFinished(filled: BackfillRun): void },
+  { parallel, waitWorkflow, onFinished }: BackfillOptions,
 ): Promise<Outcome> {
   const startedMs = Date.now();
-  const counts = { succeeded: 0, failed: 0, left: times.length };
+  const counts = { succeeded: 0, failed: 0, left: times.length, waiting: 0 };
   let isPaused = false;
   const next = times.values();
   const worker = async (): Promise<void> => {
@@ -38,15 +51,28 @@ export async function backfillTimes(
       const { value: time } = next.next();
       if (time === undefined) return;
       const { job, ...filled } = await runFor(session, name, time);
+      const { workflow } = filled;
+      const whole = waitWorkflow && workflow !== undefined ? await workflowState(session, workflow) : undefined;
+      const state = filled.state === 'succeeded' ? (whole ?? filled.state) : filled.state;
       counts.left -= 1;
-      counts[filled.state === 'succeeded' ? 'succeeded' : 'failed'] += 1;
-      onFinished({ time, ...filled });
+      counts[state === 'succeeded' || state === 'waiting' ? state : 'failed'] += 1;
+      onFinished({ time, ...filled, ...(whole === undefined ? {} : { workflowState: whole }) });
       // A pause that predates the backfill is ignored; a later one stops it.
       isPaused ||= Date.parse(String((job['paused'] as Document | null | undefined)?.['since'])) > startedMs;
     }
   };
   await Promise.all(Array.from({ length: parallel }, worker));
-  return counts;
+  const { waiting, ...outcome } = counts;
+  return waiting === 0 ? outcome : counts;
+}
+
+/** Does not wait for a parent from elsewhere, which may be backfilled only after this job. */
+async function workflowState({ ask }: Session, id: string): Promise<string> {
+  return (await pollWorkflow(ask, id, { timeoutMs: Number.POSITIVE_INFINITY, stopsAtWaiting: true })).state;
+}
+
+export function notAwaitedText({ where }: Session, name = ''): string {
+  return `dependent jobs may still be running or have failed: carillon workflow list${name && ` ${name}`}${where} shows them, and --wait-workflow waits for them`;
 }
 
 export function pausedText(name: string, left: number): string {
@@ -57,9 +83,9 @@ async function runFor(session: Session, name: string, time: string) {
   const body = JSON.stringify({ scheduled_at: time });
   // Start and wait in one request: retention (`keep_runs`) could delete the run before a second request reads it.
   const job = parseReply(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
-  const { id, ...run } = job['run'] as RunResponse;
+  const { id, workflow, ...run } = job['run'] as RunResponse;
   const state = run.executions === undefined ? await finalState(session, id) : run.state;
-  return { job, run: id, state };
+  return { job, run: id, state, ...(workflow === undefined ? {} : { workflow }) };
 }
 
 async function finalState(session: Session, id: string): Promise<string> {

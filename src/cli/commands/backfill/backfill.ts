@@ -22,6 +22,7 @@ import { backfillAll } from './backfill-all.ts';
 import {
   type BackfillRun,
   backfillTimes,
+  notAwaitedText,
   type Period,
   pausedText,
   recordedTimes,
@@ -37,6 +38,7 @@ interface BackfillFlags extends ClientFlags, MissedFlags {
   readonly parallel?: string;
   readonly missing?: boolean;
   readonly dryRun?: boolean;
+  readonly waitWorkflow?: boolean;
 }
 
 const PARALLEL_MAX = 100;
@@ -62,6 +64,7 @@ export function addBackfill(job: Command): void {
       'backfill only scheduled times that were missed or lost in a node failure, as listed by carillon job missed',
     );
   addMissedOptions(backfill)
+    .option('--wait-workflow', 'also wait for the jobs that depend on each run; --parallel then counts workflow runs')
     .option('--dry-run', 'show what would run without running it')
     .addHelpText(
       'after',
@@ -77,6 +80,7 @@ Without --missing, every time in the job's current schedule is run, even if it h
 With --all or --label, parents run first, and jobs that are paused or have an unmet dependency (after) are skipped.
 
 Each run gets its time in CARILLON_SCHEDULED_AT and has the lowest priority. Ctrl-C or pausing the job stops further runs.
+If other jobs depend on the job, each time starts a workflow run with that logical time.
 Exits with status 1 if a run failed or was evicted (keep_runs) before its result was read, or if the job was paused.
 One backfill covers at most ${TIMES_MAX} times.`;
 
@@ -116,9 +120,16 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
     for (const time of times) session.print(lineOf(session, { scheduled_at: time }, shown(Date.parse(time))));
     return 0;
   }
-  const onFinished = ({ time, run, state }: BackfillRun) =>
-    session.print(lineOf(session, { scheduled_at: time, run, state }, `${shown(Date.parse(time))}  ${state}  ${run}`));
-  const outcome = await backfillTimes(session, name, times, { parallel: parallel ?? 1, onFinished });
+  const { waitWorkflow = false } = flags;
+  let hasWorkflows = false;
+  const onFinished = ({ time, run, state, workflow, workflowState }: BackfillRun): void => {
+    hasWorkflows ||= workflow !== undefined;
+    const whole = workflowState === undefined ? '' : `  workflow run ${workflow}: ${workflowState}`;
+    const document = { scheduled_at: time, run, state, workflow, workflow_state: workflowState };
+    session.print(lineOf(session, document, `${shown(Date.parse(time))}  ${state}  ${run}${whole}`));
+  };
+  const outcome = await backfillTimes(session, name, times, { parallel: parallel ?? 1, waitWorkflow, onFinished });
+  if (hasWorkflows && !waitWorkflow && !session.isJson) session.note(notAwaitedText(session, name));
   if (outcome.left > 0) session.note(pausedText(name, outcome.left));
   return outcome.failed + outcome.left === 0 ? 0 : JOB_FAILED;
 }

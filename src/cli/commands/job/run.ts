@@ -16,6 +16,7 @@ import { printFinishedRun, type RunResponse } from '../run/finished-run.ts';
 import { watchRun } from '../run/logs.ts';
 import { readTimeout, stopOnInterrupt, waitForRun, withRetries } from '../run/wait.ts';
 import { noteWaiting, waitText } from '../run/waiting-notes.ts';
+import { waitForWorkflow } from '../workflow/wait.ts';
 import { addEnqueueFlags, type EnqueueFlags, enqueueFields } from './enqueue-flags.ts';
 
 export interface OverrideFlags {
@@ -29,6 +30,7 @@ export interface OverrideFlags {
 
 interface RunFlags extends ClientFlags, OverrideFlags, EnqueueFlags {
   readonly wait: boolean;
+  readonly waitWorkflow?: boolean;
   readonly timeout: string;
   readonly follow?: boolean;
   readonly stopOnInterrupt?: boolean;
@@ -47,7 +49,8 @@ export function addRunCommand(job: Command): void {
     .option('-f, --follow', 'stream the output even when not on a terminal, for example in CI')
     .option('--no-wait', 'print the run ID and exit without waiting')
     .addOption(new Option('--wait', 'wait for the run (the default)').hideHelp())
-    .option('--stop-on-interrupt', 'cancel the run on Ctrl-C or SIGTERM')
+    .option('--wait-workflow', 'also wait for the jobs that depend on this one, and fail if any of them fails')
+    .option('--stop-on-interrupt', 'cancel the run on Ctrl-C or SIGTERM; with --wait-workflow, its workflow run')
     .option('--command <line>', "override the job's command")
     .option('--env <name=value>', 'set an environment variable (repeatable)', collect)
     .option('--payload <text>', 'payload for the run: standard input, function input or request body')
@@ -69,7 +72,8 @@ Exit status: the job's highest exit code across all nodes; 128+n for signal n, 1
 without an exit code, 125 if the command itself failed. Ctrl-C exits with 130 and leaves the run running, unless
 --stop-on-interrupt is set. If the server goes down, the command exits with 125; on a terminal or with --follow, it
 first retries for 30 seconds. With --no-wait, a printed ID means that the run was accepted. With --at or --delay,
-the command does not wait for the run.
+the command does not wait for the run, unless --wait-workflow is set. With that flag, the exit status after a
+successful run is that of carillon workflow wait, and --json prints the workflow run on a second line.
 
 Examples:
   carillon job run backup
@@ -93,15 +97,17 @@ async function runJob(session: Session, name: string, flags: RunFlags): Promise<
   const isLive = flags.follow === true || (process.stdout.isTTY === true && !session.isJson);
   if (flags.again === true && flags.requestId === undefined)
     throw new CodedError('invalid', '--again requires --request-id');
+  const { waitWorkflow = false } = flags;
+  if (waitWorkflow && !flags.wait) throw new CodedError('invalid', '--wait-workflow and --no-wait cannot be used together');
   const terms = enqueueFields(flags);
   const mayExist = flags.requestId !== undefined || flags.key !== undefined;
-  const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist);
+  const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist || waitWorkflow);
   const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};
   // Only functions and workers take JSON; all other executors get the payload verbatim.
   const given = overridesOf(flags, takesJson(String(job['executor'])), terms);
   const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
   const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job['delay']);
-  if (!flags.wait || isLater) return enqueueRun(session, call, flags);
+  if (!flags.wait || (isLater && !waitWorkflow)) return enqueueRun(session, call, flags);
   // An ephemeral job is deleted with its run, so only the request that started the run can return the result.
   return isNamed && job['ephemeral'] !== true
     ? followRun(session, call, flags, isLive)
@@ -111,7 +117,12 @@ async function runJob(session: Session, name: string, flags: RunFlags): Promise<
 async function enqueueRun(session: Session, call: RunCall, flags: RunFlags): Promise<number> {
   const started = await startOnce(session, call, flags);
   session.print(`${session.isJson ? started.text : runIn(started).id}\n`);
+  noteWorkflow(session, runIn(started).workflow);
   return 0;
+}
+
+function noteWorkflow({ isJson, note, where }: Session, id: string | undefined): void {
+  if (id !== undefined && !isJson) note(`to see the jobs that depend on it: carillon workflow show ${id}${where}`);
 }
 
 /** Describes what the request changed in an existing delayed run with the same key. */
@@ -158,17 +169,27 @@ function startRun({ ask }: Session, call: RunCall, query: ClientCall['query'] = 
 /** Starts the run and then waits by its ID, which allows streaming the output and stopping the run on Ctrl-C. */
 async function followRun(session: Session, call: RunCall, flags: RunFlags, isLive: boolean): Promise<number> {
   const retrySession = withRetries(session);
-  let id: string | undefined;
-  if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name, id));
-  id = runIn(await startOnce(retrySession, call, flags)).id;
-  if (flags.stopOnInterrupt === true) stopOnInterrupt(session, id);
-  try {
-    return await (isLive ? watchRun(retrySession, id, flags.timeout) : waitForRun(retrySession, id, flags.timeout));
-  } catch (cause) {
+  const startedMs = performance.now();
+  let run: RunResponse | undefined;
+  const awaited = (): string | undefined => (flags.waitWorkflow === true ? run?.workflow : undefined);
+  if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name, run?.id, awaited()));
+  run = runIn(await startOnce(retrySession, call, flags));
+  const { id } = run;
+  const workflow = awaited();
+  if (flags.stopOnInterrupt === true) stopOnInterrupt(session, id, workflow);
+  const exitCode = await (isLive ? watchRun : waitForRun)(retrySession, id, flags.timeout).catch((cause: unknown) => {
     if (!(cause instanceof CodedError) || cause.code === 'deadline' || isRequestError(cause)) throw cause;
     const text = `${cause.message}\nrun ${id} may still be running; to wait for it: carillon run wait ${id}`;
     throw new CodedError(cause.code, text, { cause });
+  });
+  if (workflow === undefined) {
+    noteWorkflow(session, run.workflow);
+    return exitCode;
   }
+  // Standard output is for the output of the job.
+  const aside = session.isJson ? session : { ...session, print: (text: string) => session.note(text.trimEnd()) };
+  const ofWorkflow = await waitForWorkflow(aside, workflow, flags.timeout, startedMs);
+  return exitCode || ofWorkflow;
 }
 
 /** Starts the run and waits for it in a single request. */
@@ -195,6 +216,7 @@ async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeou
   }
   if (run.executions === undefined) return throwUnfinished(session, { name: call.name, run, flags, isOver });
   if (!session.isJson) printFinishedRun(session, run);
+  noteWorkflow(session, run.workflow);
   return exitCodeOfRun(run.state, run.executions);
 }
 
@@ -240,11 +262,12 @@ function withMayHaveStarted(name: string, cause: unknown): unknown {
 }
 
 /** Exits on Ctrl-C, leaving the run running. `id` is set if it is already known. */
-function interrupt({ note, where, isJson }: Session, name: string, id?: string): never {
+function interrupt({ note, where, isJson }: Session, name: string, id?: string, workflow?: string): never {
   // The newline moves past the terminal's ^C.
   const text =
     id === undefined
       ? `the run of job ${name} continues if it had started; check with: carillon job executions ${name}${where}`
+      : workflow !== undefined ? `workflow run ${workflow} continues; to wait for it: carillon workflow wait ${workflow}${where}`
       : `run ${id} continues; to see its output: carillon run logs ${id} -f${where}`;
   note(`${isJson ? '' : '\n'}${text}`);
   process.exit(INTERRUPTED);

@@ -7,6 +7,7 @@ import { cellText, type Session } from '../common/session.ts';
 
 export interface RunResponse extends RunEnd {
   readonly begins_at?: string;
+  readonly workflow?: string;
   readonly executions?: readonly RunExecution[];
 }
 

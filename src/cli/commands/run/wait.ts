@@ -53,7 +53,7 @@ export async function waitForBatch(session: Session, id: string, timeout?: strin
 }
 
 /** Retries requests across restarts of a server that has already responded. `advice` is appended to the final error. */
-function acrossRestarts(session: Session, advice: string): Session {
+export function acrossRestarts(session: Session, advice: string): Session {
   session.retryPolicy.onResponse();
   const { ask } = withRetries(session);
   const giveUp = (cause: unknown): never => {
@@ -94,12 +94,13 @@ export function readTimeout(text: string): number {
 
 /**
  * Stops the run on Ctrl-C or SIGTERM (as sent by `timeout` and CI systems) and waits for it to exit, unless the signal
- * is repeated. `run` is the run's ID or a function that fetches it.
+ * is repeated. `run` is the run's ID or a function that fetches it. `workflow` is cancelled with it.
  */
-export function stopOnInterrupt(session: Session, run: string | (() => Promise<string>)): void {
+export function stopOnInterrupt(session: Session, run: string | (() => Promise<string>), workflow?: string): void {
   const stop = async (): Promise<void> => {
     const id = typeof run === 'string' ? run : await run();
-    session.note(`run ${id} is being stopped`);
+    session.note(`${workflow === undefined ? `run ${id}` : `workflow run ${workflow}`} is being stopped`);
+    if (workflow !== undefined) await session.ask({ operation: 'workflow-cancel', id: workflow });
     await session.ask({ operation: 'run-stop', id, query: { timeout: STOP_WAIT } });
   };
   for (const [signal, exitCode] of [

@@ -1,0 +1,55 @@
+/** Formats workflow runs and their steps for the terminal. */
+import type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from '../../../api/workflows/schemas.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { duration, formatTime, oneLine, relativeTime, table } from '../common/output.ts';
+
+export function workflowTable(workflows: readonly WorkflowRun[], nowMs: number): string {
+  const rows = workflows.map((workflow) => [
+    workflow.id,
+    workflow.job,
+    `${workflow.logical_date}${workflow.backfill ? ' (backfill)' : ''}`,
+    workflow.state,
+    relativeTime(workflow.created_at, nowMs),
+    workflow.finished_at === null ? '-' : duration(Date.parse(workflow.finished_at) - Date.parse(workflow.created_at)),
+    countsText(workflow),
+  ]);
+  return table(['WORKFLOW RUN', 'ROOT', 'DATE', 'STATE', 'STARTED', 'TOOK', 'STEPS'], rows, 'no workflow runs');
+}
+
+function countsText({ counts }: WorkflowRun): string {
+  const kinds = Object.entries(counts).filter(([, count]) => count > 0);
+  return kinds.map(([kind, count]) => `${count} ${kind}`).join(', ');
+}
+
+/** `zone` is that of the root job. */
+export function workflowText(workflow: WholeWorkflowRun, nowMs: number, zone?: string): string {
+  const { id, job, state, backfill, retries, by, cancelled_by: cancelledBy } = workflow;
+  const inputs = Object.entries(workflow.inputs).map(([name, value]) => `${name}=${value}`);
+  const lines = [
+    `workflow run ${id} of ${job}: ${state}`,
+    `logical time ${formatTime(Date.parse(workflow.logical_time), zone)}${backfill ? ' (backfill)' : ''}`,
+    `started ${relativeTime(workflow.created_at, nowMs, zone)}${by === undefined ? '' : ` by ${by}`}`,
+    ...(inputs.length === 0 ? [] : [`inputs ${inputs.join(' ')}`]),
+    ...(retries === 0 ? [] : [`retried ${pluralize(retries, 'time')}`]),
+    ...(cancelledBy === undefined ? [] : [`cancelled by ${cancelledBy}`]),
+  ];
+  const rows = workflow.steps.map((step) => [
+    step.job,
+    step.state,
+    step.duration_ms === null ? '-' : duration(step.duration_ms),
+    step.run ?? '-',
+    stepDetail(step, nowMs, zone),
+  ]);
+  return `${lines.map(oneLine).join('\n')}\n\n${table(['JOB', 'STATE', 'TOOK', 'RUN', 'DETAIL'], rows, 'no steps')}`;
+}
+
+const PARENTS_SHOWN_MAX = 5;
+
+export function stepDetail(step: WorkflowStep, nowMs: number, zone?: string): string {
+  const { state, reason, why, waiting_for: parents, expires_at: expires } = step;
+  if (state === 'pending' || state === 'running') return `since ${relativeTime(step.since, nowMs, zone)}`;
+  if (parents === null) return [reason, why].filter((text) => text !== null).join(': ');
+  const more = parents.length > PARENTS_SHOWN_MAX ? ` and ${parents.length - PARENTS_SHOWN_MAX} more` : '';
+  const awaited = parents.length === 0 ? 'its parents' : `${parents.slice(0, PARENTS_SHOWN_MAX).join(', ')}${more}`;
+  return `waiting for ${awaited}${expires === null ? '' : `; expires ${relativeTime(expires, nowMs, zone)}`}`;
+}
