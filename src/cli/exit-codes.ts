@@ -126,7 +126,10 @@ export const OTHER_EXITS = {
       code: CLIENT_FAILED,
       meaning: 'the command failed: invalid arguments, no connection, or a rejected request',
     },
-    { code: JOB_CANCELLED, meaning: 'the run or workflow run was cancelled, or Ctrl-C interrupted the command and the run continues' },
+    {
+      code: JOB_CANCELLED,
+      meaning: 'the run or workflow run was cancelled, or Ctrl-C interrupted the command and the run continues',
+    },
   ],
 } as const satisfies Readonly<Record<string, readonly ExitCode[]>>;
 

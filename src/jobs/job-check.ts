@@ -83,6 +83,7 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
       : []),
     ...catchUpWarnings(job),
     ...calendarWarnings(job),
+    ...matchingWarnings(job),
     ...(job.maxRuns === null || triggersOf(job).isScheduled
       ? []
       : ['max_runs has no effect on a job without a schedule']),
@@ -90,6 +91,28 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
     ...processorWarnings(job),
   ];
   return { faults, warnings, schedule: timing.schedule };
+}
+
+/** Whether several parents together trigger the job. */
+export function isJoin(job: Job): boolean {
+  const { isScheduled, isOneEnough } = triggersOf(job);
+  return !isScheduled && !isOneEnough;
+}
+
+function matchingWarnings(job: Job): readonly string[] {
+  const { isScheduled, parents } = triggersOf(job);
+  const [match, window, timeout] = [
+    job.afterMatch !== 'newest',
+    job.afterWindowMs !== null,
+    job.afterTimeoutMs !== null,
+  ];
+  if (isJoin(job))
+    return window && !match ? ['after_window applies only to backfills and retries without after_match: date'] : [];
+  if (isScheduled && parents.length > 0)
+    return timeout ? ['after_timeout has no effect on a job with a schedule: set start_within'] : [];
+  const fields = Object.entries({ after_match: match, after_window: window, after_timeout: timeout });
+  const why = parents.length > 1 ? 'with after_any' : 'without several jobs in after';
+  return fields.filter(([, isSet]) => isSet).map(([field]) => `${field} has no effect ${why}`);
 }
 
 function calendarWarnings(job: Job): readonly string[] {

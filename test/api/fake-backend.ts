@@ -383,7 +383,9 @@ export class FakeBackend implements Backend {
   workflows: Backend['workflows'] = {
     list: async () => ({ items: [], next: null, index: this.index }),
     get: async () => undefined,
-    affectedJobs: async () => [],
+    affectedBy: async () => ({ jobs: [] }),
+    job: async (name) => this.stored.get(name)?.job,
+    recentSteps: async () => [],
   };
 
   async batch() {

@@ -22,12 +22,20 @@ export function scopedWorkflows(unscoped: WorkflowReads, { fits, job, refuse }: 
       if (filter.job !== null) await job(filter.job);
       return unscoped.list({ ...filter, fits });
     },
-    async affectedJobs(id, from) {
+    async affectedBy(id, from) {
       await get(id, { stepsMax: 0 });
       if (from !== undefined) await job(from);
-      const jobs = await unscoped.affectedJobs(id, from);
-      if (!jobs.every(fits)) throw refuse(`job *** (which would be affected in workflow run ${id})`);
-      return jobs;
+      const affected = await unscoped.affectedBy(id, from);
+      if (!affected.jobs.every(fits)) throw refuse(`job *** (which would be affected in workflow run ${id})`);
+      return affected;
+    },
+    async job(name) {
+      const found = await unscoped.job(name);
+      return found !== undefined && fits(found) ? found : undefined;
+    },
+    async recentSteps(name) {
+      await job(name);
+      return unscoped.recentSteps(name, { fits });
     },
   };
 }

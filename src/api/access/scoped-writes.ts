@@ -84,7 +84,16 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       await ownJob(check, intent.name);
       return intent;
     case 'cancel-workflow':
-    case 'retry-workflow':
+      // Throws if a job that it could affect is out of scope.
+      await backend.workflows.affectedBy(intent.workflow, undefined);
+      return intent;
+    case 'retry-workflow': {
+      const { rootRun } = await backend.workflows.affectedBy(intent.workflow, intent.from);
+      const run = rootRun === undefined ? undefined : (await backend.run(rootRun))?.run;
+      const stored = run && (await ownJob(check, run.job));
+      if (stored !== undefined) authorizeRun(check, stored.job, run?.change);
+      return intent;
+    }
     case 'note-results':
     case 'restore':
     case 'put-jobs':

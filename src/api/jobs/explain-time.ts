@@ -24,19 +24,22 @@ import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
+import type { RecentStep } from '../reads/recent-steps.ts';
 import type { ScheduledTime } from '../reads/scheduled-time.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
 import { fetchLiveStatus } from '../runs/read-output.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { inParentheses, stepsOf } from '../runs/run-steps.ts';
 import { isOpen } from '../view-json.ts';
+import { upstreamFailureText, waitingStepsText } from './explain-steps.ts';
 
 export async function explainTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
   const view = (await backend.job(request.name))?.job;
   if (view === undefined) throw unknownJob(request.name);
   const clock = wallClockIn(context, view.zone);
-  const subject = { view, clock };
+  const recent = triggersOf(view.job).isScheduled ? [] : await backend.workflows.recentSteps(request.name);
+  const subject = { view, clock, recent };
   const askedMs = readFields(OPERATIONS.why.query, request.query).time?.(clock) ?? null;
   // Scheduled times are displayed and queried in whole seconds.
   const time = await backend.nominalTime(request.name, askedMs && Math.floor(askedMs / 1_000) * 1_000);
@@ -144,6 +147,7 @@ interface ExplainContext {
   readonly view: JobView;
   /** In the job's time zone. */
   readonly clock: WallClock;
+  readonly recent: readonly RecentStep[];
 }
 
 /** Formats a time in the job's zone, so that it can be compared with the schedule. */
@@ -157,7 +161,8 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: 
   const { nowMs } = subject.clock;
   if (!triggersOf(job).isScheduled) {
     const rule = `it has no schedule of its own: it runs after ${describeParents(job)}`;
-    return `${rule}${arrivedText(subject)}${whyNoChild(subject)}${triggersWithoutRun(subject)}${newestText(subject, run, lacking)}`;
+    const joins = waitingStepsText(subject.recent, (ms) => formatInJobZone(subject, ms));
+    return `${rule}${arrivedText(subject)}${joins}${whyNoChild(subject)}${triggersWithoutRun(subject)}${newestText(subject, run, lacking)}`;
   }
   if (UNTIMED_SCHEDULES.has(job.schedule))
     return `it has no scheduled times: its schedule is ${job.schedule}${newestText(subject, run, lacking)}`;
@@ -264,7 +269,9 @@ function triggersWithoutRun(subject: ExplainContext): string {
   const { firstMs, lastMs, count, reason } = triggered;
   const [first, last] = [formatInJobZone(subject, firstMs), formatInJobZone(subject, lastMs)];
   const which = count === 1 ? `the last one, at ${last},` : `the last ${count}, from ${first} to ${last},`;
-  return `; ${which} started no run: ${FIRE_WORDS[reason]}`;
+  // The history may be a few milliseconds ahead of the step.
+  const upstream = reason === 'upstream-failed' ? upstreamFailureText(subject.recent, lastMs - 1_000) : undefined;
+  return `; ${which} started no run: ${upstream ?? FIRE_WORDS[reason]}`;
 }
 
 /** Notes that the job is now disabled or paused, which may be why its latest time is so old. */

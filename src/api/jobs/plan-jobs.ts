@@ -15,6 +15,7 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import { checkJson, type JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { plannedChanges } from './job-diff.ts';
+import { JoinChecker } from './join-warnings.ts';
 import { type PlanRequest, readPlanRequest } from './plan-request.ts';
 import { jobError, prepareJob } from './prepare-job.ts';
 import { writeRejectedJob } from './put-list.ts';
@@ -23,9 +24,10 @@ import { unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
 export async function planJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { documents, ...assumed } = await readPlanRequest(context.backend, request);
   const answers: JsonOut[] = [];
+  const joins = new JoinChecker(context);
   for (const document of documents) {
     try {
-      answers.push(await planJob(context, request, { document: checkJson(document), ...assumed }));
+      answers.push(await planJob(context, request, { document: checkJson(document), joins, ...assumed }));
     } catch (error) {
       answers.push(writeRejectedJob(document, error));
     }
@@ -35,6 +37,7 @@ export async function planJobs(context: ApiContext, request: ApiRequest): Promis
 
 interface Planning extends Omit<PlanRequest, 'documents'> {
   readonly document: Json;
+  readonly joins: JoinChecker;
 }
 
 async function planJob(context: ApiContext, request: ApiRequest, planning: Planning): Promise<JsonOut> {
@@ -45,7 +48,7 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
   const stored = typeof name === 'string' ? (await backend.job(name))?.job : undefined;
   const staysDisabled = stored?.job.disabled === true && !setsDisabled(fields);
   const prepared = await prepareJob(context, request, staysDisabled ? { ...fields, disabled: true } : document, limits);
-  const { full: job, warnings } = prepared;
+  const { full: job, warnings } = await planning.joins.withWarnings(prepared);
   await context.mayPut?.(prepared);
   const missingLimit = job.limits && unknownLimit(limits, job.limits);
   if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });

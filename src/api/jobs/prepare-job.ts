@@ -24,6 +24,7 @@ import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel } from
 import { secretWarnings } from '../secrets/handlers.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
+import { JoinChecker } from './join-warnings.ts';
 import { unknownFields, withFieldNames } from './unknown-fields.ts';
 
 export interface PreparedJob extends DesiredJob {
@@ -34,7 +35,7 @@ export interface PreparedJob extends DesiredJob {
 
 export async function readPreparedJob(context: ApiContext, request: ApiRequest): Promise<PreparedJob> {
   const document = withRawOptions(parseJson(request.body), () => decodeText(request.body, 'the body'));
-  return prepareJob(context, request, document);
+  return new JoinChecker(context).withWarnings(await prepareJob(context, request, document));
 }
 
 export async function prepareJob(
@@ -53,6 +54,8 @@ export async function prepareJob(
   if (level < 9 && needsLevel9(job.schedule)) {
     await requireFeatureLevel(context, `the schedule '${shorten(job.schedule, 60)}'`, 9);
   }
+  if (level < 10 && job.after?.some((parent) => parent.endsWith(' missed')) === true)
+    await requireFeatureLevel(context, "'missed' in after", 10);
   const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];

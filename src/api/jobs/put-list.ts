@@ -16,6 +16,7 @@ import { invalid, problem } from '../problem.ts';
 import { withRawTexts } from '../raw-options.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { JoinChecker } from './join-warnings.ts';
 import { type PreparedJob, prepareJob, putError, warningsOf } from './prepare-job.ts';
 import { putSingle } from './put-job.ts';
 
@@ -45,9 +46,11 @@ async function storeList(
   const documents = readList(request);
   const answers: JsonOut[] = documents.map(() => null);
   const preparedJobs = new Map<number, PreparedJob>();
+  const joins = new JoinChecker(context);
   for (const [index, document] of documents.entries()) {
     try {
-      preparedJobs.set(index, { ...(await prepareJob(context, request, checkJson(document))), ...expecting(document) });
+      const prepared = await joins.withWarnings(await prepareJob(context, request, checkJson(document)));
+      preparedJobs.set(index, { ...prepared, ...expecting(document) });
     } catch (error) {
       answers[index] = writeRejectedJob(document, error);
     }

@@ -1,23 +1,20 @@
 /** Reads workflow runs. A token with a scope sees those whose root job it covers, and only the steps of its own jobs. */
 import { pause } from '../../base/system-clock.ts';
 import { parseRunId, parseWorkflowId, partsOfRun } from '../../jobs/ids.ts';
+import type { Job } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { logicalDateOf, NO_STEPS, stepKindOf, type WorkflowState } from '../../jobs/workflows/workflow.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
-import {
-  findWorkflow,
-  linkedWorkflows,
-  type WorkflowView,
-  workflowView,
-} from '../../scheduler/state/model/workflow-views.ts';
+import type { StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import { findWorkflow, type WorkflowView, workflowView } from '../../scheduler/state/model/workflow-views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { readVersions } from './list-audit.ts';
 import type { JobScope, JobScopeFields } from './list-jobs.ts';
-import { type ExplainedStep, explainStep, stepRows } from './workflow-steps.ts';
+import { type RecentStep, readRecentSteps } from './recent-steps.ts';
+import { type ExplainedStep, explainStep, jobNamed, stepRows } from './workflow-steps.ts';
 
 /** The applied log index that a result reflects. */
 type Indexed = { readonly index: number };
@@ -65,8 +62,18 @@ export interface WorkflowReads {
     id: string,
     wanted: StepsWanted,
   ): Promise<(ReadWorkflow & Indexed & { readonly root: JobScopeFields }) | undefined>;
-  /** The jobs that cancelling or retrying the workflow run could affect; with `from`, that job and its descendants. */
-  affectedJobs(id: string, from: string | undefined): Promise<readonly JobScopeFields[]>;
+  /**
+   * The jobs that cancelling or retrying the workflow run could affect; with `from`, that job and its descendants.
+   * `rootRun` is the run of the root, if a retry would repeat it.
+   */
+  affectedBy(
+    id: string,
+    from: string | undefined,
+  ): Promise<{ readonly jobs: readonly JobScopeFields[]; readonly rootRun?: string | undefined }>;
+  /** For following dependencies. A job outside the token's scope is undefined, instead of an error. */
+  job(name: string): Promise<Job | undefined>;
+  /** The job's steps that are waiting or have the outcome `upstream-failed`, by logical time. */
+  recentSteps(job: string, scope?: JobScope): Promise<readonly RecentStep[]>;
 }
 
 /** Rows scanned, and steps returned, per page. A page that hits either limit is short, but has a cursor. */
@@ -86,7 +93,7 @@ export class WorkflowReader implements WorkflowReads {
 
   async list(filter: WorkflowFilter): ReturnType<WorkflowReads['list']> {
     const index = await this.#stored();
-    const job = filter.job === null ? null : this.#jobNamed(filter.job);
+    const job = filter.job === null ? null : jobNamed(this.#reader, filter.job);
     if (job === undefined) return undefined;
     const items: ReadWorkflow[] = [];
     let [rows, steps] = [0, 0];
@@ -113,25 +120,38 @@ export class WorkflowReader implements WorkflowReads {
     return row && { ...(await this.#read(row, wanted)), root: this.#rootOf(row), index };
   }
 
-  async affectedJobs(id: string, from: string | undefined): ReturnType<WorkflowReads['affectedJobs']> {
+  async affectedBy(id: string, from: string | undefined): ReturnType<WorkflowReads['affectedBy']> {
     await this.#stored();
-    const row = findWorkflow(this.#reader, id);
-    if (row === undefined) return [];
+    const reader = this.#reader;
     const uids = new Set<string>();
-    const first = from === undefined ? undefined : this.#jobNamed(from);
-    if (first !== undefined) uids.add(first.uid);
-    else
-      for (const linked of linkedWorkflows(this.#reader, row))
-        for await (const { uid } of stepRows(this.#reader, linked.id)) uids.add(uid);
+    const add = (name: string): void => void uids.add(jobNamed(reader, name)?.uid ?? '');
+    const row = findWorkflow(reader, id);
+    if (from !== undefined) add(from);
+    else if (row !== undefined) for await (const { job } of stepRows(reader, id)) add(job);
+    uids.delete('');
     const jobs: JobScopeFields[] = [];
     for (const uid of uids) {
-      const job = this.#reader.get<JobRow>(keys.job(uid))?.job;
+      const job = reader.get<JobRow>(keys.job(uid))?.job;
       if (job !== undefined) jobs.push(job);
-      for (const child of this.#reader.get<StatusRow>(keys.status(uid))?.children ?? [])
-        if (!uids.has(child) && isStep(this.#reader.get<JobRow>(keys.job(child)))) uids.add(child);
+      for (const child of reader.get<StatusRow>(keys.status(uid))?.children ?? [])
+        if (!uids.has(child) && isStep(reader.get<JobRow>(keys.job(child)))) uids.add(child);
       if (jobs.length % ROWS_PER_SCAN === 0) await pause();
     }
-    return jobs;
+    const root = row && reader.get<StepRow>(keys.step(id, row.job));
+    const isRetried = from === undefined ? root?.state !== 'succeeded' : from === root?.job;
+    return { jobs, rootRun: isRetried ? root?.run : undefined };
+  }
+
+  async job(name: string): ReturnType<WorkflowReads['job']> {
+    await this.#stored();
+    return jobNamed(this.#reader, name)?.job;
+  }
+
+  async recentSteps(job: string, { fits }: JobScope = {}): ReturnType<WorkflowReads['recentSteps']> {
+    await this.#stored();
+    const row = jobNamed(this.#reader, job);
+    const recent = row === undefined ? [] : await readRecentSteps(this.#reader, row);
+    return recent.filter(({ workflow }) => fits?.(this.#rootOf(workflow)) !== false);
   }
 
   /** A job that can only be a root has its own range of rows; other lists use the index by creation time. */
@@ -163,7 +183,7 @@ export class WorkflowReader implements WorkflowReads {
     return (
       row.createdMs <= (untilMs ?? row.createdMs) &&
       (date === null || logicalDateOf(row) === date) &&
-      (job === null || this.#reader.get(keys.step(row.id, job.uid)) !== undefined) &&
+      (job === null || this.#reader.get(keys.step(row.id, job.job.name)) !== undefined) &&
       (states === null || states.includes(workflowView(this.#reader, row).state)) &&
       fits?.(this.#rootOf(row)) !== false
     );
@@ -178,7 +198,7 @@ export class WorkflowReader implements WorkflowReads {
       for await (const step of stepRows(this.#reader, row.id, afterStep)) {
         if (fits?.(this.#scopeFieldsOf(step)) === false) continue;
         if (steps.length === stepsMax) {
-          nextStep = steps.at(-1)?.uid ?? null;
+          nextStep = steps.at(-1)?.job ?? null;
           break;
         }
         steps.push(explainStep(this.#reader, row, step));
@@ -200,11 +220,6 @@ export class WorkflowReader implements WorkflowReads {
     if (job !== undefined) return job;
     const [last] = readVersions(this.#reader, name);
     return last === undefined || last.isCurrent ? { name, metadata: null, tags: null } : last.job;
-  }
-
-  #jobNamed(name: string): JobRow | undefined {
-    const uid = this.#reader.get<NameRow>(keys.name(name))?.uid;
-    return uid === undefined ? undefined : this.#reader.get<JobRow>(keys.job(uid));
   }
 }
 

@@ -1,5 +1,5 @@
 /** Reads the steps of a workflow run, with what each is waiting for or why it could not run. */
-import { partsOfRun, uidKey } from '../../jobs/ids.ts';
+import { partsOfRun } from '../../jobs/ids.ts';
 import { logicalDayOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -16,21 +16,21 @@ export interface ExplainedStep extends StepView {
 
 const ROWS_PER_SCAN = 500;
 
-/** Yields the steps in the order of their keys, starting after that of the job `afterUid`. */
+/** Yields the steps in the order of their keys, starting after that of the job `afterJob`. */
 export async function* stepRows(
   reader: DiskReader,
   id: string,
-  afterUid: string | null = null,
+  afterJob: string | null = null,
 ): AsyncIterable<StepRow> {
-  const prefix = keys.step(id, '0-0').slice(0, -uidKey('0-0').length);
-  const from = afterUid === null ? prefix : `${keys.step(id, afterUid)}\0`;
-  for await (const rows of reader.pages(from, `${prefix}~`, ROWS_PER_SCAN))
+  const prefix = keys.step(id, '');
+  const from = afterJob === null ? prefix : `${keys.step(id, afterJob)}\0`;
+  for await (const rows of reader.pages(from, `${prefix}\x7f`, ROWS_PER_SCAN))
     for (const { value } of rows) yield decodeRow<StepRow>(value);
 }
 
-export function stepOfJob(reader: DiskReader, id: string, job: string): StepRow | undefined {
-  const uid = reader.get<NameRow>(keys.name(job))?.uid;
-  return uid === undefined ? undefined : reader.get<StepRow>(keys.step(id, uid));
+export function jobNamed(reader: DiskReader, name: string): JobRow | undefined {
+  const uid = reader.get<NameRow>(keys.name(name))?.uid;
+  return uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));
 }
 
 export function explainStep(reader: DiskReader, workflow: WorkflowRow, step: StepRow): ExplainedStep {
@@ -43,7 +43,7 @@ export function explainStep(reader: DiskReader, workflow: WorkflowRow, step: Ste
     };
   if (state === 'waiting') return { ...step, state, blockers: awaitedParents(reader, workflow, step) };
   const hasFailed = (parent: string): boolean => {
-    const own = stepOfJob(reader, workflow.id, parent);
+    const own = reader.get<StepRow>(keys.step(workflow.id, parent));
     return own !== undefined && ['failed', 'cancelled'].includes(stepKindOf(own));
   };
   return { ...step, state, blockers: state === 'upstream-failed' ? after.filter(hasFailed) : [] };
@@ -51,11 +51,12 @@ export function explainStep(reader: DiskReader, workflow: WorkflowRow, step: Ste
 
 function awaitedParents(reader: DiskReader, workflow: WorkflowRow, step: StepRow): readonly string[] {
   const [rootUid] = partsOfRun(workflow.id);
-  // A parent's run in another workflow run of the same root does not count for this one.
-  const outside = arrivalsFor(reader, workflow, step).filter((end) => !end.workflow?.startsWith(`${rootUid}-`));
+  // Until the step needs only parents from outside, a run under the same root means that this one has yet to reach it.
+  const counts = (end: ParentRunEnd): boolean => step.match !== undefined || !end.workflow?.startsWith(`${rootUid}-`);
+  const outside = [...arrivalsFor(reader, workflow, step).filter(counts), ...(step.parents ?? []).filter(counts)];
   return (step.after ?? []).filter((parent) => {
-    const own = stepOfJob(reader, workflow.id, parent);
-    if (own === undefined) return !outside.some(({ job }) => job === parent);
+    const own = reader.get<StepRow>(keys.step(workflow.id, parent));
+    if (own === undefined || own.state === 'continued') return !outside.some(({ job }) => job === parent);
     return own.state === 'waiting' || own.state === 'active';
   });
 }

@@ -158,7 +158,7 @@ async function runResponse(
   accepted: Extract<Submitted, { readonly type: 'run' }>,
 ): Promise<ApiResponse> {
   const { finished, isRepeated } = accepted;
-  const { id, state, job: name, beginsMs } = accepted.run;
+  const { id, state, job: name, beginsMs, workflow } = accepted.run;
   // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, context.clock.now()),
@@ -168,7 +168,7 @@ async function runResponse(
   if (finished === undefined) {
     const headers = { Location: `${jobPath(name)}/runs/${id}` };
     const begins = state === 'delayed' && beginsMs !== undefined ? { begins_at: writeInstant(beginsMs) } : {};
-    return { status: 202, headers, body: { ...job, run: { id, state, ...begins } } };
+    return { status: 202, headers, body: { ...job, run: { id, state, workflow: workflow?.id, ...begins } } };
   }
   const run = await writeFinishedRun(context, finished);
   return { status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } };

@@ -1,5 +1,5 @@
 /** Operations on workflow runs. Wherever one takes an ID, the ID of any of its runs will do. */
-import { parseUid, parseWorkflowId } from '../../jobs/ids.ts';
+import { isJobName, parseWorkflowId } from '../../jobs/ids.ts';
 import { WORKFLOW_STATES, type WorkflowState } from '../../jobs/workflows/workflow.ts';
 import { pageOf } from '../common-schemas.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
@@ -40,7 +40,7 @@ export function writeWorkflowCursor({ createdMs, id }: WorkflowCursor): string {
 
 const stepCursor: QueryParser<string> = {
   allowed: 'the `next_steps` of an earlier response',
-  read: (text) => (parseUid(text) === undefined ? undefined : text),
+  read: (text) => (isJobName(text) ? text : undefined),
 };
 
 export const WORKFLOW_OPERATIONS = {

@@ -6,7 +6,14 @@ import { isRequestError } from '../../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
 import { relativeTime, table } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
-import { type BackfillRun, backfillTimes, checkTimesLimit, notAwaitedText, pausedText, recordedTimes } from './backfill-runs.ts';
+import {
+  type BackfillRun,
+  backfillTimes,
+  checkTimesLimit,
+  notAwaitedText,
+  pausedText,
+  recordedTimes,
+} from './backfill-runs.ts';
 import { unmetParents, unmetParentsText, wavesOf } from './dependency-order.ts';
 import { excludedText, fetchMissed, type MissedFlags, whyText } from './missed-times.ts';
 
@@ -64,7 +71,11 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
       const outcome = await backfillTimes(session, name, times, { parallel: 1, waitWorkflow, onFinished });
       const { succeeded, failed, left, waiting } = outcome;
       if (failed + left > 0) exitCode ||= JOB_FAILED;
-      const text = [`${succeeded} succeeded`, ...(failed > 0 ? [`${failed} failed`] : []), ...(waiting === undefined ? [] : [`${waiting} waiting for other parents`])].join(', ');
+      const text = [
+        `${succeeded} succeeded`,
+        ...(failed > 0 ? [`${failed} failed`] : []),
+        ...(waiting === undefined ? [] : [`${waiting} waiting for other parents`]),
+      ].join(', ');
       print(
         isJson
           ? `${JSON.stringify({ job: name, ...outcome })}\n`

@@ -98,7 +98,8 @@ async function runJob(session: Session, name: string, flags: RunFlags): Promise<
   if (flags.again === true && flags.requestId === undefined)
     throw new CodedError('invalid', '--again requires --request-id');
   const { waitWorkflow = false } = flags;
-  if (waitWorkflow && !flags.wait) throw new CodedError('invalid', '--wait-workflow and --no-wait cannot be used together');
+  if (waitWorkflow && !flags.wait)
+    throw new CodedError('invalid', '--wait-workflow and --no-wait cannot be used together');
   const terms = enqueueFields(flags);
   const mayExist = flags.requestId !== undefined || flags.key !== undefined;
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist || waitWorkflow);
@@ -267,8 +268,9 @@ function interrupt({ note, where, isJson }: Session, name: string, id?: string, 
   const text =
     id === undefined
       ? `the run of job ${name} continues if it had started; check with: carillon job executions ${name}${where}`
-      : workflow !== undefined ? `workflow run ${workflow} continues; to wait for it: carillon workflow wait ${workflow}${where}`
-      : `run ${id} continues; to see its output: carillon run logs ${id} -f${where}`;
+      : workflow !== undefined
+        ? `workflow run ${workflow} continues; to wait for it: carillon workflow wait ${workflow}${where}`
+        : `run ${id} continues; to see its output: carillon run logs ${id} -f${where}`;
   note(`${isJson ? '' : '\n'}${text}`);
   process.exit(INTERRUPTED);
 }

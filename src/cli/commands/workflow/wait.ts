@@ -28,13 +28,17 @@ export async function waitForWorkflow(
   if (first.state === 'waiting') {
     // Such a wait can last for days, so say what it is for.
     const { steps } = await fetchWorkflow(session.ask, first.id);
-    for (const step of steps) if (step.state === 'waiting') session.note(`${step.job} is ${stepDetail(step, Date.now())}`);
+    for (const step of steps)
+      if (step.state === 'waiting') session.note(`${step.job} is ${stepDetail(step, Date.now())}`);
     await poll(first.id, false);
   }
   const workflow = await fetchWorkflow(session.ask, first.id);
   const { state } = workflow;
   if (!isWorkflowFinished(state))
-    throw new CodedError('deadline', `workflow run ${first.id} is still ${state} after ${timeout}; ${advice}${session.where}`);
+    throw new CodedError(
+      'deadline',
+      `workflow run ${first.id} is still ${state} after ${timeout}; ${advice}${session.where}`,
+    );
   await printWorkflow(session, workflow);
   if (state === 'succeeded') return 0;
   return state === 'cancelled' ? JOB_CANCELLED : JOB_FAILED;

@@ -54,7 +54,10 @@ function addList(workflow: Command): void {
     .argument('[job]', 'the same as --job')
     .option('--job <name>', 'only workflow runs that this job has started, or that have reached it')
     .option('--state <states>', `filter by state, comma-separated: ${WORKFLOW_STATES.join(', ')}`)
-    .option('--since <time>', 'started since this time: 1h, 18:00 (time zone of the job, or of the cluster) or RFC 3339')
+    .option(
+      '--since <time>',
+      'started since this time: 1h, 18:00 (time zone of the job, or of the cluster) or RFC 3339',
+    )
     .option('--until <time>', 'started by this time, in the same formats')
     .option('--date <date>', 'filter by logical date, such as 2026-12-01')
     .option('--limit <n>', `maximum number of workflow runs (default: ${LIMIT})`)
