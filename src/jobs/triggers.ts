@@ -80,15 +80,20 @@ export function satisfiesOutcome(end: ParentOutcome, state: RunState): boolean {
  */
 export function missingParents(
   job: TriggerFields,
-  arrived: readonly { readonly job: string; readonly state: RunState; readonly atMs: number }[],
+  arrived: readonly {
+    readonly job: string;
+    readonly state: RunState;
+    readonly atMs: number;
+    readonly forMs?: number;
+  }[],
   sinceMs: number,
 ): readonly string[] {
   const { parents, ends, isOneEnough } = triggersOf(job);
   const missing = parents.filter(
     (parent, index) =>
       !arrived.some(
-        ({ job: name, state, atMs }) =>
-          name === parent && atMs >= sinceMs && satisfiesOutcome(ends[index] as ParentOutcome, state),
+        ({ job: name, state, atMs, forMs = atMs }) =>
+          name === parent && forMs >= sinceMs && satisfiesOutcome(ends[index] as ParentOutcome, state),
       ),
   );
   return isOneEnough && missing.length < parents.length ? [] : missing;
@@ -98,6 +103,7 @@ const OUTCOME_NOUNS: Readonly<Record<ParentOutcome, string>> = {
   succeeded: 'success',
   failed: 'failure',
   ended: 'end',
+  missed: 'miss',
 };
 
 /** Describes the parent outcomes that trigger the job, as a phrase to follow "after". */

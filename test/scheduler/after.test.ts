@@ -46,7 +46,7 @@ test('a job runs once all jobs in `after` have succeeded since its last run, and
   end('extract');
 
   assert.deepEqual(runs(), ['load+extract', 'extract+load']);
-  assert.deepEqual(machine.ledger(child), ['open 1 12:04:00', 'open 1 12:06:00']);
+  assert.deepEqual(machine.ledger(child), ['skipped:upstream-failed 1 12:03:00', 'open 1 12:04:00', 'open 1 12:06:00']);
 });
 
 test('with `after_any` each end that fits starts a run', () => {

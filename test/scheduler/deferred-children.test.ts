@@ -6,6 +6,7 @@ import { assertBounded } from './count-rows.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
+import { settle } from './workflow-graph.ts';
 
 const CHILDREN = 300;
 
@@ -77,7 +78,7 @@ test('the next leader starts the children that are left', () => {
   assert.equal(started(), CHILDREN);
 });
 
-test('a run that was missed leaves no work for its children', () => {
+test('a run that was missed starts none of its children, and each gets an outcome', () => {
   const machine = new Machine();
   machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const parent = machine.put({ name: 'parent', schedule: '0 * * * * *', startWithinMs: SECOND_MS });
@@ -91,5 +92,7 @@ test('a run that was missed leaves no work for its children', () => {
   machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run, ordinal: null }] });
 
   assert.equal(machine.run(run)?.state, 'missed');
-  assert.equal(machine.state.meta.triggers, undefined);
+  settle(machine);
+  for (let place = 0; place < CHILDREN; place += 1)
+    assert.deepEqual(machine.ledger(machine.uid(`child-${place}`) as string), ['skipped:upstream-failed 1 12:02:00']);
 });

@@ -20,7 +20,7 @@ function applying(machine: Machine): ApplyContext {
     loggedMs,
     events: [],
     signature: {},
-    work: { children: 0, dropped: 0, linedUp: 0 },
+    work: { children: 0, steps: 0, dropped: 0, linedUp: 0 },
   };
 }
 

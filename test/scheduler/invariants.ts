@@ -17,6 +17,7 @@ import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { isBehindKey, turnsOf } from '../../src/scheduler/state/queue/serial-queues.ts';
 import { type Machine, makeJob } from './machine.ts';
 import { checkQueues } from './queue-invariants.ts';
+import { checkWorkflows } from './workflow-invariants.ts';
 
 /** What must hold of the rows after every entry. Throws at the first thing that does not. */
 export function checkState(machine: Machine): void {
@@ -25,6 +26,7 @@ export function checkState(machine: Machine): void {
   checkCounts(machine, rows);
   checkQueues(machine.state.meta, rows);
   checkChildren(rows);
+  checkWorkflows(rows);
   checkEnded(rows);
   checkListed(rows);
   checkFailures(rows);

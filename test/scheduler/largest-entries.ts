@@ -11,6 +11,7 @@ import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob } from './machine.ts';
+import { settle } from './workflow-graph.ts';
 
 type Entries = { readonly [Type in Command['type']]: (machine: Machine) => Extract<Command, { readonly type: Type }> };
 
@@ -113,6 +114,13 @@ export const LARGEST: Entries = {
   'purge-queue': (machine) => {
     keyedBacklog(machine);
     return completed(machine, { type: 'purge-queue', name: 'job', only: null });
+  },
+  'cancel-workflow': (machine) => completed(machine, { type: 'cancel-workflow', workflow: largeWorkflow(machine) }),
+  'retry-workflow': (machine) => {
+    const workflow = largeWorkflow(machine);
+    machine.submit({ type: 'cancel-workflow', workflow });
+    settle(machine);
+    return completed(machine, { type: 'retry-workflow', workflow });
   },
   'continue-purge': (machine) => {
     const uid = keyedBacklog(machine);
@@ -268,6 +276,16 @@ function family(machine: Machine): readonly Partial<Job>[] {
   const children = many(CHILDREN_MAX, (place) => ({ name: `child-${place}`, schedule: '', parentJob: 'parent' }));
   for (const child of children) machine.put(child);
   return children;
+}
+
+/** A workflow run in which all children of the root are waiting for a slot. */
+function largeWorkflow(machine: Machine): string {
+  family(machine);
+  nodes(machine, 1);
+  const run = runOf(machine, 'parent');
+  machine.finish(`${run}-0-1`, 'succeeded');
+  settle(machine);
+  return machine.run(run)?.workflow?.id as string;
 }
 
 /** Runs of one job on as many nodes as a run may have. */

@@ -1,8 +1,8 @@
 /** The job field `after`: the jobs that this one depends on, and the outcome required of each. */
 import { list } from '../values/field-types.ts';
 
-/** The outcomes that a job can require of a parent. A missed or cancelled run satisfies none of them. */
-export const PARENT_OUTCOMES = ['succeeded', 'failed', 'ended'] as const;
+/** The outcomes that a job can require of a parent. `ended` is a success or a failure. `missed` needs feature level 10. */
+export const PARENT_OUTCOMES = ['succeeded', 'failed', 'ended', 'missed'] as const;
 export type ParentOutcome = (typeof PARENT_OUTCOMES)[number];
 
 interface Parent {
@@ -15,6 +15,7 @@ const OUTCOME_ALIASES: Readonly<Record<string, ParentOutcome>> = {
   ...{ succeeded: 'succeeded', success: 'succeeded', succeeds: 'succeeded', ok: 'succeeded' },
   ...{ failed: 'failed', failure: 'failed', fails: 'failed' },
   ...{ ended: 'ended', ends: 'ended', end: 'ended', finished: 'ended', done: 'ended' },
+  ...{ missed: 'missed', miss: 'missed', misses: 'missed' },
 };
 const ALLOWED = `1 to ${PARENTS_MAX} job names, each optionally followed by ${PARENT_OUTCOMES.join(', ')}, such as "extract, load failed"`;
 

@@ -32,7 +32,14 @@ import { jobView } from '../state/model/reader.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Roster } from './cache/roster.ts';
 import { placeFirstRuns } from './place-first-runs.ts';
-import { backfillPositionOf, closeChain, openChain, reopenChain, withRecentTime } from './planning/chain.ts';
+import {
+  backfillPositionOf,
+  closeChain,
+  openChain,
+  reopenChain,
+  utcOffsetOf,
+  withRecentTime,
+} from './planning/chain.ts';
 import type { Schedules } from './planning/schedules.ts';
 
 export type Completed =
@@ -191,6 +198,7 @@ function completeRun(
     ...(change === undefined ? {} : { change }),
     ...(terms === undefined ? {} : { terms }),
     ...(checkedIndex === undefined ? {} : { checkedIndex }),
+    ...utcOffsetOf(completing.schedules, state, row, scheduledAtMs ?? terms?.atMs ?? nowMs),
   };
   // An event would not be resent, so its run always waits for a slot instead of being refused. So does a delayed run.
   if (isEvent === true || (scheduledAtMs === undefined && startsLater(withEnqueueDefaults(row.job, terms), nowMs))) {
@@ -230,7 +238,7 @@ function completeRunList(
 ): Completed {
   const { state, roster, random, nowMs, isSettled } = completing;
   const { job, uid } = row;
-  const list = { ...intent, nowMs, request, uid, requestId };
+  const list = { ...intent, nowMs, request, uid, requestId, ...utcOffsetOf(completing.schedules, state, row, nowMs) };
   if (intent.isUnbatched !== true) return command(list);
   const targets = placeFirstRuns(completing, row, intent.runs);
   if (targets.length > 0) return command({ ...list, targets }, targets.flat());

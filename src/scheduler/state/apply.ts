@@ -29,7 +29,7 @@ import { applyChecks } from './notifications/sla-deadlines.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
 import { indexOldWait } from './queue/job-queue.ts';
 import { setPause } from './queue/pauses.ts';
-import { startDeferredChildren, stopRun } from './runs/apply-ends.ts';
+import { stopRun } from './runs/apply-ends.ts';
 import { runJob, runJobs } from './runs/apply-enqueue.ts';
 import { expireWait } from './runs/apply-expiries.ts';
 import { finishExecution } from './runs/apply-finishes.ts';
@@ -38,7 +38,10 @@ import { continuePurge, endBackoffUnlessPurged, purgeQueue } from './runs/apply-
 import { assignWaiting, recordNodeShortage } from './runs/apply-runs.ts';
 import { endDelays } from './runs/apply-timers.ts';
 import { purge } from './runs/purge.ts';
+import { retryWorkflow } from './runs/retry-workflow.ts';
+import { cancelWorkflow } from './runs/review-workflow.ts';
 import { settleFailures } from './runs/settle-failures.ts';
+import { notifyChildren } from './runs/start-children.ts';
 
 export function apply(
   state: State,
@@ -61,13 +64,15 @@ export function apply(
     loggedMs,
     events: [],
     signature: {},
-    work: { children: 0, dropped: 0, linedUp: 0 },
+    work: { children: 0, steps: 0, dropped: 0, linedUp: 0 },
   };
   contain(applying, undefined, () => expireResponses(applying));
   if (!isRestoring(state)) contain(applying, undefined, () => dropOldAudit(applying));
   if ('request' in command) applyContainedRequest(applying, command);
   else if (command.type === 'gathered') for (const one of command.commands) applyContainedRequest(applying, one);
   else contain(applying, undefined, () => applyInternal(applying, command));
+  if (applying.work.hasEndedSteps === true && !isRestoring(state))
+    contain(applying, undefined, () => notifyChildren(applying));
   return applying.events;
 }
 
@@ -171,6 +176,10 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return settleFailures(applying, command);
     case 'purge-queue':
       return purgeQueue(applying, command);
+    case 'cancel-workflow':
+      return cancelWorkflow(applying, command.workflow);
+    case 'retry-workflow':
+      return retryWorkflow(applying, command);
     case 'restore':
       return restore(applying, command);
     case 'refuse':
@@ -235,7 +244,8 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       }
       return;
     case 'start-children':
-      return startDeferredChildren(applying);
+      notifyChildren(applying);
+      return void events.push({ type: 'children-started' });
     case 'open-session':
       return openSession(applying, command);
     case 'close-session':

@@ -17,7 +17,8 @@ export const NOTHING_CHANGED: Changes = { jobs: [], nodes: false, cluster: false
 /** If more jobs changed, 'all' is reported. That is rare, and makes job lists reload everything. */
 export const CHANGED_JOBS_MAX = 20_000;
 
-const JOB_KEY = /^(?:job|status|run|execution|fire)\/([^/]+)/;
+/** A change to a workflow run is reported for its root job. */
+const JOB_KEY = /^(?:job|status|run|execution|fire|workflow)\/([^/]+)/;
 
 /** Summarises the next flush; `before` is the meta row of the previous one. */
 export function unflushedChanges(state: State, before: MetaRow): Changes {

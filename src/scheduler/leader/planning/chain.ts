@@ -18,11 +18,12 @@ import {
 import { hashedValue } from '../../../jobs/schedule/cron/parse-field.ts';
 import { countInstants, dayStartOf, nextInstant, previousInstant } from '../../../jobs/schedule/next.ts';
 import { parseSchedule } from '../../../jobs/schedule/schedule.ts';
+import { offsetAt, UTC } from '../../../jobs/schedule/time/zone.ts';
 import { statusRow } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
 import { newestFire } from '../../state/history/fires.ts';
 import { endMsOf, hasReachedMaxRuns } from '../../state/limits/max-runs.ts';
-import type { BackfillPosition, Closing, FireItem, Opening } from '../../state/model/command.ts';
+import type { BackfillPosition, Closing, FireItem, Opening, UtcOffset } from '../../state/model/command.ts';
 import { isAtLevel } from '../../state/model/feature-level.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../state/model/rows.ts';
@@ -73,7 +74,16 @@ export function dueItems(
       : planBacklogged(job, timed, sinceMs - 1, backloggedSinceMs);
   const fromMs = before?.at(-1)?.lastMs ?? source.cursorMs;
   const isPaused = { ...timed, cursorMs: fromMs, pausedUntilMs: pausedThroughMs(pauses) };
-  return link(row, source, cursorMs, [...(before ?? []), ...planDue(job, isPaused, nowMs, backloggedSinceMs)]);
+  const items = link(row, source, cursorMs, [...(before ?? []), ...planDue(job, isPaused, nowMs, backloggedSinceMs)]);
+  if (status.children.length === 0) return items;
+  return items.map((item) => ({ ...item, ...utcOffsetOf(schedules, state, row, item.lastMs) }));
+}
+
+/** Returns what `apply` needs to find the logical date of a workflow run that the job starts for this time. */
+export function utcOffsetOf(schedules: Schedules, state: State, { uid, zone }: JobRow, atMs: number): UtcOffset {
+  if (statusRow(state, uid).children.length === 0 || !isAtLevel(state, 10)) return {};
+  const offsetMs = offsetAt(schedules.zones.table(zone) ?? UTC, atMs);
+  return offsetMs === 0 ? {} : { offsetMs };
 }
 
 function planDue(

@@ -29,6 +29,10 @@ export interface ApplyContext {
   readonly work: {
     /** Child jobs started, plus the active runs examined for them. */
     children: number;
+    /** Steps of workflow runs that were examined or removed, and jobs examined for a join. */
+    steps: number;
+    /** A step with children has ended, so the entry ends by notifying some. */
+    hasEndedSteps?: true;
     /** Attempts dropped by retention. */
     dropped: number;
     /** Rows that retention has touched, roughly. Since feature level 10. */

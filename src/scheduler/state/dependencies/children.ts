@@ -2,15 +2,17 @@
  * Parent-child links between jobs. A job refers to its parents by name, and a parent's status row lists its children.
  * When an ephemeral parent is deleted, its children become "orphans", which the next job of that name adopts.
  */
+
 import { forbidsOverlap, type Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
+import { contain } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import type { TriggerCounts, TriggerRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow, OrphansRow } from '../model/rows.ts';
-import { NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
+import { NEW_STATUS } from '../model/status-row.ts';
 
 /** Jobs with `@reboot` are listed as children of this name, which no job can have. */
 export const BOOT = '@reboot';
@@ -105,16 +107,42 @@ function storeOrphans(state: State, name: string, children: readonly string[]): 
 // Deferred child starts. A run may trigger a thousand children, so an entry starts only some and stores the rest in a
 // row. The leader proposes further entries one at a time, which keeps each entry short and survives failover.
 //
+// Since feature level 10 every end with children gets such a row, so children are notified in order.
+//
 //   a run succeeds ─► the first children ─► trigger/<n> ─► start-children ─► start-children ─► gone
 
-const STARTED_PER_ENTRY = 50;
+/** A child that is a step of a workflow run has more rows. */
+const STARTED_PER_ENTRY = 40;
+const STARTED_PER_ENTRY_AT_LEVEL_9 = 50;
+const STEPS_PER_ENTRY = 500;
 
 export function pendingTriggers({ meta }: Pick<State, 'meta'>): number {
   return meta.triggers === undefined ? 0 : meta.triggers.next - meta.triggers.first;
 }
 
 export function mayStartChild({ state, work }: ApplyContext): boolean {
-  return work.children < STARTED_PER_ENTRY || !isAtLevel(state, 9);
+  if (isAtLevel(state, 10)) return work.children < STARTED_PER_ENTRY && work.steps < STEPS_PER_ENTRY;
+  return work.children < STARTED_PER_ENTRY_AT_LEVEL_9 || !isAtLevel(state, 9);
+}
+
+/** Calls `step` for as many children as the entry's budget allows, and returns the rest. */
+export function forChildren(
+  applying: ApplyContext,
+  children: readonly string[],
+  step: (child: JobRow) => void,
+): readonly string[] {
+  let done = 0;
+  for (; done < children.length && mayStartChild(applying); done += 1) {
+    const child = jobRow(applying.state, children[done] as string);
+    if (child === undefined) continue;
+    const counted = (): void => {
+      countChild(applying, child);
+      step(child);
+    };
+    // If `step` throws, the child is quarantined, so the second try only records the trigger as missed.
+    if (!contain(applying, child.uid, counted)) contain(applying, child.uid, counted);
+  }
+  return children.slice(done);
 }
 
 /** Charges a child to the entry's budget, including the active runs that its overlap check examines. */
@@ -122,20 +150,21 @@ export function countChild({ state, work }: ApplyContext, { uid, job }: JobRow):
   work.children += 1 + (forbidsOverlap(job) ? statusRow(state, uid).openRuns : 0);
 }
 
-export function deferChildren({ state }: ApplyContext, ended: ParentRunEnd, children: readonly string[]): void {
+export function deferChildren({ state }: ApplyContext, ended: TriggerRow['ended'], children: readonly string[]): void {
   const { first, next } = state.meta.triggers ?? { first: 0, next: 0 };
-  state.create(keys.trigger(next), { type: 'trigger', ended, children });
+  state.create(keys.trigger(next), { type: 'trigger', ended, children }, true);
   state.meta = { ...state.meta, triggers: { first, next: next + 1 } };
 }
 
 /** Processes trigger rows in order. `start` returns the children that did not fit into this entry. */
 export function drainTriggers({ state }: ApplyContext, start: (trigger: TriggerRow) => readonly string[]): void {
   while (pendingTriggers(state) > 0) {
-    const { first, next } = state.meta.triggers as TriggerCounts;
+    const { first } = state.meta.triggers as TriggerCounts;
     const trigger = state.get<TriggerRow>(keys.trigger(first)) as TriggerRow;
     const children = start(trigger);
     if (children.length > 0) return state.put(keys.trigger(first), { ...trigger, children });
     state.delete(keys.trigger(first));
-    state.meta = { ...state.meta, triggers: { first: first + 1, next } };
+    // `start` may have deferred the children of further jobs.
+    state.meta = { ...state.meta, triggers: { ...(state.meta.triggers as TriggerCounts), first: first + 1 } };
   }
 }

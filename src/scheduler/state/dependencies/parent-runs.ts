@@ -1,7 +1,6 @@
 /**
- * Job dependencies (`after`): tracks which parent runs have ended. A job without a schedule collects them in its status
- * row until all have arrived, so no parent run counts twice. With a schedule, each scheduled time needs parent runs
- * from the same day.
+ * The parent runs in a job's status row. Each scheduled time of a job with `after` needs parent runs from the same day.
+ * Below feature level 10, a job without a schedule also collects its parent runs here; since then `workflows/` does.
  */
 import type { Job } from '../../../jobs/job.ts';
 import { satisfiesOutcome, triggersOf } from '../../../jobs/triggers.ts';
@@ -29,7 +28,7 @@ export function recordParentEnd(
   return isComplete ? arrived : null;
 }
 
-function isNeeded(job: Job, arrival: ParentRunEnd): boolean {
+export function isNeeded(job: Job, arrival: ParentRunEnd): boolean {
   const { parents, ends } = triggersOf(job);
   const end = ends[parents.indexOf(arrival.job)];
   return end !== undefined && satisfiesOutcome(end, arrival.state);
@@ -41,8 +40,9 @@ export function parentFieldsOf(
   row: JobRow,
   dayStartMs: number,
 ): Pick<RunRow, 'parents' | 'needsSinceMs'> {
-  const parents = parentRunsSince(source, row, dayStartMs);
-  return parents === null ? { needsSinceMs: dayStartMs } : { parents };
+  const sinceMs = dayStartMs - (row.job.afterWindowMs ?? 0);
+  const parents = parentRunsSince(source, row, sinceMs);
+  return parents === null ? { needsSinceMs: sinceMs } : { parents };
 }
 
 /** Returns the parent runs that ended since `sinceMs`, or null if some are missing. */
@@ -53,7 +53,7 @@ export function parentRunsSince(
 ): readonly ParentRunEnd[] | null {
   const { parents, isOneEnough } = triggersOf(job);
   const { arrived } = source.get<StatusRow>(keys.status(uid)) ?? NEW_STATUS;
-  const matching = arrived.filter((arrival) => arrival.atMs >= sinceMs && isNeeded(job, arrival));
+  const matching = arrived.filter((arrival) => (arrival.forMs ?? arrival.atMs) >= sinceMs && isNeeded(job, arrival));
   return matching.length >= (isOneEnough ? Math.min(1, parents.length) : parents.length) ? matching : null;
 }
 

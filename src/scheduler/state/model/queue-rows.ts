@@ -93,9 +93,18 @@ export interface SerialQueueRow {
 /** `trigger/<n>`: children still to be started after a run. Since feature level 9. */
 export interface TriggerRow {
   readonly type: 'trigger';
-  /** The parent's run. */
-  readonly ended: ParentRunEnd;
+  /** The parent's step; below feature level 10, its run. */
+  readonly ended: StepEnd | ParentRunEnd;
   readonly children: readonly string[];
+}
+
+export interface StepEnd {
+  readonly workflow: string;
+  /** The name of the step's job. */
+  readonly step: string;
+  readonly atMs: number;
+  /** A restore has ended the step, so its children may have run. */
+  readonly isRestored?: true;
 }
 
 /** The bounds of the `trigger/…` list, stored in the cluster-wide `MetaRow`. */

@@ -1,4 +1,5 @@
 /** Ends and cancels runs, then updates what depends on them: schedule history, queued runs, child jobs, retention. */
+
 import { noSuch } from '../../../base/errors.ts';
 import type { ExecutionOutcome } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
@@ -17,11 +18,11 @@ import {
   runRow,
   statusRow,
 } from '../core/apply-context.ts';
-import { contain, quarantineOf } from '../core/quarantine.ts';
+import { quarantineOf } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
-import { countChild, deferChildren, drainTriggers, mayStartChild, startedBy } from '../dependencies/children.ts';
+import { deferChildren, forChildren, startedBy } from '../dependencies/children.ts';
 import { recordParentEnd } from '../dependencies/parent-runs.ts';
-import { decideTrigger, endBackfill, fireTimeOf, recordTrigger, resolveFire } from '../history/fires.ts';
+import { type Decision, decideTrigger, endBackfill, fireTimeOf, recordTrigger, resolveFire } from '../history/fires.ts';
 import { affectsStatus, statusAfterRun } from '../history/job-status.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-run.ts';
 import { releaseUnits } from '../limits/shared-limits.ts';
@@ -41,15 +42,17 @@ import { leaveKey } from '../queue/key-turns.ts';
 import { hasBlockingRun, isEventWaiting } from '../queue/long-waits.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { hasDueRunQueued } from '../queue/serial-queues.ts';
-import { createRun, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
+import { endStepOfRun } from '../workflows/end-steps.ts';
+import type { Lineage } from '../workflows/membership.ts';
+import { enterWorkflow, startsWorkflow } from '../workflows/membership.ts';
+import { createRun, nextRunOrder, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
+import { scheduleRemoval, spendJob } from './ephemeral-jobs.ts';
 import { retainRun } from './retention.ts';
 import { trimRunsBelowLevel10 } from './retention-below-10.ts';
-import { scheduleRemoval, spendJob } from './ephemeral-jobs.ts';
 import { endDelay, markEnded, postponeRun } from './transitions.ts';
 
 /** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
 const REPLACED_MAX = 100;
-const MISSED_BY_RESTORE = { outcome: 'missed', reason: RESTORED } as const;
 const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
 
 /** Records that one target (one node's share of the run) has made its final attempt. The last target ends the run. */
@@ -80,7 +83,7 @@ export function endRun(applying: ApplyContext, before: RunRow, end: RunState, re
   const { state, events, loggedMs } = applying;
   const { id } = before;
   const [uid] = partsOfRun(id);
-  const run = markEnded(applying, before, end, reason) as Ended;
+  const run = markEnded(applying, withWorkflow(applying, before), end, reason) as Ended;
   releaseUnits(state, run.holds);
   releaseKey(applying, run);
   countInBatch(applying, run);
@@ -101,13 +104,28 @@ export function endRun(applying: ApplyContext, before: RunRow, end: RunState, re
   const finished = isKept ? null : finishedRun(state, uid, run);
   events.push({ type: 'run-ended', run: id, job: job.job.name, state: end, reason, finished });
   scheduleRemoval(state, job);
+  endStepOfRun(applying, run);
   if (!satisfiesOutcome(isAtLevel(state, 9) ? 'ended' : 'succeeded', end)) return;
   // A trial run with an overridden command has not done the work that child jobs depend on.
   if (isAtLevel(state, 8) && !affectsStatus(state, run)) return;
-  const ended = { job: job.job.name, run: id, state: end, atMs: loggedMs };
-  const children = run.isStopped === true ? [] : startChildren(applying, ended, startedBy(state, uid));
-  if (children.length > 0) deferChildren(applying, ended, children);
+  if (!isAtLevel(state, 10) && run.isStopped !== true) {
+    const ended = { job: job.job.name, run: id, state: end, atMs: loggedMs };
+    const children = startChildrenBelowLevel10(applying, ended, startedBy(state, uid));
+    if (children.length > 0) deferChildren(applying, ended, children);
+  }
   if (end === 'succeeded' && job.job.ephemeral) spendJob(applying, job);
+}
+
+/** A run that was created before an upgrade, or before its job had children, becomes a root when it ends. */
+function withWorkflow(applying: ApplyContext, run: RunRow): RunRow {
+  const { state } = applying;
+  const [uid] = partsOfRun(run.id);
+  if (run.workflow !== undefined || !isAtLevel(state, 10) || !startsWorkflow(state, uid, run)) return run;
+  const backfill = isBackfill(run) ? { isBackfill: true as const } : {};
+  const lineage = { type: 'root', logicalMs: run.scheduledAtMs ?? run.createdMs, ...backfill } as const;
+  const order = nextRunOrder(applying, uid);
+  const workflow = enterWorkflow(applying, jobRow(state, uid) as JobRow, run, { lineage, order });
+  return workflow === undefined ? run : { ...run, workflow };
 }
 
 /** Starts a serial queue's next run. One queued before a restore may have run already, so it counts as overdue. */
@@ -146,61 +164,72 @@ function isBackfill({ cause }: RunRow): boolean {
 }
 
 /** Starts as many children as the entry's budget allows, and returns the rest. */
-function startChildren(
+export function startChildrenBelowLevel10(
   applying: ApplyContext,
   ended: ParentRunEnd,
   children: readonly string[],
   isRestored = false,
 ): readonly string[] {
-  let started = 0;
-  for (; started < children.length && mayStartChild(applying); started += 1) {
-    const child = jobRow(applying.state, children[started] as string);
-    if (child === undefined) continue;
-    const start = () => startChild(applying, child, ended, isRestored);
-    // If `start` throws, the child is quarantined, so the second try only records the trigger as missed.
-    if (!contain(applying, child.uid, start)) contain(applying, child.uid, start);
-  }
-  return children.slice(started);
+  return forChildren(applying, children, (child) => {
+    const parents = recordParentEnd(applying, child, ended);
+    if (parents !== null) triggerChild(applying, child, { parents, isRestored });
+  });
 }
 
-/** Starts deferred children. If the parent ended before a restore they may have run, and are recorded as missed. */
-export function startDeferredChildren(applying: ApplyContext): void {
-  const restoredMs = applying.state.meta.restored?.untilMs ?? 0;
-  drainTriggers(applying, ({ ended, children }) => startChildren(applying, ended, children, ended.atMs < restoredMs));
-  applying.events.push({ type: 'children-started' });
+export interface Trigger {
+  /** The last one has completed the join. */
+  readonly parents: readonly ParentRunEnd[];
+  /** The parents ended before a restore, so the job may have run already. */
+  readonly isRestored: boolean;
+  readonly lineage?: Lineage;
 }
 
-function startChild(applying: ApplyContext, child: JobRow, ended: ParentRunEnd, isRestored: boolean): void {
+interface NotRun {
+  readonly outcome: 'skipped' | 'missed';
+  readonly reason: FireReason;
+}
+
+const MISSED_BY_RESTORE = { outcome: 'missed', reason: RESTORED } as const;
+
+/** Returns the id of the new run, or why there is none. */
+export function triggerChild(applying: ApplyContext, child: JobRow, trigger: Trigger): string | NotRun {
   const { state } = applying;
   const { uid } = child;
-  countChild(applying, child);
-  const parents = recordParentEnd(applying, child, ended);
-  if (parents === null) return;
+  const { parents, isRestored, lineage } = trigger;
   const isQuarantined = quarantineOf(state, uid) !== null;
   if (isAtLevel(state, 9) && !isQuarantined) overtakeLongWaits(applying, child);
   const overlaps = !isQuarantined && isBlockedByOverlap(state, child, statusRow(state, uid));
   const skipsBusyNodes = overlaps && canWaitForFreeNodes(state, child);
   const decision = isRestored ? MISSED_BY_RESTORE : decideTrigger(applying, child, overlaps && !skipsBusyNodes);
-  const origin = { cause: CAUSE.parent, key: ended.run, scheduledAtMs: null } as const;
-  if (isAtLevel(state, 7)) {
-    const triggeredMs = recordTrigger(applying, child, decision);
-    const fire = { ...decision, lastMs: triggeredMs, count: 1 };
-    addDeadlines(applying, child, fire);
-    if (decision.outcome === 'missed') notifyMiss(applying, child, fire);
-    if (decision.outcome !== 'open') return;
-    const fields = {
-      ...(isAtLevel(state, 9) ? { parents } : {}),
-      ...(skipsBusyNodes ? { leftOut: SKIPPED_NODES_PENDING } : {}),
-    };
-    const isQueued = !skipsBusyNodes && prepareExclusiveRun(applying, child);
-    createRun(applying, child, { ...origin, triggeredMs, fields }, [], isQueued);
-  } else if (decision.outcome === 'open') {
-    createRun(applying, child, origin, [], prepareExclusiveRun(applying, child));
-  } else if (decision.outcome === 'missed') {
-    const run = createRun(applying, child, origin, []);
-    endWait(applying, run, null);
-    endRun(applying, runRow(state, run), 'missed', 'shed');
+  const origin = { cause: CAUSE.parent, key: (parents.at(-1) as ParentRunEnd).run, scheduledAtMs: null } as const;
+  if (!isAtLevel(state, 7)) {
+    if (decision.outcome === 'open')
+      return createRun(applying, child, origin, [], prepareExclusiveRun(applying, child));
+    if (decision.outcome === 'missed') {
+      const run = createRun(applying, child, origin, []);
+      endWait(applying, run, null);
+      endRun(applying, runRow(state, run), 'missed', 'shed');
+    }
+    return decision as NotRun;
   }
+  const triggeredMs = recordOutcomeOfTrigger(applying, child, decision);
+  if (decision.outcome !== 'open') return decision as NotRun;
+  const fields = {
+    ...(isAtLevel(state, 9) ? { parents } : {}),
+    ...(skipsBusyNodes ? { leftOut: SKIPPED_NODES_PENDING } : {}),
+  };
+  const isQueued = !skipsBusyNodes && prepareExclusiveRun(applying, child);
+  const own = { ...origin, triggeredMs, fields, ...(lineage === undefined ? {} : { lineage }) };
+  return createRun(applying, child, own, [], isQueued);
+}
+
+/** Adds a trigger to the job's history, with its deadlines and notifications. Returns its time there. */
+export function recordOutcomeOfTrigger(applying: ApplyContext, child: JobRow, decision: Decision): number {
+  const triggeredMs = recordTrigger(applying, child, decision);
+  const fire = { ...decision, lastMs: triggeredMs, count: 1 };
+  addDeadlines(applying, child, fire);
+  if (decision.outcome === 'missed') notifyMiss(applying, child, fire);
+  return triggeredMs;
 }
 
 /** Whether a due run is skipped because of active runs. Backfills cause no skip: the due run waits for them. */

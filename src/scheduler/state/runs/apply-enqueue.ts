@@ -21,13 +21,14 @@ import {
 import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { backlogRefusal } from '../limits/backlog-caps.ts';
-import type { Command } from '../model/command.ts';
+import type { Command, UtcOffset } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome } from '../model/intent.ts';
 import type { BatchRow } from '../model/queue-rows.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
+import type { ParentRunEnd } from '../model/status-row.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
 import { isKeyBusy } from '../queue/key-turns.ts';
 import { isAnyRunning } from '../queue/long-waits.ts';
@@ -35,6 +36,7 @@ import { activePauses } from '../queue/pauses.ts';
 import { activePurge } from '../queue/purged-runs.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
 import { queueKeyOfJob } from '../queue/serial-queues.ts';
+import type { Lineage } from '../workflows/membership.ts';
 import { cancelActiveRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
 import { settleWithPurge } from './apply-queue-purge.ts';
 import { createRun } from './apply-runs.ts';
@@ -47,10 +49,16 @@ type RunJobs = Extract<Command, { type: 'run-jobs' }>;
 const EVENTS_PER_SWEEP = 50;
 
 interface RunRequest
-  extends Pick<RunJob, 'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent'> {
+  extends Pick<
+    RunJob,
+    'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent' | 'offsetMs'
+  > {
   /** The request's idempotency key, if the request contains only this run. */
   readonly scope?: string;
   readonly batch?: string | undefined;
+  /** For a retry: what it keeps of the earlier run. */
+  readonly lineage?: Lineage;
+  readonly parents?: readonly ParentRunEnd[];
 }
 
 export function runJob(applying: ApplyContext, command: RunJob): Applied {
@@ -74,6 +82,7 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   const submit = (run: RunJobs['runs'][number], place: number, batch?: string): RunOutcome =>
     submitRun(applying, found, {
       ...run,
+      ...offsetOf(command),
       batch,
       targets: command.targets?.[place] ?? [],
       requestId: `${command.requestId} ${place}`,
@@ -112,7 +121,7 @@ function runEvents(applying: ApplyContext, command: RunJobs, events: readonly Ev
   const runs: RunOutcome[] = [];
   for (const [place, event] of events.entries()) {
     if (place % EVENTS_PER_SWEEP === EVENTS_PER_SWEEP - 1) expireResponses(applying);
-    const outcome = runEvent(applying, found, event, `${command.request.callId} ${place}`);
+    const outcome = runEvent(applying, found, { ...event, ...offsetOf(command) }, `${command.request.callId} ${place}`);
     runs.push(outcome);
     if (outcome.type === 'refused' && outcome.code === 'overloaded') break;
   }
@@ -120,7 +129,7 @@ function runEvents(applying: ApplyContext, command: RunJobs, events: readonly Ev
 }
 
 /** Uses the same request row as a `run-job` entry for this event, so duplicates are found across both. */
-function runEvent(applying: ApplyContext, row: JobRow, event: EventRun, callId: string): RunOutcome {
+function runEvent(applying: ApplyContext, row: JobRow, event: EventRun & UtcOffset, callId: string): RunOutcome {
   const { by, bodyHash: _bodyHash, ...requested } = event;
   const { request } = callOf({ ...event, intent: { type: 'run-job', name: row.job.name } }, callId);
   const repeated = storedResponse(applying.state, request);
@@ -130,6 +139,10 @@ function runEvent(applying: ApplyContext, row: JobRow, event: EventRun, callId: 
   const outcome = submitRun(signed, row, { ...requested, targets: [], isEvent: true, scope: request.scope });
   if (outcome.type === 'run') storeResponse(applying, request, { type: 'run', run: outcome.run.id });
   return outcome;
+}
+
+function offsetOf({ offsetMs }: UtcOffset): UtcOffset {
+  return offsetMs === undefined ? {} : { offsetMs };
 }
 
 function appliedRuns(batch: string, runs: readonly RunOutcome[]): Applied {
@@ -252,7 +265,11 @@ function createRequestedRun(
     ...{ cause, key: requestId, scheduledAtMs: null, beginsMs },
     ...(line === undefined ? {} : { line }),
     ...(priority === undefined ? {} : { priority }),
-    ...(change === undefined ? {} : { fields: { change, ...secretsFlag(state, change) } }),
+    fields: {
+      ...(change === undefined ? {} : { change, ...secretsFlag(state, change) }),
+      ...(requested.parents === undefined ? {} : { parents: requested.parents }),
+    },
+    lineage: requested.lineage ?? rootOf(requested, Math.max(beginsMs, applying.loggedMs)),
   };
   const run = createRun(applying, row, origin, targets, isQueued);
   if (key !== undefined) acquireKey(applying, run, { key, ...(keyForMs === undefined ? {} : { keyForMs }) });
@@ -264,4 +281,10 @@ function createRequestedRun(
     ...(key === undefined ? {} : { key }),
   };
   return Object.keys(own).length === 0 ? runRow(state, run) : patchRun(state, ...partsOfRun(run), own);
+}
+
+function rootOf(requested: RunRequest, beginsMs: number): Lineage {
+  const { scheduledAtMs } = requested;
+  if (scheduledAtMs === undefined) return { type: 'root', logicalMs: beginsMs, ...offsetOf(requested) };
+  return { type: 'root', logicalMs: scheduledAtMs, isBackfill: true, ...offsetOf(requested) };
 }

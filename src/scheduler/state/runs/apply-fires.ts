@@ -23,9 +23,10 @@ import { notifyMiss } from '../notifications/run-notifications.ts';
 import { addDeadlines } from '../notifications/sla-deadlines.ts';
 import { placeOnFreeNodes } from '../queue/busy-nodes.ts';
 import { longWaitingRuns, longWaits } from '../queue/long-waits.ts';
+import { missRoot } from '../workflows/end-steps.ts';
 import { isBlockedByOverlap, overtakeLongWaits, prepareExclusiveRun } from './apply-ends.ts';
 import { abandonWait } from './apply-expiries.ts';
-import { createRun, recordNodeShortage } from './apply-runs.ts';
+import { createRun, nextRunOrder, recordNodeShortage } from './apply-runs.ts';
 
 export function applyFireItem(applying: ApplyContext, item: FireItem): void {
   const { state, events } = applying;
@@ -54,6 +55,7 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
   const fire = decideFire(applying, row, item, whySkipped(applying, item, row, status, overlaps && freeNodes === null));
   appendFire(applying, item.uid, row.generation, fire);
   addDeadlines(applying, row, fire, item.succeedByMs);
+  const time = { logicalMs: item.lastMs, ...(item.offsetMs === undefined ? {} : { offsetMs: item.offsetMs }) };
   if (fire.outcome === 'open') {
     const isQueued = !isDelayed && freeNodes === null && prepareExclusiveRun(applying, row);
     const begins = item.beginsMs === undefined ? {} : { beginsMs: item.beginsMs };
@@ -61,7 +63,7 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
     const needs = item.dayStartMs === undefined ? null : parentFieldsOf(state, row, item.dayStartMs);
     const targets = needs?.needsSinceMs === undefined ? (freeNodes?.targets ?? item.targets) : [];
     const fields = { ...(freeNodes === null ? {} : { leftOut: freeNodes.leftOut }), ...needs };
-    const run = createRun(applying, row, { ...origin, fields }, targets, isQueued);
+    const run = createRun(applying, row, { ...origin, fields, lineage: { type: 'root', ...time } }, targets, isQueued);
     recordNodeShortage(state, run, item.lack);
     countRun(applying, row);
   } else if (fire.outcome === 'missed') notifyMiss(applying, row, fire);
@@ -73,6 +75,10 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
     outcome: fire.outcome,
     reason: fire.reason,
   });
+  // Times that a restore has missed may have run, with their children.
+  const isMiss = fire.outcome === 'missed' && fire.reason !== RESTORED && !isDiskScarce(state);
+  if (isMiss && status.children.length > 0 && isAtLevel(state, 10))
+    missRoot(applying, row, { time, order: nextRunOrder(applying, row.uid), reason: fire.reason });
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Creates runs, and assigns them to nodes or makes them wait for a slot. `apply-ends.ts` ends them. */
-import { executionIdOf, orderedRunIdOf, partsOfRun, runIdOf } from '../../../jobs/ids.ts';
+import { executionIdOf, orderedRunIdOf, partsOfRun, type RunOrder, runIdOf } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { CAUSE, type Cause, isRequestedCause, type NodeShortage } from '../../../jobs/run.ts';
@@ -29,12 +29,15 @@ import { addWait, endWait, findWait, replaceWait } from '../queue/job-queue.ts';
 import { chargeKeyRate, isKeyBusy, joinKey, revokeTurns } from '../queue/key-turns.ts';
 import { queueKeyOfJob } from '../queue/serial-queues.ts';
 import { startByOf, waitDeadlines } from '../queue/start-deadlines.ts';
+import { enterWorkflow, type Lineage } from '../workflows/membership.ts';
 import { behindKeyFields, insertRun, markRunning } from './transitions.ts';
 
 /** What caused a run. `key` is the scheduled time, the request id or the parent's run id. */
 export type Origin = (ScheduledOrigin | UnscheduledOrigin) & {
   /** Further fields of the run that decide where and when it may start. */
   readonly fields?: Pick<RunRow, 'change' | 'readsSecrets' | 'leftOut' | 'parents' | 'needsSinceMs'>;
+  /** Default: the root of a workflow run for the current time, if the job has children. */
+  readonly lineage?: Lineage;
 };
 
 interface ScheduledOrigin {
@@ -68,9 +71,8 @@ export function createRun(
   const { state, loggedMs, signature } = applying;
   const { uid, job } = row;
   const status = statusRow(state, uid);
-  const { ms: groupMs, ordinal: groupOrdinal } = nextGroup(status.groupMs, status.groupOrdinal, loggedMs);
-  patchStatus(state, uid, { groupMs, groupOrdinal });
-  const id = newRunId(applying, uid, origin, groupMs, groupOrdinal);
+  const order = nextRunOrder(applying, uid);
+  const id = newRunId(applying, uid, origin, order);
   const [, key] = partsOfRun(id);
   const wanted: Pick<UnscheduledOrigin, 'line' | 'beginsMs' | 'priority'> = origin;
   const { line = queueKeyOfJob(job) } = wanted;
@@ -81,7 +83,9 @@ export function createRun(
   const nodes = isDelayed || isQueued || lacksUnits ? null : openNodes(state, targets);
   const startByMs = startByOf(applying, row, origin.scheduledAtMs, status.nextMs);
   const isCurrent = isAtLevel(state, 10);
-  const { fields = {} } = origin;
+  const { fields = {}, lineage = { type: 'root', logicalMs: loggedMs } } = origin;
+  const mayBeStep = isCurrent && (lineage.type !== 'root' || status.children.length > 0);
+  const workflow = mayBeStep ? enterWorkflow(applying, row, { id, ...fields }, { lineage, order }) : undefined;
   const run = insertRun(
     applying,
     {
@@ -95,7 +99,7 @@ export function createRun(
       createdMs: loggedMs,
       finishedMs: null,
       startByMs,
-      group: `${groupMs}${String(groupOrdinal).padStart(6, '0')}`,
+      group: `${order.createdMs}${String(order.ordinal).padStart(6, '0')}`,
       targets: 0,
       openTargets: 0,
       succeeded: 0,
@@ -112,6 +116,7 @@ export function createRun(
       ...(isBehind ? behindKeyFields(state) : isDelayed ? { beginsMs } : {}),
       ...(line === undefined ? {} : { line }),
       ...(wanted.priority === undefined ? {} : { priority: wanted.priority }),
+      ...(workflow === undefined ? {} : { workflow }),
     },
     isCurrent ? fields : {},
   );
@@ -200,10 +205,10 @@ export function resumeWait(applying: ApplyContext, run: string, untilMs?: number
 }
 
 /** A scheduled time fires once, so it identifies its run. No other id depends on text that a caller supplies. */
-function newRunId(applying: ApplyContext, uid: string, origin: Origin, groupMs: number, ordinal: number): string {
+function newRunId(applying: ApplyContext, uid: string, origin: Origin, order: RunOrder): string {
   if (origin.cause === CAUSE.schedule) return runIdOf(uid, origin.cause, origin.key);
   if (!isAtLevel(applying.state, 10)) return runIdBelowLevel10(applying, uid, origin);
-  return orderedRunIdOf(uid, origin.cause, { createdMs: groupMs, ordinal, index: applying.index });
+  return orderedRunIdOf(uid, origin.cause, order);
 }
 
 /** Derived from the request id or the parent run. Two request ids can yield the same run id. */
@@ -330,9 +335,14 @@ function openNodes(state: State, targets: readonly Target[]): readonly NodeRow[]
   return nodes.length === 0 ? null : nodes;
 }
 
-function nextGroup(groupMs: number, ordinal: number, loggedMs: number): { ms: number; ordinal: number } {
-  if (loggedMs > groupMs) return { ms: loggedMs, ordinal: 0 };
-  return ordinal + 1 < 1_000_000 ? { ms: groupMs, ordinal: ordinal + 1 } : { ms: groupMs + 1, ordinal: 0 };
+/** Returns what orders and identifies the job's next run or workflow run. */
+export function nextRunOrder({ state, loggedMs, index }: ApplyContext, uid: string): RunOrder {
+  const { groupMs, groupOrdinal } = statusRow(state, uid);
+  const isFull = groupOrdinal + 1 >= 1_000_000;
+  const createdMs = Math.max(loggedMs, isFull ? groupMs + 1 : groupMs);
+  const ordinal = createdMs === groupMs ? groupOrdinal + 1 : 0;
+  patchStatus(state, uid, { groupMs: createdMs, groupOrdinal: ordinal });
+  return { createdMs, ordinal, index };
 }
 
 /** Stores the latest node shortage on a pending run, to explain a later miss. */

@@ -1,5 +1,5 @@
 /** Handles due timers: delayed runs start waiting for a slot, keys are released or give turns, batches and runs expire. */
-import { partsOfRun } from '../../../jobs/ids.ts';
+import { parseWorkflowId, partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
@@ -11,11 +11,14 @@ import { type JobRow, NEVER_MS, type RunRow } from '../model/rows.ts';
 import { isBatch, onBatchTimer } from '../queue/batches.ts';
 import { isTurnTimer, joinKey, onTurnTimer } from '../queue/key-turns.ts';
 import { isKey, onKeyTimer } from '../queue/run-keys.ts';
+import { isJoinTimer, onJoinTimer } from '../workflows/matching.ts';
+import { isWorkflowRetentionTimer, onWorkflowRetentionTimer } from '../workflows/workflow-retention.ts';
 import { endRun, isForbidden, prepareExclusiveRun, startNextInQueue } from './apply-ends.ts';
 import { settleWithPurge } from './apply-queue-purge.ts';
 import { startWaiting } from './apply-runs.ts';
 import { onRetentionTimer } from './retention.ts';
 import { isRetentionTimer } from './retention-timer.ts';
+import { onWorkflowTimer } from './review-workflow.ts';
 import { endDelay, holdBehindKey, postponeRun } from './transitions.ts';
 
 /** A blocked run is rechecked after the longer of this and a tenth of its age, since each check costs an entry. */
@@ -25,6 +28,9 @@ const RECHECK_SHARE = 0.1;
 export function endDelays(applying: ApplyContext, ids: readonly string[]): void {
   for (const id of ids) {
     if (isBatch(id)) contain(applying, undefined, () => onBatchTimer(applying, id));
+    else if (parseWorkflowId(id) !== undefined) contain(applying, undefined, () => onWorkflowTimer(applying, id));
+    else if (isJoinTimer(id)) contain(applying, undefined, () => onJoinTimer(applying, id));
+    else if (isWorkflowRetentionTimer(id)) contain(applying, undefined, () => onWorkflowRetentionTimer(applying, id));
     else if (isRetentionTimer(id))
       containUnlessSuspended(applying, partsOfRun(id)[0], () => onRetentionTimer(applying, id));
     else

@@ -13,6 +13,7 @@ import type { RunView } from '../model/views.ts';
 import { endWait, replaceWait } from '../queue/job-queue.ts';
 import { leaveKey } from '../queue/key-turns.ts';
 import { isBehindKey } from '../queue/serial-queues.ts';
+import { updateWorkflowInputs } from '../workflows/membership.ts';
 import { overtakeLongWaits, startNextInQueue } from './apply-ends.ts';
 import { delayAgain, postponeRun } from './transitions.ts';
 
@@ -62,6 +63,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
   };
   state.put(keys.run(...partsOfRun(run.id)), updated);
+  updateWorkflowInputs(applying, job, updated);
   const wait = state.get<WaitRow>(keys.wait(run.id, null));
   if (wait !== undefined) replaceWait(applying, { ...wait, ...ranked });
   return runView(updated);

@@ -22,6 +22,9 @@ import { countInBatch } from '../queue/batches.ts';
 import { endWait } from '../queue/job-queue.ts';
 import { dropKey } from '../queue/key-turns.ts';
 import { releaseKey } from '../queue/run-keys.ts';
+import { endStepOfRun } from '../workflows/end-steps.ts';
+import { reviewWorkflowsOf } from '../workflows/steps.ts';
+import { trimWorkflows } from '../workflows/workflow-retention.ts';
 import { setRetentionTimer } from './retention-timer.ts';
 import { removeRun } from './transitions.ts';
 
@@ -58,6 +61,8 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
     fireHead: status.fireHead,
     generation: status.generation,
   });
+  if (isAtLevel(state, 10)) trimWorkflows(applying, uid);
+  reviewWorkflowsOf(applying, status.arrived);
   // A job with inconsistent rows can still be deleted.
   contain(applying, undefined, () => purge(applying, uid));
   events.push({ type: 'job-deleted', uid, name: row.job.name, hasOpenRuns: status.openRuns > 0 });
@@ -97,6 +102,7 @@ function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: P
     releaseKey(applying, run);
     dropKey(applying, run);
     countInBatch(applying, run);
+    endStepOfRun(applying, run);
     removeRun(applying, run);
     return { rest: run.older === null ? others : { ...others, delayedHead: run.older }, removed: ROWS_OF_DELAYED };
   }
@@ -229,6 +235,7 @@ export function dropRun(applying: ApplyContext, uid: string, key: string): RunRo
   if (isOpen) releaseKey(applying, run);
   if (isOpen) dropKey(applying, run);
   if (isOpen) countInBatch(applying, run);
+  if (isOpen) endStepOfRun(applying, run);
   removeRun(applying, run);
   return run;
 }

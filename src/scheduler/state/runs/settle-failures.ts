@@ -12,6 +12,10 @@ import type { FailureAction, SettleFailures, SettleOutcome } from '../model/inte
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
+import { findWorkflow } from '../model/workflow-views.ts';
+import type { Lineage } from '../workflows/membership.ts';
+import { resetSteps, stepsToRetry } from '../workflows/reset-steps.ts';
+import { stepRow } from '../workflows/steps.ts';
 import { jobToRun, submitRun, unpurgedRunWithKey } from './apply-enqueue.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
 import { hasDropBudget, releaseFailure, scheduleRetention } from './retention.ts';
@@ -19,6 +23,8 @@ import { hasDropBudget, releaseFailure, scheduleRetention } from './retention.ts
 /** An entry stops after runs with this much payload, since it rewrites or copies each of them. */
 const PAYLOAD_BYTES_MAX = 500_000;
 const RETRIES_MAX = 75;
+/** Likewise after resetting this many steps of workflow runs. */
+const STEPS_MAX = 300;
 
 /** A retry touches about three times as many rows as a discard. */
 export function runsPerEntry(action: FailureAction): number {
@@ -35,7 +41,7 @@ export function settleFailures(applying: ApplyContext, { name, action, runs }: S
   const outcomes: SettleOutcome[] = [];
   let payloadBytes = 0;
   for (const id of runs.slice(0, runsPerEntry(action))) {
-    if (payloadBytes > PAYLOAD_BYTES_MAX || !hasDropBudget(applying)) break;
+    if (payloadBytes > PAYLOAD_BYTES_MAX || !hasDropBudget(applying) || applying.work.steps > STEPS_MAX) break;
     const run = parseRunId(id)?.uid === row.uid ? state.get<RunRow>(keys.run(...partsOfRun(id))) : undefined;
     payloadBytes += JSON.stringify(run?.change ?? '').length;
     const outcome = run === undefined ? GONE : settle(applying, row, run, action);
@@ -57,19 +63,26 @@ const GONE: SettleOutcome = { type: 'gone' };
 
 function settle(applying: ApplyContext, row: JobRow, run: RunRow, action: FailureAction): SettleOutcome {
   const { state } = applying;
-  const number = run.failure;
-  const isKept = () => keptFailure(state, row.uid, statusRow(state, row.uid), number) !== undefined;
-  if (action === 'replay' ? !isFinished(run.state) : !isKept()) return GONE;
+  const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
+  if (action === 'replay' ? !isFinished(run.state) : !isKept) return GONE;
   const outcome: SettleOutcome = action === 'discard' ? { type: 'discarded' } : retry(applying, row, run);
-  // A retry can cancel a purged run that holds its key, and retention may then drop this run or its failure.
-  if (outcome.type === 'refused' || !state.has(keys.run(...partsOfRun(run.id)))) return outcome;
-  patchRun(
-    state,
-    ...partsOfRun(run.id),
-    outcome.type === 'retried' ? { retriedAs: outcome.run } : { isDiscarded: true },
-  );
-  if (number !== undefined && isKept()) releaseFailure(applying, row.uid, number);
+  if (outcome.type === 'retried') markRetried(applying, run.id, outcome.run);
+  else if (outcome.type === 'discarded') markSettled(applying, run.id, { isDiscarded: true });
   return outcome;
+}
+
+export function markRetried(applying: ApplyContext, run: string, retriedAs: string): void {
+  markSettled(applying, run, { retriedAs });
+}
+
+function markSettled(applying: ApplyContext, id: string, mark: Pick<RunRow, 'retriedAs' | 'isDiscarded'>): void {
+  const { state } = applying;
+  const [uid, key] = partsOfRun(id);
+  // A retry can cancel a purged run that holds its key, and retention may then drop this run or its failure.
+  if (!state.has(keys.run(uid, key)) || !state.has(keys.status(uid))) return;
+  const { failure } = patchRun(state, uid, key, mark);
+  if (failure !== undefined && keptFailure(state, uid, statusRow(state, uid), failure) !== undefined)
+    releaseFailure(applying, uid, failure);
 }
 
 function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome {
@@ -80,17 +93,49 @@ function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome 
     const known = state.get<RunRow>(keys.run(...partsOfRun(earlier)));
     return { type: 'retried', run: earlier, ...(known === undefined ? {} : { state: known.state }), isRepeated: true };
   }
-  const { change, scheduledAtMs } = run;
+  const { workflow: context } = run;
+  if (context === undefined) return submitRetry(applying, row, run);
+  const workflow = findWorkflow(state, context.id);
+  const step = workflow && stepRow(state, workflow.id, run.job);
+  if (step?.run === run.id && step.state === 'waiting')
+    return { type: 'refused', code: 'conflict', message: `the retry of workflow run ${context.id} will run it again` };
+  const steps = workflow !== undefined && step?.run === run.id ? stepsToRetry(applying, workflow, run.job) : '';
+  // The retry takes the run's place in its workflow run if it can, and otherwise starts a new one.
+  if (typeof steps === 'string') return submitRetry(applying, row, run, { type: 'copy', context });
+  const outcome = submitRetry(applying, row, run, { type: 'step', workflow: context.id });
+  if (outcome.type === 'retried')
+    resetSteps(
+      applying,
+      context.id,
+      steps.filter(({ job }) => job !== run.job),
+    );
+  return outcome;
+}
+
+/** The run to retry, or what is known of it once it has left the history. */
+export type Retried = RunRow | (Pick<RunRow, 'scheduledAtMs' | 'parents'> & { readonly type?: never });
+
+/** Creates a run with the overrides, keys, scheduled time and parents of an earlier one. */
+export function submitRetry(
+  applying: ApplyContext,
+  row: JobRow,
+  run: Retried,
+  lineage?: Lineage,
+): Extract<SettleOutcome, { type: 'retried' | 'refused' }> {
+  const { scheduledAtMs, parents } = run;
+  const change = run.type === 'run' ? run.change : undefined;
   // The job's current default key does not apply: a retry has the keys of the original run.
   const outcome = submitRun(
     applying,
     { ...row, job: { ...row.job, key: '' } },
     {
-      requestId: repeatKey(run.id),
+      requestId: '',
       targets: [],
-      terms: retryOptions(state, applying.loggedMs, run),
+      terms: run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run) : { delayMs: 0 },
       ...(change === undefined ? {} : { change }),
       ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
+      ...(parents === undefined ? {} : { parents }),
+      ...(lineage === undefined ? {} : { lineage }),
     },
   );
   if (outcome.type === 'refused') return outcome;

@@ -1,0 +1,107 @@
+/**
+ * Reviews the steps of a workflow run after a cancellation or a retry, at a deadline, and when a join may be stuck. A
+ * review that does not fit into one entry continues on the workflow run's timer.
+ */
+import { noSuch } from '../../../base/errors.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { triggersOf } from '../../../jobs/triggers.ts';
+import { isWorkflowFinished } from '../../../jobs/workflows/workflow.ts';
+import { type Applied, type ApplyContext, jobNamed, jobRow, refused, runRow } from '../core/apply-context.ts';
+import { contain } from '../core/quarantine.ts';
+import { countChild, mayStartChild } from '../dependencies/children.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
+import { findWorkflow, workflowView } from '../model/workflow-views.ts';
+import { endWaitingStep } from '../workflows/end-steps.ts';
+import { leaveSlot } from '../workflows/matching.ts';
+import { stepRow, storeWorkflow, withDeadline, withoutTimer, withReview } from '../workflows/steps.ts';
+import { cancelActiveRun, recordOutcomeOfTrigger } from './apply-ends.ts';
+import { advanceStep } from './start-children.ts';
+
+const MISSED = { outcome: 'missed', reason: 'parents' } as const;
+
+/** Cancels the active runs and waiting steps. Jobs that it has not reached are cancelled as their parents end. */
+export function cancelWorkflow(applying: ApplyContext, id: string): Applied {
+  const { state, signature } = applying;
+  const row = findWorkflow(state, id);
+  if (row === undefined) return refused('not-found', noSuch('workflow run', id));
+  if (row.endedMs !== null && !isWorkflowFinished(workflowView(state, row).state))
+    return refused('conflict', `workflow run ${id} has continued in ${row.continuedIn?.join(' and ')}: cancel that`);
+  if (row.endedMs !== null || row.isCancelled === true) return workflowChanged(row, 0);
+  const by = signature.by === undefined ? {} : { cancelledBy: signature.by };
+  storeWorkflow(applying, withReview({ ...row, isCancelled: true, ...by }));
+  continueReview(applying, id);
+  return workflowChanged(row, row.counts.waiting + row.counts.active);
+}
+
+export function workflowChanged({ id, job }: WorkflowRow, steps: number): Applied {
+  const result = { type: 'workflow', workflow: id, job, steps } as const;
+  return { result, answer: result };
+}
+
+export function onWorkflowTimer(applying: ApplyContext, id: string): void {
+  const { state, loggedMs, events } = applying;
+  const row = findWorkflow(state, id);
+  const atMs = row?.timerMs ?? null;
+  if (row === undefined || atMs === null || atMs > loggedMs) return void events.push({ type: 'later', id, atMs });
+  storeWorkflow(applying, withoutTimer(applying, row.cursor === undefined ? withReview(row) : row));
+  continueReview(applying, id, atMs < (state.meta.restored?.untilMs ?? 0));
+}
+
+/** `isRestored`: the review began before a restore, so the jobs that it would start may have run. */
+export function continueReview(applying: ApplyContext, id: string, isRestored = false): void {
+  const { state, work } = applying;
+  for (let row = findWorkflow(state, id); row?.cursor !== undefined && mayStartChild(applying); ) {
+    const { cursor, ...rest } = row;
+    const step = stepRow(state, id, cursor) as StepRow;
+    const isDue = step.untilMs !== undefined && step.untilMs <= applying.loggedMs;
+    const next = step.older === null ? rest : { ...rest, cursor: step.older };
+    storeWorkflow(applying, isDue ? next : withDeadline(step, next));
+    work.steps += 1;
+    const review = (): void => reviewStep(applying, next, step, { isDue, isRestored });
+    // If `review` throws, the job is quarantined, so the second try starts no run.
+    if (!contain(applying, step.uid, review)) contain(applying, step.uid, review);
+    row = findWorkflow(state, id);
+  }
+}
+
+function reviewStep(
+  applying: ApplyContext,
+  workflow: WorkflowRow,
+  step: StepRow,
+  { isDue, isRestored }: { readonly isDue: boolean; readonly isRestored: boolean },
+): void {
+  const { state, work } = applying;
+  const { id, isCancelled, cancelledBy } = workflow;
+  // The runs of a deleted job end their steps as they are removed.
+  if (step.state === 'active' && isCancelled && jobRow(state, partsOfRun(step.run as string)[0]) !== undefined) {
+    const run = runRow(state, step.run as string);
+    work.children += Math.max(1, run.targets);
+    cancelActiveRun(applying, cancelledBy === undefined ? run : { ...run, stoppedBy: cancelledBy });
+  }
+  if (step.state !== 'waiting') return;
+  const child = jobNamed(state, step.job);
+  const isReplaced = step.match !== undefined && child?.uid !== step.uid;
+  if (isCancelled || child === undefined || isReplaced || triggersOf(child.job).isScheduled) {
+    work.children += 1;
+    if (isCancelled) leaveSlot(applying, id, step);
+    return endWaitingStep(applying, id, step, isCancelled ? { state: 'cancelled' } : REMOVED);
+  }
+  if (isDue) return expireStep(applying, id, child, step);
+  if (step.match !== undefined) return;
+  advanceStep(applying, workflow, child, { known: step, isRestored });
+  if (stepRow(state, id, step.job)?.state !== 'waiting') countChild(applying, child);
+}
+
+const REMOVED = { state: 'skipped', reason: 'removed' } as const;
+
+/** A job without `after_timeout` that takes its newest parent runs may still use this one, so it misses nothing. */
+function expireStep(applying: ApplyContext, id: string, child: JobRow, step: StepRow): void {
+  const { afterMatch, afterTimeoutMs } = child.job;
+  countChild(applying, child);
+  if (afterMatch === 'newest' && afterTimeoutMs === null && step.match !== undefined)
+    return endWaitingStep(applying, id, step, { state: 'skipped', reason: 'unmatched' });
+  leaveSlot(applying, id, step);
+  recordOutcomeOfTrigger(applying, child, MISSED);
+  endWaitingStep(applying, id, step, { state: MISSED.outcome, reason: MISSED.reason });
+}

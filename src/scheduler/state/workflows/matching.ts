@@ -1,0 +1,125 @@
+/**
+ * Matches parent runs from different workflow runs. They are collected in a slot, one run per parent: the job's newest
+ * parent runs (`StatusRow.arrived`), or those of one logical date (`join/…`). The job starts when a slot is full.
+ */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { triggersOf } from '../../../jobs/triggers.ts';
+import { DAY_MS, logicalDayOf } from '../../../jobs/workflows/workflow.ts';
+import { type ApplyContext, addTimer, patchStatus, removeTimer, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { isNeeded } from '../dependencies/parent-runs.ts';
+import { newestFire } from '../history/fires.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow } from '../model/rows.ts';
+import { NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
+import type { JoinRow, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
+import { parentRunOf } from './join.ts';
+
+export type Slot = NonNullable<StepRow['match']>;
+
+/** How long a step waits for parents from other workflow runs, unless its job has `after_timeout`. */
+export const MATCH_TIMEOUT_MS = 7 * DAY_MS;
+/** The id of a `join/` row's timer is `<uid>-d<day>`. A minus sign in the day would be taken for a separator. */
+const TIMER_PREFIX = 'd';
+
+export function slotOf(state: State, { afterMatch, afterWindowMs }: Job, workflow: WorkflowRow): Slot {
+  if (afterMatch === 'newest' && !isOutdated(state, workflow)) return 'newest';
+  return Math.max(0, logicalDayOf(workflow, afterWindowMs ?? 0));
+}
+
+/** Whether the workflow run is a backfill or retry for an earlier date, and not for the root's latest scheduled time. */
+function isOutdated(state: State, workflow: WorkflowRow): boolean {
+  const { id, logicalMs, isBackfill = false, retries = 0 } = workflow;
+  if (!isBackfill && retries === 0) return false;
+  if (logicalDayOf(workflow) >= logicalDayOf({ ...workflow, logicalMs: state.meta.loggedMs })) return false;
+  const [uid] = partsOfRun(id);
+  const newest = state.has(keys.status(uid)) ? newestFire(state, uid) : undefined;
+  return newest === undefined ? isBackfill : newest.lastMs > logicalMs;
+}
+
+export function runsInSlot(state: State, uid: string, slot: Slot): readonly ParentRunEnd[] {
+  if (slot === 'newest') return statusRow(state, uid).arrived;
+  return state.get<JoinRow>(keys.join(uid, slot))?.arrived ?? [];
+}
+
+/** Adds parent runs, and withdraws successes that a failure has followed. Of two runs of a parent, the later counts. */
+export function withParentRuns(
+  job: Job,
+  before: readonly ParentRunEnd[],
+  { parents, failed = [] }: { readonly parents: readonly ParentRunEnd[]; readonly failed?: readonly ParentRunEnd[] },
+): readonly ParentRunEnd[] {
+  const ended = [...parents, ...failed];
+  const isReplaced = (run: ParentRunEnd) =>
+    ended.some((other) => other.job === run.job && timeOf(other) >= timeOf(run));
+  // The job's parents or their required outcomes may have changed.
+  const kept = before.filter((run) => isNeeded(job, run) && !isReplaced(run));
+  return [...kept, ...parents.filter((run) => !kept.some((other) => other.job === run.job))];
+}
+
+function timeOf({ forMs, atMs }: ParentRunEnd): number {
+  return forMs ?? atMs;
+}
+
+export function storeSlot(
+  applying: ApplyContext,
+  { uid, job }: JobRow,
+  slot: Slot,
+  arrived: readonly ParentRunEnd[],
+): void {
+  const { state, loggedMs } = applying;
+  if (arrived.length + runsInSlot(state, uid, slot).length === 0) return;
+  if (slot === 'newest')
+    return void patchStatus(state, uid, { arrived: arrived.length === 0 ? NEW_STATUS.arrived : arrived });
+  const beforeMs = deleteJoin(applying, uid, slot);
+  if (arrived.length === 0) return;
+  const untilMs = Math.max(beforeMs, loggedMs + (job.afterTimeoutMs ?? MATCH_TIMEOUT_MS));
+  state.put(keys.join(uid, slot), { type: 'join', arrived, untilMs });
+  addTimer(applying, `${uid}-${TIMER_PREFIX}${slot}`, untilMs);
+}
+
+/** Removes the parent runs that a step has put into a slot. Does nothing if the job was deleted. */
+export function leaveSlot(applying: ApplyContext, workflow: string, { uid, match }: StepRow): void {
+  const { state } = applying;
+  const row = match === undefined ? undefined : state.get<JobRow>(keys.job(uid));
+  if (match === undefined || row === undefined) return;
+  const others = runsInSlot(state, uid, match).filter((run) => run.workflow !== workflow);
+  storeSlot(applying, row, match, others);
+}
+
+/** Records a parent's end for a job with a schedule, whose runs look it up (`parent-runs.ts`). */
+export function recordForSchedule(applying: ApplyContext, row: JobRow, workflow: WorkflowRow, parent: StepRow): void {
+  const { state } = applying;
+  const { parents: names, ends } = triggersOf(row.job);
+  const required = ends[names.indexOf(parent.job)] ?? 'succeeded';
+  const isByDate = workflow.isBackfill === true || slotOf(state, row.job, workflow) !== 'newest';
+  const dated = (run: ParentRunEnd | undefined) =>
+    run === undefined ? [] : [isByDate ? { ...run, forMs: workflow.logicalMs } : run];
+  const parents = dated(parentRunOf(workflow.id, parent, required));
+  const failed = required === 'succeeded' ? dated(parentRunOf(workflow.id, parent, 'failed')) : [];
+  const arrived = withParentRuns(row.job, runsInSlot(state, row.uid, 'newest'), { parents, failed });
+  storeSlot(applying, row, 'newest', arrived);
+}
+
+export function isJoinTimer(id: string): boolean {
+  return partsOfRun(id)[1].startsWith(TIMER_PREFIX);
+}
+
+/** Deletes the parent runs of a date that has found no match. Their steps have their own deadlines. */
+export function onJoinTimer(applying: ApplyContext, id: string): void {
+  const { state, loggedMs, events } = applying;
+  const [uid, key] = partsOfRun(id);
+  const day = Number(key.slice(TIMER_PREFIX.length));
+  const atMs = state.get<JoinRow>(keys.join(uid, day))?.untilMs ?? null;
+  if (atMs === null || atMs > loggedMs) events.push({ type: 'later', id, atMs });
+  else deleteJoin(applying, uid, day);
+}
+
+/** Returns the time of the row's timer, or 0 if there was no row. */
+function deleteJoin(applying: ApplyContext, uid: string, day: number): number {
+  const row = applying.state.get<JoinRow>(keys.join(uid, day));
+  if (row === undefined) return 0;
+  removeTimer(applying, `${uid}-${TIMER_PREFIX}${day}`, row.untilMs);
+  applying.state.delete(keys.join(uid, day));
+  return row.untilMs;
+}

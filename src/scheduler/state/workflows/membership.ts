@@ -1,0 +1,69 @@
+/** Makes a run a step of a workflow run: of an existing one, or the root of a new one if its job has children. */
+import { partsOfRun, type RunOrder } from '../../../jobs/ids.ts';
+import { inputsOfRun } from '../../../jobs/workflows/run-inputs.ts';
+import type { LogicalTime, WorkflowContext } from '../../../jobs/workflows/workflow.ts';
+import { type ApplyContext, patchRun, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { isOwnWork } from '../history/job-status.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+import { contextOf } from '../model/workflow-views.ts';
+import { afterOf } from './join.ts';
+import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow } from './steps.ts';
+
+/** Where a new run belongs. */
+export type Lineage =
+  /** In this workflow run. */
+  | { readonly type: 'step'; readonly workflow: string }
+  /** In a new workflow run with the logical time and inputs of this one, where its job's step is taken. */
+  | { readonly type: 'copy'; readonly context: WorkflowContext }
+  | ({ readonly type: 'root' } & LogicalTime);
+
+type NewRun = Pick<RunRow, 'id' | 'change' | 'parents'>;
+
+/** Returns the run's `workflow` field, or undefined if it is not part of a workflow run. */
+export function enterWorkflow(
+  applying: ApplyContext,
+  row: JobRow,
+  run: NewRun,
+  { lineage, order }: { readonly lineage: Lineage; readonly order: RunOrder },
+): WorkflowContext | undefined {
+  const { state, loggedMs } = applying;
+  const { uid, job } = row;
+  const { change, parents } = run;
+  if (lineage.type === 'root' && !startsWorkflow(state, uid, run)) return undefined;
+  const context =
+    lineage.type === 'step'
+      ? contextOf(workflowRow(state, lineage.workflow))
+      : createWorkflow(
+          applying,
+          { uid, job: job.name, order },
+          lineage.type === 'copy' ? lineage.context : { ...lineage, ...inputsOfRun(job, change) },
+        );
+  putStep(applying, context.id, {
+    uid,
+    job: job.name,
+    state: 'active',
+    sinceMs: loggedMs,
+    run: run.id,
+    ...afterOf(job),
+    ...(parents === undefined ? {} : { parents }),
+    ...(change === undefined ? {} : { hasOverrides: true }),
+  });
+  return context;
+}
+
+/** A trial run with an overridden command does not do the work that child jobs depend on. */
+export function startsWorkflow(state: State, uid: string, { change }: Pick<RunRow, 'change'>): boolean {
+  return statusRow(state, uid).children.length > 0 && isOwnWork(change);
+}
+
+/** Call after a request has changed the overrides of a run that has not started. */
+export function updateWorkflowInputs(applying: ApplyContext, { job }: JobRow, { id, workflow, change }: RunRow): void {
+  const { state } = applying;
+  const row = workflow === undefined ? undefined : workflowRow(state, workflow.id);
+  if (row === undefined || row.job !== job.name || change === undefined) return;
+  const updated = { ...row, ...inputsOfRun(job, change) };
+  storeWorkflow(applying, updated);
+  putStep(applying, row.id, { ...(stepRow(state, row.id, job.name) as Step), hasOverrides: true });
+  patchRun(state, ...partsOfRun(id), { workflow: contextOf(updated) });
+}

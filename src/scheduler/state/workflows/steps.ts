@@ -1,0 +1,150 @@
+/**
+ * Stores workflow runs and their steps. Only this module changes a step, and with it the workflow run's counters, its
+ * end and its timer. `runs/start-children.ts` decides what the steps become.
+ *
+ *   a parent ends ─► waiting ─► active ─► the run's final state ─┐
+ *                     ▲  └────► an outcome without a run ────────┤ the children are notified
+ *                     └──────────────── retry ◄──────────────────┘
+ */
+
+import { type RunOrder, workflowIdOf } from '../../../jobs/ids.ts';
+import { NO_STEPS, stepKindOf, type WorkflowContext } from '../../../jobs/workflows/workflow.ts';
+import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { keys } from '../model/row-keys.ts';
+import type { ParentRunEnd } from '../model/status-row.ts';
+import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
+import { contextOf, findWorkflow } from '../model/workflow-views.ts';
+import { listEndedWorkflow, trimWorkflows } from './workflow-retention.ts';
+
+export type Step = Omit<StepRow, 'type' | 'older'>;
+
+/** Returns a workflow run that has an unfinished step, and which retention therefore keeps. */
+export function workflowRow(state: State, id: string): WorkflowRow {
+  const row = state.get<WorkflowRow>(keys.workflow(id));
+  if (row === undefined) throw new Error(`there is no workflow run ${id}`);
+  return row;
+}
+
+export function stepRow(state: State, workflow: string, job: string): StepRow | undefined {
+  return state.get<StepRow>(keys.step(workflow, job));
+}
+
+export function isUnfinished({ state }: Pick<StepRow, 'state'>): boolean {
+  return state === 'waiting' || state === 'active';
+}
+
+/** Creates a workflow run. The caller must add the root's step in the same entry. */
+export function createWorkflow(
+  applying: ApplyContext,
+  root: { readonly uid: string; readonly job: string; readonly order: RunOrder },
+  inherited: Omit<WorkflowContext, 'id'>,
+): WorkflowContext {
+  const { state, loggedMs, signature } = applying;
+  trimWorkflows(applying, root.uid);
+  const context = contextOf({ ...inherited, id: workflowIdOf(root.uid, root.order) });
+  const row: WorkflowRow = {
+    type: 'workflow',
+    job: root.job,
+    createdMs: loggedMs,
+    endedMs: null,
+    counts: NO_STEPS,
+    notifying: 0,
+    matching: 0,
+    newestStep: null,
+    ...context,
+    ...signature,
+  };
+  state.create(keys.workflow(row.id), row, true);
+  state.create(keys.workflowStart(loggedMs, row.id), { type: 'workflow-start' }, true);
+  return context;
+}
+
+/** Adds or replaces a job's step. */
+export function putStep(applying: ApplyContext, id: string, step: Step): void {
+  putSteps(applying, id, [[stepRow(applying.state, id, step.job), step]]);
+}
+
+/** Like `putStep`, for several jobs whose stored steps the caller has read. */
+export function putSteps(
+  applying: ApplyContext,
+  id: string,
+  changes: readonly (readonly [before: StepRow | undefined, step: Step])[],
+): void {
+  const { state } = applying;
+  const workflow = workflowRow(state, id);
+  const counts = { ...workflow.counts };
+  let row = workflow;
+  for (const [before, step] of changes) {
+    const older = before === undefined ? row.newestStep : before.older;
+    state.put(keys.step(id, step.job), { type: 'step', ...step, older });
+    if (before !== undefined) counts[stepKindOf(before)] -= 1;
+    counts[stepKindOf(step)] += 1;
+    row = withDeadline(step, {
+      ...row,
+      counts,
+      notifying: row.notifying + Number(step.isNotifying === true) - Number(before?.isNotifying === true),
+      matching: row.matching + Number(step.match !== undefined) - Number(before?.match !== undefined),
+      newestStep: before === undefined ? step.job : row.newestStep,
+    });
+  }
+  // After an edit, a join may be waiting for a parent that this workflow run will never reach.
+  const mayBeStuck = counts.active + row.notifying === 0 && counts.waiting > row.matching;
+  storeWorkflow(applying, mayBeStuck && pendingWork(row) < pendingWork(workflow) ? withReview(row) : row);
+}
+
+function pendingWork({ counts, notifying, matching }: WorkflowRow): number {
+  return counts.active + notifying + matching;
+}
+
+/** Starts or restarts the review of all steps, which also finds the next deadline. */
+export function withReview({ deadlineMs: _deadlineMs, ...row }: WorkflowRow): WorkflowRow {
+  return { ...row, cursor: row.newestStep as string };
+}
+
+export function withDeadline({ untilMs }: Pick<StepRow, 'untilMs'>, row: WorkflowRow): WorkflowRow {
+  return untilMs === undefined ? row : { ...row, deadlineMs: Math.min(untilMs, row.deadlineMs ?? untilMs) };
+}
+
+/** Stores a changed workflow run. Ends it if nothing is left to do, and reopens it after a retry. */
+export function storeWorkflow(applying: ApplyContext, row: WorkflowRow): void {
+  const { counts, notifying, endedMs } = row;
+  const isOpen = counts.waiting + counts.active + notifying > 0;
+  const changed = isOpen === (endedMs === null) ? row : isOpen ? reopened(row) : ended(applying, row);
+  applying.state.put(keys.workflow(row.id), withTimer(applying, changed));
+}
+
+function reopened({ listed: _listed, ...row }: WorkflowRow): WorkflowRow {
+  return { ...row, endedMs: null };
+}
+
+function ended(
+  applying: ApplyContext,
+  { cursor: _cursor, deadlineMs: _deadlineMs, ...open }: WorkflowRow,
+): WorkflowRow {
+  const row = { ...open, endedMs: applying.loggedMs };
+  return { ...row, listed: listEndedWorkflow(applying, row) };
+}
+
+function withTimer(applying: ApplyContext, row: WorkflowRow): WorkflowRow {
+  const { loggedMs } = applying;
+  const atMs = row.cursor === undefined ? row.deadlineMs : Math.min(loggedMs, row.timerMs ?? loggedMs);
+  if (atMs === row.timerMs) return row;
+  const rest = withoutTimer(applying, row);
+  if (atMs === undefined) return rest;
+  addTimer(applying, row.id, atMs);
+  return { ...rest, timerMs: atMs };
+}
+
+export function withoutTimer(applying: ApplyContext, { timerMs, ...row }: WorkflowRow): WorkflowRow {
+  if (timerMs !== undefined) removeTimer(applying, row.id, timerMs);
+  return row;
+}
+
+/** Call when a job is deleted, with its newest parent runs. Its other waiting steps end with their next review. */
+export function reviewWorkflowsOf(applying: ApplyContext, runs: readonly ParentRunEnd[]): void {
+  for (const { workflow: id } of runs) {
+    const row = id === undefined ? undefined : findWorkflow(applying.state, id);
+    if (row?.endedMs === null) storeWorkflow(applying, withReview(row));
+  }
+}

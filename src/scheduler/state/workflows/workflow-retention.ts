@@ -1,0 +1,128 @@
+/**
+ * Retention of ended workflow runs. A root job keeps its newest `keep_runs` successes and as many others, and more for
+ * `keep_results_for`. Each new workflow run removes a few old ones, and one timer per root job removes the rest.
+ */
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { JOB_DEFAULTS } from '../../../jobs/job-fields.ts';
+import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
+import { type ApplyContext, addTimer, jobRow, removeTimer } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { keys } from '../model/row-keys.ts';
+import {
+  type EndedWorkflowRow,
+  type StepRow,
+  WORKFLOW_LISTS,
+  type WorkflowList,
+  type WorkflowListsRow,
+  type WorkflowRow,
+} from '../model/workflow-rows.ts';
+import { ownStateOf } from '../model/workflow-views.ts';
+
+/** The id of a root job's timer is `<uid>-x`. */
+const TIMER_SUFFIX = 'x';
+/** Approximate number of rows that one entry removes. */
+const ROWS_PER_ENTRY = 1_000;
+const ROWS_PER_WORKFLOW = 3;
+const TRIMMED_PER_START = 2;
+/** The timer fires this late, so that one entry removes many workflow runs. */
+const SLACK_MS = 60_000;
+const EMPTY: WorkflowListsRow = { type: 'workflows', succeeded: { first: 0, next: 0 }, others: { first: 0, next: 0 } };
+/** The workflow runs of a deleted job stay as long as results do by default: an ephemeral root is deleted early. */
+const DELETED_JOB = { ...JOB_DEFAULTS, keepRuns: 0, keepResultsForMs: retentionPolicy(JOB_DEFAULTS).resultsForMs };
+
+/** Appends an ended workflow run to its list, and returns the key of that row. */
+export function listEndedWorkflow(applying: ApplyContext, workflow: WorkflowRow): string {
+  const { state, loggedMs } = applying;
+  const [uid] = partsOfRun(workflow.id);
+  const list = ownStateOf(workflow) === 'succeeded' ? 'succeeded' : 'others';
+  const lists = listsRow(state, uid) ?? EMPTY;
+  const { first, next } = lists[list];
+  const key = keys.endedWorkflow(uid, list, next);
+  state.put(key, { type: 'ended-workflow', id: workflow.id, atMs: loggedMs });
+  storeLists(applying, uid, { ...lists, [list]: { first, next: next + 1 } });
+  return key;
+}
+
+/** Removes up to `max` expired workflow runs from each list. Also call it after the job was edited or deleted. */
+export function trimWorkflows(applying: ApplyContext, uid: string, max = TRIMMED_PER_START): void {
+  const { state, loggedMs } = applying;
+  let lists = listsRow(state, uid);
+  if (lists === undefined) return;
+  for (const list of WORKFLOW_LISTS)
+    for (let count = 0; count < max && expiryMs(state, uid, lists, list) <= loggedMs; count += 1) {
+      const { first, next }: WorkflowListsRow[WorkflowList] = lists[list];
+      if (!dropListed(applying, keys.endedWorkflow(uid, list, first))) break;
+      lists = { ...lists, [list]: { first: first + 1, next } };
+    }
+  storeLists(applying, uid, lists);
+}
+
+/** Returns when the oldest workflow run of the list expires. */
+function expiryMs(state: State, uid: string, lists: WorkflowListsRow, list: WorkflowList): number {
+  const job = jobRow(state, uid)?.job ?? DELETED_JOB;
+  const { first, next } = lists[list];
+  const count = next - first;
+  if (count > Math.max(job.keepRuns, job.keepResults)) return 0;
+  const forMs = count > job.keepRuns ? retentionPolicy(job).resultsForMs : count > 1 ? job.keepRunsForMs : null;
+  if (forMs === null) return Number.POSITIVE_INFINITY;
+  return (state.get<EndedWorkflowRow>(keys.endedWorkflow(uid, list, first)) as EndedWorkflowRow).atMs + forMs;
+}
+
+/** Returns false if the entry's budget was spent before all rows were removed. */
+function dropListed({ state, work }: ApplyContext, key: string): boolean {
+  if (work.steps >= ROWS_PER_ENTRY) return false;
+  const { id } = state.get<EndedWorkflowRow>(key) as EndedWorkflowRow;
+  const workflow = state.get<WorkflowRow>(keys.workflow(id));
+  work.steps += ROWS_PER_WORKFLOW;
+  // A retried workflow run is listed again when it ends.
+  if (workflow?.listed === key) {
+    for (let job = workflow.newestStep; job !== null; work.steps += 1) {
+      if (work.steps >= ROWS_PER_ENTRY) {
+        state.put(keys.workflow(id), { ...workflow, newestStep: job, isDropped: true });
+        return false;
+      }
+      const { older }: StepRow = state.get<StepRow>(keys.step(id, job)) as StepRow;
+      state.delete(keys.step(id, job));
+      job = older;
+    }
+    state.remove(keys.workflowStart(workflow.createdMs, id), { type: 'workflow-start' });
+    state.delete(keys.workflow(id));
+  }
+  state.delete(key);
+  return true;
+}
+
+/** Stores the lists, and sets the timer unless it fires early enough already. */
+function storeLists(applying: ApplyContext, uid: string, lists: WorkflowListsRow, slackMs = SLACK_MS): void {
+  const { state, loggedMs } = applying;
+  const { timerMs, ...row } = lists;
+  const dueMs = Math.min(...WORKFLOW_LISTS.map((list) => expiryMs(state, uid, lists, list)));
+  const atMs = Math.max(dueMs, loggedMs) + slackMs;
+  const isNeeded = Number.isFinite(atMs);
+  if (isNeeded && timerMs !== undefined && timerMs <= atMs) return state.put(keys.workflows(uid), lists);
+  if (timerMs !== undefined) removeTimer(applying, `${uid}-${TIMER_SUFFIX}`, timerMs);
+  if (isNeeded) addTimer(applying, `${uid}-${TIMER_SUFFIX}`, atMs);
+  if (WORKFLOW_LISTS.every((list) => row[list].first === row[list].next)) state.delete(keys.workflows(uid));
+  else state.put(keys.workflows(uid), isNeeded ? { ...row, timerMs: atMs } : row);
+}
+
+export function isWorkflowRetentionTimer(id: string): boolean {
+  return partsOfRun(id)[1] === TIMER_SUFFIX;
+}
+
+/** Drops what has expired. If the entry's budget runs out first, the timer fires again at once. */
+export function onWorkflowRetentionTimer(applying: ApplyContext, id: string): void {
+  const { state, loggedMs, events, work } = applying;
+  const [uid] = partsOfRun(id);
+  const { timerMs = null, ...lists } = listsRow(state, uid) ?? EMPTY;
+  if (timerMs === null || timerMs > loggedMs) return void events.push({ type: 'later', id, atMs: timerMs });
+  removeTimer(applying, id, timerMs);
+  state.put(keys.workflows(uid), lists);
+  trimWorkflows(applying, uid, Number.POSITIVE_INFINITY);
+  const left = listsRow(state, uid);
+  if (left !== undefined && work.steps >= ROWS_PER_ENTRY) storeLists(applying, uid, left, 0);
+}
+
+function listsRow(state: State, uid: string): WorkflowListsRow | undefined {
+  return state.get<WorkflowListsRow>(keys.workflows(uid));
+}

@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import type { Job } from '../../src/jobs/job.ts';
+import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
+import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/model/command.ts';
+import type { Intent } from '../../src/scheduler/state/model/intent.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
+import { findWorkflow, stepViews, workflowView } from '../../src/scheduler/state/model/workflow-views.ts';
+import { checkState } from './invariants.ts';
+import { Machine } from './machine.ts';
+
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 24 * HOUR_MS;
+
+/** Applies what the leader would propose for deferred children and due timers. */
+export function settle(machine: Machine): void {
+  for (;;) {
+    const { nowMs } = machine;
+    while (pendingTriggers(machine.state) > 0) machine.apply({ type: 'start-children', nowMs });
+    const timers = [...machine.rows().keys()].filter((key) => key.startsWith('later/')).map((key) => key.split('/'));
+    const ids = timers.filter(([, atMs]) => Number(atMs) <= nowMs).map(([, , id]) => id as string);
+    if (ids.length === 0) return;
+    machine.apply({ type: 'end-delays', nowMs, ids: ids.slice(0, COMMAND_ITEMS_MAX) });
+  }
+}
+
+/** Jobs by name. A string is the job's `after`; an empty one makes a manual job. */
+export function graph(jobs: Record<string, string | Partial<Job>>) {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 10, version: '' });
+  const target = machine.node('n1', { slots: 10_000 });
+  const put = (name: string, job: string | Partial<Job>) =>
+    machine.put({ name, ...(typeof job !== 'string' ? job : job === '' ? {} : { after: job.split(', ') }) });
+  for (const [name, job] of Object.entries(jobs)) put(name, job);
+  const check = () => {
+    settle(machine);
+    checkState(machine);
+  };
+  const submit = (intent: Intent) => {
+    const result = machine.submit(intent);
+    check();
+    return result;
+  };
+  const uid = (name: string) => machine.uid(name) as string;
+  /** Oldest first. */
+  const active = (name: string, workflow?: string) =>
+    machine
+      .openRuns(uid(name))
+      .filter((run) => workflow === undefined || run.workflow?.id === workflow)
+      .reverse();
+  const row = (id: string) => findWorkflow(machine.state, id) as WorkflowRow;
+  const newest = (name: string) => active(name).at(-1)?.workflow?.id as string;
+  return {
+    ...{ machine, put, submit, uid, active, check },
+    view: (id: string) => workflowView(machine.state, row(id)),
+    step: (id: string, name: string) => stepViews(machine.state, row(id)).find(({ job }) => job === name),
+    /** Such as `{ a: 'succeeded', b: 'skipped paused' }`. */
+    steps: (id: string) =>
+      Object.fromEntries(
+        stepViews(machine.state, row(id)).map(({ job, state, reason }) => [job, reason ? `${state} ${reason}` : state]),
+      ),
+    /** Returns the id of the workflow run. */
+    start(name: string, request: Partial<Extract<Intent, { type: 'run-job' }>> = {}) {
+      assert.equal(submit({ type: 'run-job', name, ...request }).type, 'run');
+      return newest(name);
+    },
+    fire(name: string) {
+      machine.fire(uid(name));
+      check();
+      return newest(name);
+    },
+    /** Ends the job's oldest active run, a millisecond later, and returns it. */
+    end(name: string, outcome: 'succeeded' | 'failed' | 'cancelled' = 'succeeded', workflow?: string) {
+      const [run] = active(name, workflow);
+      assert.ok(run !== undefined, `${name} has an active run`);
+      machine.nowMs += 1;
+      const { nowMs } = machine;
+      if (run.state === 'pending')
+        machine.apply({ type: 'assign', nowMs, items: [{ run: run.id, ordinal: null, targets: [target] }] });
+      machine.finish(`${run.id}-0-1`, outcome, { result: JSON.stringify(run.id) });
+      check();
+      return machine.run(run.id) as RunRow;
+    },
+    advance(ms: number) {
+      machine.nowMs += ms;
+      check();
+    },
+  };
+}
+
+export const DIAMOND = { a: '', b: 'a', c: 'a', d: 'b, c' };
+
+export function parentRuns(run: RunRow | undefined) {
+  return run?.parents?.map((parent) => parent.run).sort();
+}

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { partsOfRun } from '../../src/jobs/ids.ts';
+import { isFinished } from '../../src/jobs/run.ts';
+import { NO_STEPS, stepKindOf } from '../../src/jobs/workflows/workflow.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { WORKFLOW_LISTS, type WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
+import { stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
+
+type Rows = ReadonlyMap<string, StateRow>;
+
+/** Workflow runs agree with their steps, runs, timers and lists, and none can stay open for ever. */
+export function checkWorkflows(rows: Rows): void {
+  const all = [...rows.values()];
+  const workflows = all.filter((row) => row.type === 'workflow');
+  const count = (type: StateRow['type']) => all.filter((row) => row.type === type).length;
+  const notifying = all.flatMap((row) => (row.type === 'trigger' && 'step' in row.ended ? [row.ended] : []));
+  let steps = 0;
+  for (const workflow of workflows) {
+    const own = notifying.filter((ended) => ended.workflow === workflow.id).map(({ step }) => step);
+    steps += checkWorkflow(rows, workflow, own);
+  }
+  assert.equal(count('step'), steps, 'each step belongs to a workflow run');
+  assert.equal(count('workflow-start'), workflows.length, 'each workflow run is indexed');
+  let listed = 0;
+  let timers = workflows.filter(({ timerMs }) => timerMs !== undefined).length + count('join');
+  for (const row of all) {
+    if (row.type === 'run' && row.workflow !== undefined && !isFinished(row.state)) {
+      const step = rows.get(keys.step(row.workflow.id, row.job));
+      assert.ok(step?.type === 'step' && step.run === row.id && step.state === 'active', `${row.id} is a step`);
+    }
+    if (row.type !== 'workflows') continue;
+    for (const list of WORKFLOW_LISTS) listed += row[list].next - row[list].first;
+    if (row.timerMs !== undefined) timers += 1;
+  }
+  assert.equal(count('ended-workflow'), listed, 'the lists of ended workflow runs have no gaps');
+  const stored = [...rows.keys()].filter((key) => /^later\/.*-.*-(w\w{26}|x|d\d+)$/.test(key));
+  assert.equal(stored.length, timers, 'each timer belongs to a workflow run, a list or a join');
+}
+
+/** Returns the number of its steps. */
+function checkWorkflow(rows: Rows, workflow: WorkflowRow, notifying: readonly string[]): number {
+  const { id, endedMs, timerMs, listed } = workflow;
+  const steps = [...stepsOf({ get: (key) => rows.get(key) as never }, workflow)];
+  assert.equal(endedMs !== null, listed !== undefined && rows.has(listed), `${id} is listed once it has ended`);
+  if (workflow.isDropped === true) return steps.length;
+  const counts = { ...NO_STEPS };
+  for (const step of steps) {
+    counts[stepKindOf(step)] += 1;
+    const run = step.state === 'active' ? rows.get(keys.run(...partsOfRun(step.run ?? ''))) : undefined;
+    assert.equal(step.state === 'active', run?.type === 'run' && !isFinished(run.state), `${step.job} has its run`);
+    assert.ok(step.match === undefined || step.untilMs !== undefined, `${step.job} does not wait for ever`);
+    assert.ok(step.untilMs === undefined || timerMs !== undefined, `${step.job} has a timer`);
+    assert.ok(workflow.cursor !== undefined || (timerMs ?? 0) <= (step.untilMs ?? Infinity), `${step.job} expires`);
+  }
+  assert.deepEqual(workflow.counts, counts, `${id} counts its steps`);
+  const marked = steps.filter(({ isNotifying }) => isNotifying).map(({ job }) => job);
+  assert.deepEqual(marked.sort(), notifying.toSorted(), `${id} notifies the children of its steps`);
+  const matching = steps.filter(({ match }) => match !== undefined).length;
+  assert.deepEqual([workflow.notifying, workflow.matching], [marked.length, matching]);
+  assert.equal(endedMs === null, counts.waiting + counts.active + marked.length > 0, `${id} ends with its last step`);
+  assert.ok(timerMs === undefined || rows.has(keys.later(timerMs, id)), `${id} has its timer`);
+  const willContinue = counts.active + marked.length > 0 || timerMs !== undefined;
+  assert.ok(endedMs !== null || willContinue, `${id} is not stuck`);
+  return steps.length;
+}

@@ -1,0 +1,195 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Job } from '../../src/jobs/job.ts';
+import { awaitsParents } from '../../src/scheduler/state/dependencies/parent-runs.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import { NOON_MS } from './machine.ts';
+import { DAY_MS, graph, HOUR_MS, parentRuns } from './workflow-graph.ts';
+
+/** Two independent parents, a join and its child. The test starts at noon. */
+function pair(join: Partial<Job> = {}, hours = [13, 14]) {
+  const [x, y] = hours.map((hour) => ({ schedule: `0 0 ${hour} * * *`, timezone: 'UTC' })) as [Job, Job];
+  const jobs = graph({ x, y, d: { after: ['x', 'y'], ...join }, e: 'd' });
+  /** Advances to the job's next scheduled time, and ends that run. */
+  const next = (name: string, outcome: 'succeeded' | 'failed' = 'succeeded') => {
+    jobs.advance((jobs.machine.status(jobs.uid(name)).nextMs as number) - jobs.machine.nowMs);
+    const id = jobs.fire(name);
+    return { id, run: jobs.end(name, outcome).id };
+  };
+  return { ...jobs, next };
+}
+
+test('a join of independent parents runs in the workflow run of the later one, whose result the other shares', () => {
+  const { next, view, steps, end, active } = pair();
+  const x = next('x');
+  assert.equal(view(x.id).state, 'waiting');
+
+  const y = next('y');
+
+  assert.deepEqual(active('d', y.id).map(parentRuns), [[x.run, y.run].sort()]);
+  assert.deepEqual(steps(x.id), { x: 'succeeded', d: 'continued', e: 'continued' });
+  assert.equal(view(x.id).state, 'running');
+  end('d', 'failed');
+  assert.deepEqual([view(x.id).state, view(x.id).continuedIn], ['failed', [y.id]]);
+});
+
+test('by default a newer run of a parent takes the place of the older one', () => {
+  const { start, end, steps, view, active } = pair();
+  const old = start('x');
+  end('x');
+
+  start('x');
+  const x = end('x');
+  start('y');
+  const y = end('y');
+
+  assert.deepEqual(active('d').map(parentRuns), [[x.id, y.id].sort()]);
+  assert.deepEqual([steps(old)['d'], view(old).state], ['skipped superseded', 'succeeded']);
+});
+
+test('a success followed by a failure does not release a join', () => {
+  const { start, end, active } = pair();
+
+  for (const [name, outcome] of [
+    ['x', 'succeeded'],
+    ['x', 'failed'],
+    ['y', 'succeeded'],
+  ] as const) {
+    start(name);
+    end(name, outcome);
+  }
+
+  assert.deepEqual(active('d'), []);
+});
+
+test('by date, one failed night does not shift the later ones, and its retry completes it', () => {
+  const { next, active, end, submit } = pair({ afterMatch: 'date' });
+  const failed = next('x', 'failed');
+  const y1 = next('y');
+
+  const [x2, y2] = [next('x'), next('y')];
+  submit({ type: 'retry-workflow', workflow: failed.id });
+  const x1 = end('x');
+
+  assert.deepEqual(active('d').map(parentRuns), [[x2.run, y2.run].sort(), [x1.id, y1.run].sort()]);
+});
+
+test('after_window matches a parent before midnight with one after it', () => {
+  const { next, active } = pair({ afterMatch: 'date', afterWindowMs: 2 * HOUR_MS }, [23, 1]);
+
+  const [x, y] = [next('x'), next('y')];
+
+  assert.deepEqual(active('d').map(parentRuns), [[x.run, y.run].sort()]);
+});
+
+test('backfills of earlier dates are joined with each other, and leave the newest runs alone', () => {
+  const { next, start, end, active } = pair();
+  const today = next('x');
+  const backfill = (name: string, days: number) => {
+    start(name, { scheduledAtMs: NOON_MS - days * DAY_MS });
+    return end(name).id;
+  };
+
+  const [y7, y6, x7] = [backfill('y', 7), backfill('y', 6), backfill('x', 7), backfill('x', 5)];
+  const y = next('y');
+
+  assert.notEqual(y6, y7);
+  assert.deepEqual(active('d').map(parentRuns), [[x7, y7].sort(), [today.run, y.run].sort()]);
+});
+
+test('a backfill of the latest scheduled time counts as the newest run, even on the next day', () => {
+  const { next, start, end, active, advance } = pair({}, [23, 1]);
+  next('x', 'failed');
+  const y = next('y');
+  advance(HOUR_MS);
+
+  start('x', { scheduledAtMs: NOON_MS + 11 * HOUR_MS });
+  const x = end('x');
+
+  assert.deepEqual(active('d').map(parentRuns), [[x.id, y.run].sort()]);
+});
+
+test('a join is missed after after_timeout, and its parent run no longer counts', () => {
+  const { next, advance, steps, view, active, machine, uid } = pair({ afterTimeoutMs: HOUR_MS / 2 });
+  const x = next('x');
+
+  advance(HOUR_MS / 2);
+  next('y');
+
+  assert.deepEqual(steps(x.id), { x: 'succeeded', d: 'missed parents', e: 'upstream-failed' });
+  assert.deepEqual([view(x.id).state, active('d')], ['failed', []]);
+  assert.deepEqual(machine.ledger(uid('d')), ['missed:parents 1 13:30:00']);
+});
+
+test('without after_timeout the workflow run ends after a week, and its parent run still counts', () => {
+  const { start, end, advance, steps, active } = pair();
+  const id = start('x');
+  const x = end('x');
+
+  advance(7 * DAY_MS);
+  assert.equal(steps(id)['d'], 'skipped unmatched');
+  start('y');
+  const y = end('y');
+
+  assert.deepEqual(active('d').map(parentRuns), [[x.id, y.id].sort()]);
+});
+
+test('a date that finds no match leaves no row', () => {
+  const { next, advance, steps, machine } = pair({ afterMatch: 'date' });
+  const x = next('x');
+
+  advance(7 * DAY_MS);
+
+  assert.equal(steps(x.id)['d'], 'missed parents');
+  assert.deepEqual(
+    [...machine.rows().keys()].filter((key) => key.startsWith('join/')),
+    [],
+  );
+});
+
+test('a retry of a join keeps the parent run from the other workflow run', () => {
+  const { next, end, submit, active } = pair();
+  const [x, y] = [next('x'), next('y')];
+  end('d', 'failed');
+  next('x');
+
+  submit({ type: 'retry-workflow', workflow: y.id });
+
+  assert.deepEqual(active('d').map(parentRuns), [[x.run, y.run].sort()]);
+});
+
+function scheduled(job: Partial<Job> = {}) {
+  const jobs = graph({ load: '', invoices: { schedule: '0 0 13 * * *', timezone: 'UTC', after: ['load'], ...job } });
+  const isBlocked = () => {
+    jobs.advance(NOON_MS + HOUR_MS - jobs.machine.nowMs);
+    jobs.fire('invoices');
+    const { state } = jobs.machine;
+    return awaitsParents(state, jobs.machine.job(jobs.uid('invoices')), jobs.active('invoices')[0] as RunRow);
+  };
+  const load = (outcome: 'succeeded' | 'failed', scheduledAtMs?: number) => {
+    jobs.start('load', scheduledAtMs === undefined ? {} : { scheduledAtMs });
+    jobs.end('load', outcome);
+  };
+  return { isBlocked, load };
+}
+
+for (const [name, job, runs, isBlocked] of [
+  ["is not released by last week's backfill", {}, [['succeeded', NOON_MS - 7 * DAY_MS]], true],
+  ["is released by today's backfill", {}, [['succeeded', NOON_MS - HOUR_MS]], false],
+  ["stays released after last week's backfill", {}, [['succeeded'], ['succeeded', NOON_MS - 7 * DAY_MS]], false],
+  ["stays released if last week's backfill fails", {}, [['succeeded'], ['failed', NOON_MS - 7 * DAY_MS]], false],
+  ['is not released by a success that a failure has followed', {}, [['succeeded'], ['failed']], true],
+  [
+    'counts the evening before within after_window',
+    { afterWindowMs: HOUR_MS },
+    [['succeeded', NOON_MS - 13 * HOUR_MS]],
+    false,
+  ],
+] as const)
+  test(`a scheduled job with a parent ${name}`, () => {
+    const jobs = scheduled(job);
+
+    for (const [outcome, atMs] of runs) jobs.load(outcome, atMs);
+
+    assert.equal(jobs.isBlocked(), isBlocked);
+  });
