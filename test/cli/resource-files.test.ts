@@ -38,11 +38,22 @@ test('other spellings of a calendar or limit give the definition that a server w
   );
 });
 
+test('a calendar that has run out causes a warning, unless it is declared never to end', async () => {
+  const { resources, warnings } = await load(`
+- {kind: calendar, name: old, closed: [2020-12-25]}
+- {kind: calendar, name: once, closed: [2020-12-25], ends: never}
+`);
+
+  assert.match(warnings.join('\n'), /^\S+a.yaml:2: calendar old has no dates after 2020-12-25: .*ends: never$/);
+  assert.deepEqual(resources[1]?.definition, { name: 'once', closed: ['2020-12-25', '# ends: never'] });
+});
+
 for (const [text, fault] of [
   ['kind: calendar\nname: a\nclosed:\n  - sat\n  - 02-30', /^a.yaml:5: calendar a: closed.1 "02-30": has a date that/],
   ['kind: calendar\nname: a', /^a.yaml:1: calendar a: closed.* is missing/],
   ['kind: calendar\nname: a\nfile: gone.ics', /^a.yaml:3: calendar a: calendar file gone.ics: there is no such file/],
   ['kind: calendar\nname: a\nclosed: []\nfile: b', /^a.yaml:4: calendar a: closed and file cannot be used together/],
+  ['kind: calendar\nname: a\nclosed: []\nends: soon', /^a.yaml:4: calendar a: ends soon: must be a date/],
   ['kind: calender\nname: a', /^a.yaml:1: unknown kind "calender": write kind: calendar or kind: limit/],
   ['name: a\nunits: 1', /^a.yaml:1: kind is missing/],
   ['kind: limit\nname: a', /^a.yaml:1: limit a: units.* is missing/],

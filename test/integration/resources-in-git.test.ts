@@ -123,6 +123,15 @@ test('a saved plan does not remove a limit that a job has begun to use', async (
   assert.equal((await stored('limits', 'd-')).length, 2);
 });
 
+test('a plan that extends a calendar does not warn of the end of the stored one', async () => {
+  await node.call('PUT', '/v1/calendars/f-days', { body: { closed: ['2020-12-25'] } });
+  const root = await folder([calendar('f-days', '2120-12-25'), job('f-job', { calendars: ['f-days'] })]);
+
+  const { code, error } = await node.cli('apply', '-f', root);
+
+  assert.deepEqual([code, error], [0, '']);
+});
+
 test('more new calendars than one request can assume are planned in parts', async () => {
   const names = Array.from({ length: 45 }, (_, at) => `e-${at}`);
   const root = await folder(names.flatMap((name) => [calendar(name, 'sun'), job(name, { calendars: [name] })]));

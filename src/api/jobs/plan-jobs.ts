@@ -47,7 +47,12 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
   const name = fields['name'];
   const stored = typeof name === 'string' ? (await backend.job(name))?.job : undefined;
   const staysDisabled = stored?.job.disabled === true && !setsDisabled(fields);
-  const prepared = await prepareJob(context, request, staysDisabled ? { ...fields, disabled: true } : document, limits);
+  const prepared = await prepareJob(
+    context,
+    request,
+    staysDisabled ? { ...fields, disabled: true } : document,
+    planning,
+  );
   const { full: job, warnings } = await planning.joins.withWarnings(prepared);
   await context.mayPut?.(prepared);
   const missingLimit = job.limits && unknownLimit(limits, job.limits);

@@ -5,7 +5,7 @@ import { decodeText } from '../../base/text/decode.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
-import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
+import { limitWarnings } from '../../jobs/placement/concurrency-limit.ts';
 import { hasExecutor } from '../../jobs/placement/node-executors.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { needsLevel9, parseSchedule } from '../../jobs/schedule/schedule.ts';
@@ -25,6 +25,7 @@ import { secretWarnings } from '../secrets/handlers.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
+import type { PlanRequest } from './plan-request.ts';
 import { unknownFields, withFieldNames } from './unknown-fields.ts';
 
 export interface PreparedJob extends DesiredJob {
@@ -42,7 +43,7 @@ export async function prepareJob(
   context: ApiContext,
   request: ApiRequest,
   document: Json,
-  limits?: readonly SharedLimit[],
+  assumed?: Pick<PlanRequest, 'limits' | 'schedules'>,
 ): Promise<PreparedJob> {
   const { backend, zones, executors: own, programs, clock, messages } = context;
   const { defaultZone, defaultTargets, nodes, executors: others, level } = backend.facts();
@@ -68,8 +69,8 @@ export async function prepareJob(
       ...warnings,
       ...earlyWarnings(job, level),
       ...recentTimeWarnings(job, level, checking.nowMs),
-      ...(job.limits === null ? [] : limitWarnings(limits ?? backend.storedLimits(), job.limits)),
-      ...backend.schedules.calendarWarnings(job, checking.nowMs),
+      ...(job.limits === null ? [] : limitWarnings(assumed?.limits ?? backend.storedLimits(), job.limits)),
+      ...(assumed ?? backend).schedules.calendarWarnings(job, checking.nowMs),
       ...channelWarnings(job, messages),
       ...secretWarnings(context, job),
       ...notRun,

@@ -77,7 +77,7 @@ export async function putCalendar(ask: SendRequest, name: string, closed: readon
   }
 }
 
-function withEnd(closed: readonly string[], end: string): readonly string[] {
+export function withEnd(closed: readonly string[], end: string): readonly string[] {
   const line = `# ends: ${end}`;
   if (declaredEnd(line) === undefined)
     throw new CodedError('invalid', `--ends ${end}: must be a date such as 2027-12-31, or never`);

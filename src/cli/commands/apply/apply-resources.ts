@@ -1,9 +1,10 @@
 /** Saves and deletes the calendars and limits of a plan. Those that changed since it was made are left untouched. */
 import { CodedError } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
-import { type ClientCall, isRequestError } from '../../../client/client.ts';
+import { isRequestError, type SendRequest } from '../../../client/client.ts';
 import type { ResourceKind } from '../../../jobs/resources.ts';
-import { type Document, definedFields, type Session } from '../common/session.ts';
+import { putCalendar } from '../calendar-commands.ts';
+import { type Document, definedFields, type Session, withoutWarnings } from '../common/session.ts';
 import { allJobs, type Definition, type ResourceChange, storedResources, usersOf } from './resource-plan.ts';
 
 /** Yields each change with its error, or with undefined once it has been made. */
@@ -19,7 +20,7 @@ export async function* applyResources(
     const { kind, name } = change;
     try {
       const current = stored.get(kind)?.get(name) ?? null;
-      if (!isSameJson(current, change.after)) await session.ask(checkedCall(change, current, jobs), `${kind} ${name}`);
+      if (!isSameJson(current, change.after)) await applyChange(withoutWarnings(session), change, current, jobs);
       yield [change, undefined];
     } catch (error) {
       if (!(error instanceof CodedError && isRequestError(error))) throw error;
@@ -28,7 +29,12 @@ export async function* applyResources(
   }
 }
 
-function checkedCall(change: ResourceChange, current: Definition | null, jobs: readonly Document[]): ClientCall {
+function applyChange(
+  ask: SendRequest,
+  change: ResourceChange,
+  current: Definition | null,
+  jobs: readonly Document[],
+): Promise<unknown> {
   const { kind, name, before, after } = change;
   if (!isSameJson(current, before))
     throw new CodedError(
@@ -38,13 +44,13 @@ function checkedCall(change: ResourceChange, current: Definition | null, jobs: r
   if (after === null) {
     const [user] = usersOf(change, jobs);
     if (user !== undefined) throw new CodedError('conflict', `it was not removed, because job ${user} uses it`);
-    return { operation: `${kind}-delete`, name };
+    return ask({ operation: `${kind}-delete`, name });
   }
-  if ('closed' in after) return { operation: 'calendar-put', name, body: JSON.stringify({ closed: after.closed }) };
+  if ('closed' in after) return putCalendar(ask, name, after.closed);
   const none = before !== null && 'rate' in before ? 'none' : undefined;
-  return {
+  return ask({
     operation: 'limit-set',
     name,
     query: definedFields({ units: String(after.units), rate: after.rate ?? none }),
-  };
+  });
 }

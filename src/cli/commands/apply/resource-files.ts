@@ -4,9 +4,11 @@ import { CodedError, type ValidationError } from '../../../base/errors.ts';
 import { withNearestName } from '../../../base/text/nearest-name.ts';
 import { validationErrorText } from '../../../client/client.ts';
 import { type Definitions, RESOURCE_KINDS, type ResourceKind, readDefinition } from '../../../jobs/resources.ts';
+import { calendarEnd, declaredEnd, isEnding } from '../../../jobs/schedule/calendar-end.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { readClosures } from '../../formats/calendar-file.ts';
 import { type FilePosition, locationOf } from '../../formats/parse-jobs.ts';
+import { withEnd } from '../calendar-commands.ts';
 
 export interface LoadedResource extends FilePosition {
   readonly kind: ResourceKind;
@@ -21,7 +23,7 @@ interface Collected {
 }
 
 const FIELDS: Readonly<Record<ResourceKind, readonly string[]>> = {
-  calendar: ['kind', 'name', 'closed', 'file'],
+  calendar: ['kind', 'name', 'closed', 'file', 'ends'],
   limit: ['kind', 'name', 'units', 'rate'],
 };
 /** Exported calendars and limits have these fields too. */
@@ -48,7 +50,7 @@ export async function readResource(
     faults.push(`${await locationOf(at, 'kind')}: ${given}: write kind: calendar or kind: limit; a job has no kind`);
     return undefined;
   }
-  const { name, file = null, closed = null } = document;
+  const { name, file = null, closed = null, ends = null } = document;
   const fail = async (field: string, message: string): Promise<void> => {
     faults.push(
       `${await locationOf(at, field)}: ${typeof name === 'string' ? `${kind} ${name}` : `a ${kind}`}: ${message}`,
@@ -62,7 +64,7 @@ export async function readResource(
   if (source !== undefined && closed !== null) await fail('file', 'closed and file cannot be used together');
   else if (source !== undefined) {
     try {
-      const read: { closed: readonly string[]; warnings?: readonly string[] } = await readClosures(source);
+      const read = await readClosures(source);
       document['closed'] = read.closed;
       warnings.push(...(read.warnings ?? []).map((warning) => `calendar ${name}: ${warning}`));
     } catch (error) {
@@ -72,8 +74,18 @@ export async function readResource(
     }
   }
   const errors: ValidationError[] = [];
-  const definition = readDefinition(kind, document, errors);
+  let definition = readDefinition(kind, document, errors);
   for (const error of errors) await fail(error.field, validationErrorText(error));
+  if ('closed' in definition) {
+    if (ends !== null && declaredEnd(`# ends: ${ends}`) === undefined)
+      await fail('ends', `ends ${ends}: must be a date such as 2027-12-31, or never`);
+    else if (ends !== null) definition = { ...definition, closed: withEnd(definition.closed, String(ends)) };
+    const end = calendarEnd(definition.closed);
+    if (isEnding(end, Date.now()))
+      warnings.push(
+        `${await locationOf(at)}: calendar ${name} has no dates after ${end}: add them, or set ends: never`,
+      );
+  }
   return definition.name === '' ? undefined : { ...at, kind, definition, ...(source === undefined ? {} : { source }) };
 }
 

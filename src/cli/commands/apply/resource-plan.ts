@@ -13,7 +13,7 @@ import {
   sharedLimitOf,
 } from '../../../jobs/resources.ts';
 import type { Json } from '../../../jobs/values/field-types.ts';
-import type { Document, Session } from '../common/session.ts';
+import { type Document, type Session, withoutWarnings } from '../common/session.ts';
 import type { LoadedResource } from './resource-files.ts';
 
 export type Definition = Definitions[ResourceKind];
@@ -65,8 +65,9 @@ export async function planResources(
   return { changes, unchanged };
 }
 
-export async function storedResources({ ask }: Session, kind: ResourceKind): Promise<Map<string, Definition>> {
-  const items = parseItems(await ask({ operation: `${kind}s`, query: { consistent: 'true' } }));
+/** Omits the server's warnings about ending calendars, which the files may be about to extend. */
+export async function storedResources(session: Session, kind: ResourceKind): Promise<Map<string, Definition>> {
+  const items = parseItems(await withoutWarnings(session)({ operation: `${kind}s`, query: { consistent: 'true' } }));
   const definitions = items.map(({ name, closed, units, rate }) =>
     kind === 'calendar' ? { name, closed } : { name, units, ...(rate === undefined ? {} : { rate }) },
   );
