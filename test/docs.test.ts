@@ -122,6 +122,7 @@ const SEARCH_TERMS: Readonly<Record<string, readonly string[]>> = {
   'docs/guarantees.md': ['at-most-once', 'at-least-once', 'exactly-once', 'split brain'],
   'docs/jobs.md': ['backoff', 'misfire', 'retention', 'environment variable'],
   'docs/recipes.md': ['dependency', 'DAG'],
+  'docs/workflows.md': ['dependency', 'DAG', 'backfill'],
   'docs/schedules.md': ['cron expression', 'DST'],
   'docs/queue.md': [
     'enqueue',

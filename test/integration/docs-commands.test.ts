@@ -49,6 +49,7 @@ const NOTES: Readonly<Record<string, readonly Note[]>> = {
     { begins: 'carillon job put --name dump', before: 'carillon dev --tag my_role=web --tag db=main; until_up' },
     { begins: 'carillon job put --name migrate', before: "echo '#!/bin/sh' >migrate; chmod +x migrate" },
   ],
+  'docs/workflows.md': [{ begins: 'carillon job put --name extract', before: 'carillon dev; until_up' }],
   'docs/jobs-in-git.md': [
     {
       begins: 'carillon plan -f jobs     #',

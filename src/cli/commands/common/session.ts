@@ -123,7 +123,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
 /** Print a note after this long without a response. A busy or starting node can be this slow. */
 const SLOW_NOTE_MS = 5_000;
 /** These operations block until a run finishes, and print their own notes. */
-const BLOCKING_OPERATIONS: ReadonlySet<string> = new Set(['run', 'run-get', 'run-stop', 'exec', 'batch']);
+const BLOCKING_OPERATIONS: ReadonlySet<string> = new Set(['run', 'run-get', 'run-stop', 'exec', 'batch', 'workflow']);
 
 function noteSlow(url: string, { note }: Pick<Reporter, 'note'>): void {
   note(`still waiting for a response from ${redactUrl(url)}`);
