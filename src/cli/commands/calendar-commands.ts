@@ -1,12 +1,11 @@
 /** `carillon calendar`: manages calendars, the days and hours on which jobs do not run. */
 import type { Command } from 'commander';
-import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
-import { type ClientReply, parseItems, parseReply, type SendRequest } from '../../client/client.ts';
-import { calendarEnd, declaredEnd } from '../../jobs/schedule/calendar-end.ts';
-import { withoutPeriods } from '../../jobs/schedule/closed-period.ts';
+import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
+import { calendarEnd } from '../../jobs/schedule/calendar-end.ts';
 import { readClosures } from '../formats/calendar-file.ts';
 import { table } from './common/output.ts';
+import { putCalendar, withEnd } from './common/put-calendar.ts';
 import { type ClientFlags, cellText, clientGroup, requestAction, sessionAction } from './common/session.ts';
 
 export function calendarCommands(): Command {
@@ -63,25 +62,6 @@ export function calendarCommands(): Command {
     (_reply, _session, name) => `${name} is deleted\n`,
   );
   return calendar;
-}
-
-/** Servers below feature level 10 refuse periods, so they get the same time as days and hours. */
-export async function putCalendar(ask: SendRequest, name: string, closed: readonly string[]): Promise<ClientReply> {
-  const [body, plain] = [JSON.stringify({ closed }), JSON.stringify({ closed: withoutPeriods(closed) })];
-  try {
-    return await ask({ operation: 'calendar-put', name, body });
-  } catch (error) {
-    const isRefused = error instanceof CodedError && (error.code === 'invalid' || error.code === 'conflict');
-    if (!isRefused || plain === body) throw error;
-    return ask({ operation: 'calendar-put', name, body: plain });
-  }
-}
-
-export function withEnd(closed: readonly string[], end: string): readonly string[] {
-  const line = `# ends: ${end}`;
-  if (declaredEnd(line) === undefined)
-    throw new CodedError('invalid', `--ends ${end}: must be a date such as 2027-12-31, or never`);
-  return [...closed.filter((text) => declaredEnd(text) === undefined), line];
 }
 
 function listText(reply: ClientReply): string {

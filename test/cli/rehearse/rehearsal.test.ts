@@ -313,3 +313,20 @@ test('the descendants of a stopped job stop too, unless another parent is enough
     ],
   );
 });
+
+test('the descendants of a run that a blackout cuts off are skipped', () => {
+  const jobs = [
+    job('a', { schedule: '0 12 * * *', blackout: ['freeze'] }),
+    job('b', { schedule: '', after: ['a'] }),
+    job('c', { schedule: '', after: ['b'] }),
+  ];
+
+  const rehearsed = play({ jobs, calendars: [{ name: 'freeze', closed: ['mon 12:05-13:00'] }] });
+
+  const why = 'a job that it depends on failed, was missed or was cancelled in the same workflow run';
+  assert.deepEqual(told(rehearsed), [
+    'a cut-off 11:00: was terminated by a blackout',
+    `b skipped 11:05: ${why}`,
+    `c skipped 11:05: ${why}`,
+  ]);
+});

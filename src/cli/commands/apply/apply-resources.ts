@@ -3,7 +3,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { isRequestError, type SendRequest } from '../../../client/client.ts';
 import type { ResourceKind } from '../../../jobs/resources.ts';
-import { putCalendar } from '../calendar-commands.ts';
+import { putCalendar } from '../common/put-calendar.ts';
 import { type Document, definedFields, type Session, withoutWarnings } from '../common/session.ts';
 import { allJobs, type Definition, type ResourceChange, storedResources, usersOf } from './resource-plan.ts';
 

@@ -8,7 +8,7 @@ import { calendarEnd, declaredEnd, isEnding } from '../../../jobs/schedule/calen
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { readClosures } from '../../formats/calendar-file.ts';
 import { type FilePosition, locationOf } from '../../formats/parse-jobs.ts';
-import { withEnd } from '../calendar-commands.ts';
+import { withEnd } from '../common/put-calendar.ts';
 
 export interface LoadedResource extends FilePosition {
   readonly kind: ResourceKind;
