@@ -72,6 +72,7 @@ type assignment struct {
 	Parents     []Parent        `json:"parents"`
 	Workflow    *Workflow       `json:"workflow"`
 	Batch       *EndedBatch     `json:"batch"`
+	Event       string          `json:"event"`
 	TimeoutMs   int64           `json:"timeout_ms"`
 	// The attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires.
 	Again bool `json:"again"`

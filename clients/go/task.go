@@ -40,6 +40,8 @@ type Task[P any] struct {
 	Fence int64
 	// ScheduledAt is the scheduled time of the run, or zero if it has none.
 	ScheduledAt time.Time
+	// Event is the name of the webhook event that triggered this run, or empty.
+	Event string
 	// Parents are the runs of other jobs that triggered this run.
 	Parents []Parent
 	// Workflow is the workflow run that this run belongs to, or nil.

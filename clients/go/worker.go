@@ -155,6 +155,7 @@ func (w *worker[P, R]) call(ctx context.Context, task assignment, e *execution) 
 		Parents:     task.Parents,
 		Workflow:    task.Workflow,
 		Batch:       task.Batch,
+		Event:       task.Event,
 		Output:      outputWriter{w.session, e},
 		Progress: func(percent int, text string) {
 			progress := &Progress{min(max(percent, 0), 100), truncate(text, reasonCharactersMax)}

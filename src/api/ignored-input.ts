@@ -31,12 +31,18 @@ export function ignoredWarnings(
   request: Pick<ApiRequest, 'query' | 'body' | 'name' | 'id'>,
 ) {
   const { fields = {}, body } = row;
+  // A webhook's parameters depend on its job, so its handler warns about them.
+  if (row.isOpen === true) return [];
   if (request.body.byteLength === 0 && Object.keys(request.query).length === 0) return [];
   const query = Object.keys({ ...row.query, ...COMMON_QUERY });
   if (body !== undefined) return [...queryWarnings(request, query), ...schemaWarnings(body.schema, request)];
   // Over NATS, all fields arrive in one object.
   if (transport === 'nats') return natsFieldWarnings(request, [...Object.keys(fields), ...query, ...namesIn(row)]);
   return [...queryWarnings(request, query, Object.keys(fields)), ...bodyWarnings(request, Object.keys(fields), query)];
+}
+
+export function ignoredQueryWarnings(row: OperationDefinition, query: ApiRequest['query']): readonly string[] {
+  return queryWarnings({ query }, Object.keys({ ...row.query, ...COMMON_QUERY }));
 }
 
 function queryWarnings({ query }: Pick<ApiRequest, 'query'>, known: readonly string[], fields: readonly string[] = []) {

@@ -227,6 +227,19 @@ export const CHECK = object(
 );
 export type Check = ValueOf<typeof CHECK>;
 
+const REFUSED_DELIVERY = object(
+  {
+    reason: text('an error code, or `ignored` for a ping or an event that is not in `webhook_events`'),
+    event: optional(text('the name of the event, if the delivery was authenticated')),
+    count: integer('the number of deliveries'),
+    first: time('when the first one arrived'),
+    last: time('when the newest one arrived'),
+    message: text('why the newest one started no run'),
+    address: optional(text('the address that the newest one came from')),
+  },
+  'RefusedDelivery',
+);
+
 export const WHY = object(
   {
     job: text('the name of the job'),
@@ -247,6 +260,12 @@ export const WHY = object(
     run: orNull(text('its run')),
     previous: orNull(time('the previous scheduled time')),
     next: orNull(time('the next scheduled time')),
+    refused_deliveries: optional(
+      listOf(
+        REFUSED_DELIVERY,
+        'the webhook deliveries of the last week that started no run, by reason and event, newest first',
+      ),
+    ),
   },
   'Why',
 );

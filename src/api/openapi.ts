@@ -89,6 +89,7 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
     body,
     answer,
     status = 200,
+    otherAnswer,
     isStream,
     file,
     changes,
@@ -122,6 +123,12 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
     responses: {
       [status]: { description: 'done', ...headers, content },
       ...accepted,
+      ...(otherAnswer && {
+        [otherAnswer.status]: {
+          description: otherAnswer.meaning,
+          content: { [type]: { schema: reference(otherAnswer.shape.schema, components) } },
+        },
+      }),
       '4XX': { description: 'client error', ...headers, content: problem },
       '5XX': { description: 'the cluster is temporarily unavailable', content: problem },
     },

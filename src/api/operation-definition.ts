@@ -53,6 +53,8 @@ export interface OperationDefinition {
   readonly answer: Shape;
   /** The success status. Default: 200. */
   readonly status?: number;
+  /** A second kind of successful response. */
+  readonly otherAnswer?: { readonly status: number; readonly meaning: string; readonly shape: Shape };
   /** The response is an event stream or streamed text. */
   readonly isStream?: true;
   /** The request and the response are JSON lines, which are exchanged concurrently. HTTP only. */

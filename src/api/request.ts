@@ -25,6 +25,7 @@ import type { Tested } from './notifications/schemas.ts';
 import type { OperationDefinition } from './operation-definition.ts';
 import type { Gap, OutputPiece } from './runs/output-text.ts';
 import type { writeRun } from './view-json.ts';
+import type { DeliveryRecorder } from './webhooks/delivery-recorder.ts';
 
 export interface Operation extends OperationDefinition {
   readonly name: string;
@@ -49,6 +50,8 @@ export interface ApiContext {
   readonly access: Access;
   /** Called whenever a request with a known token is denied. */
   readonly refused: (refusal: Denial) => void;
+  /** Records webhook deliveries that started no run. */
+  readonly deliveries: Pick<DeliveryRecorder, 'add'>;
   /** Throws `forbidden` if the caller's token may not save this job. Absent unless the token is restricted. */
   readonly mayPut?: (wanted: DesiredJob) => Promise<unknown>;
   /** Throws `forbidden` if the caller's token may not use these overrides. Absent unless the token is restricted. */
@@ -112,6 +115,11 @@ export interface HookHeaders {
   readonly signature?: string | undefined;
   /** Delivery ID, which stays the same when the sender retries. */
   readonly delivery?: string | undefined;
+  /** The headers of Standard Webhooks, if the delivery is signed that way. */
+  readonly standard?: { readonly id: string; readonly timestamp: string; readonly signatures: string } | undefined;
+  readonly event?: string | undefined;
+  /** The sender is GitHub, Gitea or a relative, which may send the payload as a form field. */
+  readonly isForge?: boolean;
 }
 
 export interface ApiRequest {
@@ -139,6 +147,8 @@ export interface ApiRequest {
   readonly isCommandLine?: boolean;
   /** Resolves when the connection closes or the response has been sent. Only for a worker's poll over HTTP. */
   readonly closed?: Promise<void>;
+  /** The largest response that the transport can carry. Only for a worker's poll over NATS. */
+  readonly responseBytesMax?: number;
   /** Replaces the body and the response of a full-duplex operation. */
   readonly channel?: LineChannel;
 }

@@ -92,10 +92,12 @@ export function writeArrival({ job, run, state, atMs }: ParentRunEnd) {
 /** The run's payload, and its overrides under their job field names. They can be large, so lists omit them. */
 export function writeOverrides({ change }: RunView): Readonly<Record<string, JsonOut>> {
   if (change === undefined) return {};
-  const { executorConfig, tags } = change;
+  const { executorConfig, tags, storedPayload } = change;
   const payload = payloadJson(change);
   return {
     ...(payload === undefined ? {} : { payload: new RawJson(payload) }),
+    ...(change.event === undefined ? {} : { event: change.event }),
+    ...(storedPayload && { stored_payload: { bytes: storedPayload.bytes, events: storedPayload.count } }),
     given: { ...(executorConfig ? { executor_config: writeOptions(executorConfig) } : {}), ...(tags ? { tags } : {}) },
   };
 }

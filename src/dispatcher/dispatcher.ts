@@ -266,6 +266,7 @@ export class Dispatcher implements Dispatching<FromNode> {
       this.#onReadIndex(askedMs, outcome),
     );
     this.#beats += 1;
+    if (this.#outgoing.beat()) this.#flushSoon();
     if (isConfirmed && (this.#beats <= INITIAL_BEACONS || this.#beats % 2 === 0)) this.#sendBeacon();
     this.#options.time.report();
     this.#recordShortage();

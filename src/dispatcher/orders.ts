@@ -1,5 +1,6 @@
 /** Builds and buffers the leader's messages to nodes. An "order" is an `execute` item: it starts one attempt. */
 import type { ParentRun, TaskWorkflow } from '../executors/executor.ts';
+import { orderedPayload } from '../executors/ordered-payload.ts';
 import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
@@ -13,6 +14,7 @@ import { mentionsSecrets, SECRETS_MAX, secretNames } from '../jobs/secrets/refer
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
+import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
 import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
 import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
@@ -30,12 +32,19 @@ export interface OutgoingOptions {
   readonly toNode: (node: string, message: ToNode, onUnheard?: () => void) => void;
 }
 
+/** Stored payloads sent per beat of the dispatcher. A burst of them must not fill the NATS connection's window. */
+const PAYLOAD_BYTES_PER_BEAT = 8 * 1024 * 1024;
+
 export class Outgoing {
   readonly #options: OutgoingOptions;
   /** Executions by node. */
   readonly #executes = new Map<string, string[]>();
   readonly #cancels = new Map<string, string[]>();
   readonly #acknowledges = new Map<string, string[]>();
+
+  /** The nodes of the executions whose orders have a stored payload and wait for their turn. */
+  readonly #deferred = new Map<string, string>();
+  #payloadBytes = 0;
 
   constructor(options: OutgoingOptions) {
     this.#options = options;
@@ -59,10 +68,21 @@ export class Outgoing {
     const { node: leader, state, orders, toNode } = this.#options;
     for (const [node, wanted] of this.#executes) {
       const items = orders.send(wanted).flatMap((execution) => executeItem(state, execution) ?? []);
-      for (const part of executeBatches(items)) {
+      for (const { execution, payload } of items) if (payload !== undefined) this.#deferred.set(execution, node);
+      for (const part of executeBatches(items.filter(({ payload }) => payload === undefined))) {
         const executions = part.map(({ execution }) => execution);
         toNode(node, { type: 'execute', leader, items: part }, onUnheard(node, executions));
       }
+    }
+    for (const [execution, node] of this.#deferred) {
+      if (this.#payloadBytes >= PAYLOAD_BYTES_PER_BEAT) break;
+      this.#deferred.delete(execution);
+      const item = orders.isUndelivered(execution) ? undefined : executeItem(state, execution);
+      if (item?.payload === undefined) continue;
+      const parts = payloadParts(state, partsOfRun(item.run)[0], item.payload.id);
+      this.#payloadBytes += parts.reduce((sum, part) => sum + part.length, 0);
+      const items = [{ ...item, payload: { ...item.payload, parts } }];
+      toNode(node, { type: 'execute', leader, items }, onUnheard(node, [execution]));
     }
     for (const [node, executions] of this.#cancels) {
       for (const execution of executions) this.#sendCancel(node, execution);
@@ -72,10 +92,21 @@ export class Outgoing {
         toNode(node, { type: 'acknowledge', executions: part });
       }
     }
-    this.clear();
+    this.#clearSent();
+  }
+
+  /** Renews the allowance for stored payloads. Returns true if orders are waiting for it. */
+  beat(): boolean {
+    this.#payloadBytes = 0;
+    return this.#deferred.size > 0;
   }
 
   clear(): void {
+    this.#deferred.clear();
+    this.#clearSent();
+  }
+
+  #clearSent(): void {
     this.#executes.clear();
     this.#cancels.clear();
     this.#acknowledges.clear();
@@ -104,7 +135,9 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
   const change = run.change && currentOverrides(state, job.job, run.change);
   const wanted = change === undefined ? job.job : withRunOverrides(job.job, change);
-  const config = configWithLimits(wanted);
+  const stored = change && orderedPayload(wanted, change);
+  const config = configWithLimits(stored?.job ?? wanted);
+  const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
   // A converted payload may contain escapes, which the node removes when it resolves secrets.
   const isEscaped = change !== run.change && mentionsSecrets(change?.executorConfig);
   const readsSecrets = job.readsSecrets === true || run.readsSecrets === true || isEscaped;
@@ -116,10 +149,16 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     attempt,
     fence: row.fence,
     scheduledAtMs: run.scheduledAtMs,
-    // An older node would mistake secret names for their values, so send it an executor name that it will reject.
-    executor:
-      named.length > 0 && !supportsSecrets(state, row.node) ? `${wanted.executor} with secrets` : wanted.executor,
+    // An older node would mistake secret names for their values, or run without a stored payload, so send it an
+    // executor name that it will reject.
+    executor: isTooOld
+      ? `${wanted.executor} with a stored payload`
+      : named.length > 0 && knownLevelOf(state, row.node) < 8
+        ? `${wanted.executor} with secrets`
+        : wanted.executor,
     config,
+    ...(stored === undefined || isTooOld ? {} : { payload: stored.payload }),
+    ...(change?.event === undefined ? {} : { event: change.event }),
     ...(readsSecrets ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
     graceMs: job.job.graceMs,
     ...(run.parents === undefined ? {} : { parents: parentRuns(state, run.parents) }),
@@ -175,8 +214,8 @@ function stepResultOf(state: State, run: string, workflow: string | undefined): 
   return step?.run === run ? (step.result ?? null) : null;
 }
 
-function supportsSecrets(state: State, node: string): boolean {
-  return (state.get<NodeRow>(keys.node(node))?.knownLevel ?? 1) >= 8;
+function knownLevelOf(state: State, node: string): number {
+  return state.get<NodeRow>(keys.node(node))?.knownLevel ?? 1;
 }
 
 /** Returns the encrypted secrets. The node decrypts them and reports any that are missing. */

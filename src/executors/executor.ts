@@ -43,6 +43,10 @@ export interface Task {
   readonly scheduledAtMs: number | null;
   readonly executor: string;
   readonly config: Readonly<Record<string, Json>>;
+  /** The payload in `config` was stored separately, and may exceed the limit for a job's options. */
+  readonly hasStoredPayload?: true;
+  /** The name of the webhook event that triggered the run. */
+  readonly event?: string;
   /** Secret values in `config`, to be redacted from the attempt's output. */
   readonly masked?: readonly string[];
   /** Time between TERM and KILL whenever the attempt is terminated early. */

@@ -8,16 +8,19 @@ import type { Finish } from '../jobs/execution.ts';
 import type { MachineStart } from '../jobs/machine-boot.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { OutputPart, OutputRange, Task } from './executor.ts';
+import type { OrderedPayload } from './ordered-payload.ts';
 
 export type { Finish };
 
 /** An attempt that a committed entry has assigned to this node. */
 export interface ExecuteItem
-  extends Omit<Task, 'outputBytesMax' | 'graceMs' | 'masked' | 'begunAtMs' | 'livesElsewhere'> {
+  extends Omit<Task, 'outputBytesMax' | 'graceMs' | 'masked' | 'begunAtMs' | 'livesElsewhere' | 'hasStoredPayload'> {
   /** Older builds omit this, in which case the default applies. */
   readonly graceMs?: number;
   /** The secrets that `config` refers to, by name, sealed by `SecretBox`. If absent, `config` is taken literally. */
   readonly secrets?: Readonly<Record<string, string>>;
+  /** Such an order may need several frames. Sent only to nodes that support feature level 10. */
+  readonly payload?: OrderedPayload;
   /** The node session it was assigned to. Any other session refuses it. */
   readonly session: number;
   /** Always 0. Older builds wait until this time. */

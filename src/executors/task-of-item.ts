@@ -5,6 +5,7 @@ import { traceparentOf } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { secretNames, withSecrets } from '../jobs/secrets/references.ts';
 import type { Task } from './executor.ts';
+import { withPayload } from './ordered-payload.ts';
 import type { ExecuteItem } from './protocol.ts';
 
 /** How many of the last output bytes are sent to the servers. As in Dkron; it fits in one NATS message. */
@@ -18,12 +19,15 @@ export interface TaskOptions {
 
 /** Returns the task for an executor, or an error message about a secret that is unavailable. */
 export function taskOfItem(item: ExecuteItem, { secretBox, isTraced = false }: TaskOptions): Task | string {
-  const { session: _session, notBeforeMs: _notBefore, startByMs: _startBy, secrets: _secrets, ...rest } = item;
+  const { session: _session, notBeforeMs: _notBefore, startByMs: _startBy, secrets: _secrets, payload, ...rest } = item;
   const opened = openSecrets(item, secretBox);
   if (typeof opened === 'string') return opened;
+  const config = payload && withPayload(item.executor, opened.config, payload);
+  if (typeof config === 'string') return config;
+  const stored = config && { config, hasStoredPayload: true as const };
   const outputBytesMax = Math.min(OUTPUT_BYTES_MAX, item.keepOutputBytes ?? OUTPUT_BYTES_MAX);
   const trace = isTraced ? { traceparent: traceparentOf(item.execution) } : {};
-  return { graceMs: JOB_DEFAULTS.graceMs, ...rest, ...opened, ...trace, outputBytesMax };
+  return { graceMs: JOB_DEFAULTS.graceMs, ...rest, ...opened, ...stored, ...trace, outputBytesMax };
 }
 
 export type SecretOpener = Pick<SecretBox, 'open'>;

@@ -7,6 +7,7 @@
  * Always append new fields to their table, and never change an existing default.
  */
 import { DKRON_FIELDS } from './fields/dkron-fields.ts';
+import { EVENT_FIELDS } from './fields/event-fields.ts';
 import { type Field, field } from './fields/field.ts';
 import { QUEUE_FIELDS } from './fields/queue-fields.ts';
 import { RUN_FIELDS } from './fields/run-fields.ts';
@@ -20,6 +21,7 @@ export const JOB_FIELDS = {
   ...START_FIELDS,
   ...QUEUE_FIELDS,
   ...WORKFLOW_FIELDS,
+  ...EVENT_FIELDS,
 } as const;
 
 /** A shorthand that is expanded to `executor` and `executor_config`, and not stored itself. */

@@ -7,6 +7,21 @@ import { joinVariables, writeVariables } from './values/variables.ts';
 export interface RunOverrides extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {
   /** The name or id of the node that the run is pinned to. Since feature level 9. */
   readonly node?: string;
+  /** The name of the webhook event that triggered the run. Since feature level 10, like the next field. */
+  readonly event?: string;
+  /** Takes the place of the payload in `executorConfig`. */
+  readonly storedPayload?: StoredPayload;
+}
+
+/** Refers to an event's payload that is stored apart from its run (`stored-payload.ts`). */
+export interface StoredPayload {
+  readonly id: string;
+  /** The size of the JSON text. */
+  readonly bytes: number;
+  /** The number of payloads, if the run receives them as an array. */
+  readonly count?: number;
+  /** Only in the request that creates it: how many parts were staged, and the part that follows them. */
+  readonly upload?: { readonly staged: number; readonly last: string };
 }
 
 /** The overrides together with a note of what the caller supplied. This is the form that is stored with a run. */

@@ -38,11 +38,17 @@ function signatureHeaders({ id, atMs, secret }: SignatureParts, body: string): P
     ['webhook-timestamp', seconds],
   ] as const;
   if (secret === '') return headers;
-  const code = createHmac('sha256', keyOf(secret)).update(`${id}.${seconds}.${body}`).digest('base64');
-  return [...headers, ['webhook-signature', `v1,${code}`]];
+  return [...headers, ['webhook-signature', standardSignature(secret, `${id}.${seconds}`, body)]];
+}
+
+/** `stamp` is `<id>.<seconds>`. */
+export function standardSignature(secret: string, stamp: string, body: string | Uint8Array): string {
+  return `v1,${createHmac('sha256', keyOf(secret)).update(`${stamp}.`).update(body).digest('base64')}`;
 }
 
 /** The scheme writes a secret as `whsec_` plus base64. Any other string is used as the key directly. */
 function keyOf(secret: string): Buffer {
-  return secret.startsWith('whsec_') ? Buffer.from(secret.slice(6), 'base64') : Buffer.from(secret);
+  const decoded = secret.startsWith('whsec_') ? Buffer.from(secret.slice(6), 'base64') : undefined;
+  // Text that is not base64 decodes to nothing, and anyone can sign with an empty key.
+  return decoded?.length ? decoded : Buffer.from(secret);
 }

@@ -9,6 +9,7 @@ import type { Log } from '../base/telemetry.ts';
 import { createCallsActor } from '../calls/calls-actor.ts';
 import type { CallsAnswer, CallsMessage } from '../calls/calls-message.ts';
 import { Forwarder } from '../calls/forwards.ts';
+import { fragmentsOf } from '../cluster/transport/fragments.ts';
 import { encodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
@@ -202,7 +203,11 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
             // server.
             const boot = state.get<NodeRow>(keys.node(route.to))?.boot;
             if (boot !== undefined) transport?.recordBoot(route.to, boot);
-            transport?.send(route.to, 'exec', encodeFrame(route.message), onUnheard);
+            const body = encodeFrame(route.message);
+            const hasPayload = message.type === 'execute' && message.items[0]?.payload !== undefined;
+            // An order whose first fragment reached nobody cannot start.
+            for (const [index, frame] of (hasPayload ? fragmentsOf(body) : [body]).entries())
+              transport?.send(route.to, 'exec', frame, index === 0 ? onUnheard : undefined);
           },
           toAllNodes: (message) => {
             executor.send(message);

@@ -5,6 +5,7 @@
 import type { ActorSystem } from '../actors/system.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
 import type { ForwardFrame } from '../calls/forwards.ts';
+import { FragmentJoiner } from '../cluster/transport/fragments.ts';
 import { decodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Arrival, Channel, Transport } from '../cluster/transport/transport.ts';
 import type {
@@ -36,17 +37,19 @@ export function routeFrames(
   { log, clock }: Pick<ActorSystem, 'log' | 'clock'>,
 ): void {
   const limitedLog = rateLimited(log, clock, WARNINGS_PER_MINUTE);
+  const fragments = new FragmentJoiner();
   transport.onArrival((arrival) => {
-    const unknown = route(sides, arrival);
-    if (unknown === undefined) return;
     const { from, channel } = arrival;
+    const body = channel === 'exec' ? fragments.take(from, arrival.body) : arrival.body;
+    const unknown = body && route(sides, arrival, body);
+    if (unknown === undefined) return;
     limitedLog.warn('dropped a message of a type unknown to this build', { type: unknown, from, channel });
   });
   transport.onUnreachable((node) => sides.consensus?.raft.send({ type: 'unreachable', node }));
 }
 
 /** Delivers a frame. Returns its message type if that type is unknown. */
-function route(sides: NodeSides, { channel, from, body }: Arrival): string | undefined {
+function route(sides: NodeSides, { channel, from }: Arrival, body: Uint8Array): string | undefined {
   if (channel === 'raft' || channel === 'bulk') {
     sides.consensus?.raft.send({ type: 'frame', from, channel, body });
     return undefined;

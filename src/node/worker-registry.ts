@@ -6,10 +6,12 @@ import { pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
 import { lruSet } from '../base/lru-map.ts';
+import { fragmentsOf } from '../cluster/transport/fragments.ts';
 import { encodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
 import type { ExecutorMessage } from '../executors/executor-message.ts';
 import {
+  isLargeTask,
   type WorkerAnswer,
   type WorkerCall,
   type WorkerRelayMessage,
@@ -213,7 +215,10 @@ export class WorkerRegistry {
   }
 
   #send(server: string, message: WorkerRelayMessage, onUnheard?: () => void): void {
-    this.#options.transport?.send(server, 'exec', encodeFrame(message), onUnheard);
+    const { transport } = this.#options;
+    const [task] = (message.type === 'worker-answer' && message.answer?.start) || [];
+    if (task === undefined || !isLargeTask(task)) transport?.send(server, 'exec', encodeFrame(message), onUnheard);
+    else for (const fragment of fragmentsOf(encodeFrame(message))) transport?.send(server, 'exec', fragment);
   }
 
   async #takeOver(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {

@@ -162,6 +162,8 @@ export class FakeBackend implements Backend {
         return { type: 'record' };
       }
       case 'note':
+      case 'note-deliveries':
+      case 'stage-payload':
         return { type: 'noted' };
       case 'note-results':
         return {
@@ -488,6 +490,7 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
     },
     access: { tokens: new TokenCache(backend), apiToken: null, natsRole: 'admin' },
     refused: () => {},
+    deliveries: { add: () => {} },
     leave: () => {},
     makeRequestId: () => `made-${++requests}`,
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },

@@ -39,7 +39,7 @@ export function setup(changes: Partial<ApiContext> = {}): Setup {
       });
       const isJson = String(reply.headers['content-type']).includes('json');
       if (reply.statusCode < 300 && isJson && method !== 'HEAD')
-        assert.deepEqual(answerFaults(method, url, reply.body), [], `${method} ${url}`);
+        assert.deepEqual(answerFaults(method, url, reply.body, reply.statusCode), [], `${method} ${url}`);
       return {
         status: reply.statusCode,
         headers: reply.headers,

@@ -296,7 +296,8 @@ function call(agent: Agent, base: string, method: string, path: string, options:
         response.on('data', (chunk: Buffer) => chunks.push(chunk));
         response.on('end', () => {
           const reply = replyOf(response.statusCode ?? 0, response.headers, Buffer.concat(chunks));
-          const faults = reply.status < 300 && method !== 'HEAD' ? answerFaults(method, path, reply.text) : [];
+          const faults =
+            reply.status < 300 && method !== 'HEAD' ? answerFaults(method, path, reply.text, reply.status) : [];
           if (faults.length === 0) resolve(reply);
           else reject(new Error(`the answer to ${method} ${path} is not as the table says: ${faults.join('; ')}`));
         });

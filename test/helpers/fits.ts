@@ -58,7 +58,7 @@ function shown(value: unknown): string {
 }
 
 /** Of a success that a node gave over HTTP; [] for what is no operation. */
-export function answerFaults(method: string, url: string, text: string): readonly string[] {
+export function answerFaults(method: string, url: string, text: string, status?: number): readonly string[] {
   const path = url.replace(/\?.*$/s, '').replace(/\/$/, '');
   const parts = path.split('/').length;
   const operation = API.find(({ http }) =>
@@ -69,5 +69,7 @@ export function answerFaults(method: string, url: string, text: string): readonl
     }),
   );
   if (operation === undefined || operation.isStream === true) return [];
-  return shapeFaults(operation.answer.schema, JSON.parse(text)).map((fault) => `${operation.name}: ${fault}`);
+  const { otherAnswer } = operation;
+  const shape = otherAnswer !== undefined && otherAnswer.status === status ? otherAnswer.shape : operation.answer;
+  return shapeFaults(shape.schema, JSON.parse(text)).map((fault) => `${operation.name}: ${fault}`);
 }

@@ -1,6 +1,7 @@
 /** Of each command the entry that has most to do, in the largest state that limits allow, or one that shows as much. */
 
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
+import { JOBS_PER_ENTRY } from '../../src/api/webhooks/delivery-recorder.ts';
 import type { Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
@@ -91,6 +92,17 @@ export const LARGEST: Entries = {
   note: (machine) => {
     const notes = many(61, () => ({ operation: 'put', about: 'job', isRefused: true }) as const);
     return completed(machine, { type: 'note', notes });
+  },
+  'note-deliveries': (machine) => {
+    const delivery = { reason: 'ignored', count: 1, firstMs: 1, lastMs: 1, message: 'x'.repeat(300) } as const;
+    const deliveries = many(10, (place) => ({ ...delivery, event: `event-${place}` }));
+    const jobs = many(JOBS_PER_ENTRY, (place) => ({ name: `job-${place}`, deliveries }));
+    for (const { name } of jobs) machine.put({ name });
+    return completed(machine, { type: 'note-deliveries', jobs });
+  },
+  'stage-payload': (machine) => {
+    machine.put({ name: 'job' });
+    return completed(machine, { type: 'stage-payload', name: 'job', id: 'a', index: 0, data: 'A'.repeat(196_608) });
   },
   'note-results': (machine) => {
     const earlier = { successCount: 1, errorCount: 1, lastSuccessMs: 1, lastErrorMs: 1, status: 'success' } as const;

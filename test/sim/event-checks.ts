@@ -1,5 +1,7 @@
 /** A webhook call or NATS message reaches at most one run of each job, however often it is delivered or retried. */
 import type { Job } from '../../src/jobs/job.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
+import { unpackPayload } from '../../src/jobs/runs/stored-payload.ts';
 import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 
@@ -18,8 +20,11 @@ export class EventChecks {
   }
 
   /** `run`: as an entry's answer shows it. A gathered run must have the newest payload by then. */
-  record(run: RunView, loggedMs: number): void {
-    const payload = payloadIn(run.change?.executorConfig);
+  record(run: RunView, loggedMs: number, asked?: RunOverrides): void {
+    // A list of gathered payloads is stored apart from its run, so read the request.
+    const part = asked?.storedPayload?.upload?.last;
+    const payload =
+      part === undefined ? payloadIn(run.change?.executorConfig) : String(JSON.parse(unpackPayload([part], false)));
     if (!payload.startsWith(EVENT_PREFIX) || this.runsOf(run.job, payload).includes(run.id)) return;
     const key = `${run.job} ${payload}`;
     const earlier = this.#runs.get(key) ?? [];

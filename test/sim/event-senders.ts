@@ -107,7 +107,7 @@ export class EventSenders extends Player {
     const secret = isWrong ? 'a-wrong-secret' : WEBHOOK_SECRET;
     const signature = `sha256=${createHmac('sha256', secret).update(payload).digest('hex')}`;
     const proof = chance(random, 0.5) ? { secret } : { signature };
-    this.#call(pick(random, world.servers), name, payload, { ...proof, delivery }, isWrong);
+    this.#call(pick(random, world.servers), name, payload, { ...proof, delivery, event: 'push' }, isWrong);
   }
 
   #call(server: SimNode, name: string, payload: string, hook: HookHeaders, isWrong = false): void {
@@ -130,7 +130,8 @@ export class EventSenders extends Player {
     this.#doorsOf(server)
       ?.callHook({ name, id: '', query: {}, body: Buffer.from(payload), hook })
       .then(
-        ({ body }) => world.guard(() => accepted((body as { readonly run: { readonly id: string } }).run.id)),
+        ({ status, body }) =>
+          world.guard(() => status === 202 && accepted((body as { readonly run: { readonly id: string } }).run.id)),
         (error: unknown) => world.guard(() => refused(error)),
       );
   }

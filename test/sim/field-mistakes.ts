@@ -34,7 +34,7 @@ const WITHOUT_FLAG: readonly Mistake[] = [
   {
     name: 'a repeated webhook delivery starts a second run',
     file: 'api/runs/start-by-event.js',
-    find: 'requestId: call.hook?.delivery',
+    find: 'requestId: id?.concat(hash)',
     replace: 'requestId: undefined',
     seedsMax: 20,
   },

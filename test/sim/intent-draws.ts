@@ -261,6 +261,26 @@ const INTENTS: IntentDraws = {
       ],
     }),
   },
+  'note-deliveries': {
+    weight: 1,
+    level: 10,
+    draw: ({ random, nowMs }) => {
+      const delivery = { reason: 'unauthorized', count: 2, firstMs: nowMs, lastMs: nowMs, message: 'wrong' } as const;
+      return { type: 'note-deliveries', jobs: [{ name: drawName(random), deliveries: [delivery] }] };
+    },
+  },
+  /** Uploads that are abandoned. */
+  'stage-payload': {
+    weight: 1,
+    level: 10,
+    draw: ({ random }) => ({
+      type: 'stage-payload',
+      name: drawName(random),
+      id: 'upload',
+      index: randomInteger(random, 0, 1),
+      data: 'AAAA',
+    }),
+  },
   /** People who come from another scheduler bring counters. */
   'note-results': {
     weight: 3,
@@ -315,6 +335,9 @@ const RUN_CHANGES: { readonly [Name in keyof Required<RunOverrides>]: Draw<NonNu
   tags: { level: 4, draw: ({ random }) => drawTags(random) ?? {} },
   targets: { level: 4, draw: ({ random }) => randomInteger(random, 1, 3) },
   node: { level: 9, draw: ({ random, nodes }) => pick(random, nodes) },
+  event: { level: 10, draw: () => 'push' },
+  /** Only events have one: `event-senders.ts` sends them to jobs with `gather_payloads`. */
+  storedPayload: { level: 10, draw: () => undefined },
 };
 
 /** When a run begins, and how it meets others. */

@@ -324,9 +324,9 @@ export class Invariants {
     const { result } = answered;
     for (const [place, outcome] of (result.type === 'runs' ? result.runs : [result]).entries()) {
       if (outcome.type !== 'run') continue;
-      this.events.record(outcome.run, state.meta.loggedMs);
       if (outcome.isRepeated !== true) this.#terms.record(state, outcome.run, asked[place]?.terms);
       const event = command.type === 'run-jobs' ? command.events?.[place] : undefined;
+      this.events.record(outcome.run, state.meta.loggedMs, (event ?? asked[place])?.change);
       this.payloads.accepted(event ?? asked[place] ?? {}, outcome);
       if (event !== undefined) this.#recordBatchedEvent(state, event.requestId, outcome.run);
     }

@@ -5,8 +5,9 @@
 import { type Msg, type NatsConnection, headers as natsHeaders, type SubscriptionOptions } from 'nats';
 import type { Backend } from '../../src/api/backend/backend.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../../src/api/request.ts';
-import { WEBHOOK_HANDLERS } from '../../src/api/runs/start-by-event.ts';
 import { JobSubjects } from '../../src/api/transports/nats-subjects.ts';
+import { DeliveryRecorder } from '../../src/api/webhooks/delivery-recorder.ts';
+import { WEBHOOK_HANDLERS } from '../../src/api/webhooks/handlers.ts';
 
 export type DoorParts = Pick<ApiContext, 'backend' | 'clock' | 'log' | 'metrics' | 'makeRequestId'>;
 
@@ -30,7 +31,7 @@ export class SimDoors {
         return typeof value === 'function' ? value.bind(target) : value;
       },
     });
-    this.#context = { ...parts, backend } as ApiContext;
+    this.#context = { ...parts, backend, deliveries: new DeliveryRecorder(parts) } as Partial<ApiContext> as ApiContext;
     this.#subjects = new JobSubjects(this.#context, 'carillon-sim');
     const connection = { isClosed: () => false, subscribe: this.#subscribe.bind(this) };
     this.#subjects.use(connection as unknown as NatsConnection);

@@ -35,8 +35,15 @@ export class TermChecks {
   #checkGathered(state: State, id: string): void {
     const [uid] = partsOfRun(id);
     const other = this.#gathering.get(uid);
-    const isDelayed = other !== undefined && state.get<RunRow>(keys.run(...partsOfRun(other)))?.state === 'delayed';
-    check(!isDelayed, () => `an event starts ${id} while ${other} still gathers events`);
+    const [earlier, own] = [other, id].map((one) =>
+      one === undefined ? one : state.get<RunRow>(keys.run(...partsOfRun(one))),
+    );
+    // After an edit of `gather_payloads`, events no longer fit the waiting run.
+    const isSameForm = (earlier?.change?.storedPayload === undefined) === (own?.change?.storedPayload === undefined);
+    check(
+      earlier?.state !== 'delayed' || !isSameForm,
+      () => `an event starts ${id} while ${other} still gathers events`,
+    );
     this.#gathering.set(uid, id);
   }
 }

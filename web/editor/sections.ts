@@ -27,7 +27,18 @@ const NAMED: readonly Section[] = [
   {
     title: 'Triggers',
     topics: 'parent jobs, webhook, NATS subjects, inputs',
-    fields: ['after', 'parent_job', 'after_any', 'webhook_secret', 'nats_subjects', 'gather', 'inputs'],
+    fields: [
+      'after',
+      'parent_job',
+      'after_any',
+      'webhook_secret',
+      'webhook_events',
+      'webhook_inputs',
+      'nats_subjects',
+      'gather',
+      'gather_payloads',
+      'inputs',
+    ],
   },
   {
     title: 'Execution',

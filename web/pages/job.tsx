@@ -16,6 +16,7 @@ import { definitionOf, writeDraft } from '../format/job-document.ts';
 import { statusOfRun } from '../format/status.ts';
 import { capitalize, count, endOfPause, pairsOf, skippedTimes } from '../format/text.ts';
 import { duration, formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
+import { DeliveriesCard } from '../jobs/deliveries-card.tsx';
 import { DependenciesCard } from '../jobs/dependencies-card.tsx';
 import { JobActions } from '../jobs/job-actions.tsx';
 import { EXEC_JOB } from '../jobs/job-list.ts';
@@ -79,6 +80,7 @@ export function JobPage({ name }: { readonly name: string }) {
         <Labels job={job} />
       </PageHeader>
       <TimelineCard isNamed={false} jobs={[name]} zone={zone} span={spanFor(intervalOf(preview))} />
+      {job.webhook !== undefined && <DeliveriesCard job={name} zone={zone} />}
       <DependenciesCard name={name} />
       <div className="cols">
         <History job={name} isExplained={!isScheduled} line={line} runs={runs} executions={executions} zone={zone} />

@@ -80,6 +80,11 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
             <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(run.retried_as)}`}>View the retry</Link>
           </p>
         )}
+        {run.event !== undefined && (
+          <p>
+            Webhook event: <code>{run.event}</code>
+          </p>
+        )}
         <Parents run={run} zone={zone} />
         {remarksOn(run).map((remark) => (
           <p key={remark}>{remark}.</p>
@@ -89,9 +94,9 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
         <Steps run={run} zone={zone} shown={execution?.id} onShow={show} />
         {run.scheduled_at !== null && <Explanation job={job} time={run.scheduled_at} zone={zone} />}
       </Card>
-      {(payload !== undefined || result !== undefined) && (
+      {(payload !== undefined || run.stored_payload !== undefined || result !== undefined) && (
         <section className="card">
-          <RunData payload={payload} result={result} error={errorOf(run)} />
+          <RunData payload={payload} stored={run.stored_payload} result={result} error={errorOf(run)} />
         </section>
       )}
       {execution !== undefined && (

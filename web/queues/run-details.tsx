@@ -44,7 +44,12 @@ export function RunDetails({ job, id, isKept, onDone }: RunDetailsProps): ReactN
   return (
     <div className="run-details">
       <p className="soft">{factsOf(run, zone).join(' ')}</p>
-      <RunData payload={run.payload} result={run.executions.at(-1)?.result ?? undefined} error={errorOf(run)} />
+      <RunData
+        payload={run.payload}
+        stored={run.stored_payload}
+        result={run.executions.at(-1)?.result ?? undefined}
+        error={errorOf(run)}
+      />
       <div className="act">
         {isKept &&
           (['retry', 'discard'] as const)

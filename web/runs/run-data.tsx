@@ -3,6 +3,7 @@ import type { ReactNode } from 'react';
 import type { WholeRun } from '../../src/api/runs/schemas.ts';
 import { fetchJson, type Reply, type Request } from '../api/client.ts';
 import { parseExactly } from '../format/exact-json.ts';
+import { count } from '../format/text.ts';
 import { isFailure } from './run-again.ts';
 
 /** Loads a run without rounding the numbers in its payload and results. */
@@ -12,15 +13,16 @@ export async function fetchRun(path: string, request?: Request): Promise<Reply<W
 
 interface RunDataProps {
   readonly payload: unknown;
+  readonly stored?: WholeRun['stored_payload'];
   readonly result: unknown;
   /** Shown in place of a missing result. */
   readonly error?: string | undefined;
 }
 
-export function RunData({ payload, result, error }: RunDataProps): ReactNode {
+export function RunData({ payload, stored, result, error }: RunDataProps): ReactNode {
   return (
     <div className="run-data">
-      <Value title="Payload" text={JSON.stringify(payload, null, 2)} />
+      <Value title="Payload" text={stored === undefined ? JSON.stringify(payload, null, 2) : storedText(stored)} />
       {result === undefined && error !== undefined ? (
         <Value title="Error" text={error} />
       ) : (
@@ -28,6 +30,10 @@ export function RunData({ payload, result, error }: RunDataProps): ReactNode {
       )}
     </div>
   );
+}
+
+function storedText({ bytes, events }: NonNullable<WholeRun['stored_payload']>): string {
+  return `(${count(bytes, 'byte')}${events === undefined ? '' : ` from ${count(events, 'event')}`}, not shown)`;
 }
 
 function Value({ title, text }: { readonly title: string; readonly text: string | undefined }): ReactNode {

@@ -100,6 +100,8 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'set-limit':
     case 'set-record':
     case 'note':
+    case 'note-deliveries':
+    case 'stage-payload':
     case 'set-settings':
       throw refuse('cluster-wide resources');
     default:

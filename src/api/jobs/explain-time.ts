@@ -31,6 +31,7 @@ import { fetchLiveStatus } from '../runs/read-output.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { inParentheses, stepsOf } from '../runs/run-steps.ts';
 import { isOpen } from '../view-json.ts';
+import { describeDeliveries, writeDeliveries } from '../webhooks/describe-deliveries.ts';
 import { upstreamFailureText, waitingStepsText } from './explain-steps.ts';
 
 export async function explainTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -66,6 +67,7 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
       quarantineText(subject),
       await stuckRunText(context, request.name),
       await waitingRunText(context, { job: request.name, words: explainer, explainedId: run?.run.id }),
+      describeDeliveries(view, clock.nowMs, (instantMs) => formatInJobZone(subject, instantMs)),
     ].join(''),
     steps: steps.map((step) => ({
       at: writeInstant(step.atMs),
@@ -75,6 +77,7 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
     run: run?.run.id ?? null,
     previous: previousMs === null ? null : writeInstant(previousMs),
     next: nextMs === null ? null : writeInstant(nextMs),
+    ...writeDeliveries(view, clock.nowMs),
   };
   return { status: 200, headers: indexHeader(time.index), body };
 }

@@ -1,4 +1,4 @@
-import { anything, listOf } from '../../base/json/shape.ts';
+import { anything, listOf, object, text } from '../../base/json/shape.ts';
 import { pageOf } from '../common-schemas.ts';
 import { JOB_WITH_RUN } from '../job-schemas.ts';
 import {
@@ -191,12 +191,17 @@ export const RUN_OPERATIONS = {
     query: {
       key: param(
         plain,
-        'the secret, unless it is sent in a header or used to sign the body. Proxies may log it here. Deliveries with the same `Idempotency-Key`, `X-GitHub-Delivery` or `webhook-id` are deduplicated until ten minutes after the first run finishes',
+        'the secret, unless it is sent in a header or used to sign the body. Proxies may log it here. Other parameters set the `inputs` of the same name. Deliveries with the same `Idempotency-Key`, `X-GitHub-Delivery` or `webhook-id` are deduplicated until ten minutes after the first run finishes',
       ),
     },
-    body: anything('the payload of the run: any text or JSON of at most 64 KiB, or nothing'),
+    body: anything('the payload of the run: any text or JSON of at most 4 MiB, or nothing'),
     answer: WEBHOOK_RESULT,
     status: 202,
+    otherAnswer: {
+      status: 200,
+      meaning: 'the delivery is a ping, or its event is not in `webhook_events`',
+      shape: object({ job: text('the name of the job'), ignored: text('why the delivery starts no run') }),
+    },
     changes: 'runs',
     level: 9,
     isOpen: true,

@@ -113,6 +113,13 @@ export const WHOLE_RUN = object(
     why: WHY,
     blocked_by: BLOCKED_BY,
     payload: optional(anything('the payload that it was enqueued with')),
+    event: optional(text('the name of the webhook event that triggered it')),
+    stored_payload: optional(
+      as(
+        object({ bytes: integer(), events: optional(integer()) }),
+        'in place of `payload`, if that is large or gathered: its size as JSON, and the number of events in the array',
+      ),
+    ),
     given: optional(mapOf(anything(), 'the per-run overrides')),
     next_try_at: orNull(time('when the next attempt starts, if the run is waiting to retry')),
     executions: listOf(EXECUTION, 'its attempts'),

@@ -1,73 +1,76 @@
 /** Starts runs from webhooks and NATS messages. Each event starts one run, with its body as the payload. */
-import { isUtf8 } from 'node:buffer';
-import { createHmac } from 'node:crypto';
-import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { decodeText } from '../../base/text/decode.ts';
 import type { Caller } from '../../jobs/caller.ts';
-import { kindOf } from '../../jobs/executor-kinds/executor-kinds.ts';
-import type { Job, Json } from '../../jobs/job.ts';
-import { fillText, withoutReferences } from '../../jobs/secrets/references.ts';
-import { triggersOf } from '../../jobs/triggers.ts';
-import type { EventRun, RunOutcome } from '../../scheduler/state/model/intent.ts';
-import { isSameToken } from '../access/token-format.ts';
+import type { Job } from '../../jobs/job.ts';
+import type { RunOverrides } from '../../jobs/run.ts';
+import type { EventRun, Intent, RunOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend/backend.ts';
-import { parseJson } from '../json.ts';
 import { RefusalError } from '../problem.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiResponse, requireFeatureLevel } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
-import { parseOverrides } from './overrides.ts';
+import { messageOverrides, webhookOverrides } from './event-overrides.ts';
+import { type RequestFields, requireOverrideSupport } from './overrides.ts';
 
-export const WEBHOOK_HANDLERS = { hook: handleWebhook };
-
-async function handleWebhook(context: ApiContext, call: ApiRequest): Promise<ApiResponse> {
-  const { backend } = context;
-  // Do the same lookups for every request, so that timing does not reveal which jobs exist.
-  const job = (await backend.jobToRun(call.name, true))?.job;
-  const secret = await secretOf(context, job === undefined ? '' : triggersOf(job).webhookSecret);
-  if (!isAuthenticated(call, secret) || job === undefined)
-    throw new CodedError('not-found', 'there is no such webhook: the job name or the secret is wrong');
-  return acceptedEvent(await startByEvent(context, { ...call, requestId: call.hook?.delivery }, job));
-}
+type Started = Extract<Submitted, { readonly type: 'run' }>;
 
 export function acceptedEvent({ run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): ApiResponse {
   const repeated = isRepeated === true ? { repeated: true } : {};
   return { status: 202, headers: {}, body: { job: run.job, run: { id: run.id, state: run.state }, ...repeated } };
 }
 
-/** Returns null if the webhook has no secret, or refers to one that is unavailable. */
-async function secretOf({ backend, secrets }: ApiContext, written: string): Promise<string | null> {
-  const rows = await backend.secrets();
-  let isMissing = written === '';
-  const secret = fillText(written, (name) => {
-    const row = rows.find((one) => one.name === name);
-    const value = row && secrets?.box.open(name, row.value.sealed);
-    isMissing ||= value === undefined || value === '';
-    return value ?? '';
-  });
-  return isMissing ? null : secret;
+export interface WebhookEvent {
+  readonly payload: Uint8Array;
+  readonly event: string | undefined;
+  readonly inputs: RequestFields;
+  /** Shared by duplicates. */
+  readonly id: string | undefined;
+  /** A duplicate may have another payload. */
+  readonly isIdSigned?: true;
+  readonly by: Caller | undefined;
 }
 
-function isAuthenticated({ query, body, hook = {} }: ApiRequest, secret: string | null): boolean {
-  // Do the same work for a job without a webhook.
-  const own = secret ?? 'none';
-  const signature = `sha256=${createHmac('sha256', own).update(body).digest('hex')}`;
-  const given = [query['key'], hook.secret].map((key) => typeof key === 'string' && isSameToken(key, own));
-  const isSigned = isSameToken(hook.signature ?? '', signature);
-  return secret !== null && (isSigned || given.includes(true));
+const KEY_HASH_LENGTH = 16;
+
+export async function startByWebhook(context: ApiContext, job: Job, delivery: WebhookEvent): Promise<Started> {
+  const { name, gatherMs } = job;
+  const { payload, event, inputs, id, isIdSigned, by } = delivery;
+  const { change, staged } = webhookOverrides(job, delivery, context.makeRequestId);
+  await requireOverrideSupport(context, change);
+  if (change.storedPayload !== undefined) {
+    await requireFeatureLevel(context, 'payloads above 64 KiB', 10);
+    for (const [index, data] of staged.entries()) {
+      const part = { type: 'stage-payload', name, id: change.storedPayload.id, index, data } as const;
+      expectResult(await submit(context, { ...EMPTY, name, body: payload }, part), 'noted');
+    }
+  }
+  const named = event === undefined || context.backend.facts().level < 10 ? change : { ...change, event };
+  // Deliveries with different inputs ask for different work, so they are neither duplicates nor gathered together.
+  const hash = Object.keys(inputs).length === 0 ? '' : sha256Hex(JSON.stringify(inputs)).slice(0, KEY_HASH_LENGTH);
+  const terms =
+    hash === '' || gatherMs === null
+      ? {}
+      : { terms: { delayMs: gatherMs, key: `webhook:${hash}`, onSameKey: 'update' } as const };
+  const call = { name, body: isIdSigned === true ? NO_BODY : payload, requestId: id?.concat(hash), by };
+  return startByEvent(context, call, { ...changeField(named), ...terms });
 }
 
-/** `call` has the event as its body, and a request ID that its duplicates share. */
+interface EventCall {
+  readonly name: string;
+  readonly body: Uint8Array;
+  /** Shared by duplicates. */
+  readonly requestId: string | undefined;
+  readonly by: Caller | undefined;
+}
+
 async function startByEvent(
   context: ApiContext,
-  call: Pick<ApiRequest, 'name' | 'body' | 'requestId'> & { readonly by?: Caller },
-  job: Job,
-): Promise<Extract<Submitted, { readonly type: 'run' }>> {
-  const { name, body, requestId } = call;
-  const intent = { type: 'run-job', name, isEvent: true, ...eventOverrides(job, body) } as const;
+  { name, body, requestId, by }: EventCall,
+  given: Pick<Extract<Intent, { type: 'run-job' }>, 'change' | 'terms'>,
+): Promise<Started> {
+  const intent = { type: 'run-job', name, isEvent: true, ...given } as const;
   const own = requestId === undefined ? {} : { requestId: ownRequestId(requestId) };
   return expectResult(
-    await submit(context, { ...EMPTY, ...call, requestId: undefined, ...own }, intent, { body }),
+    await submit(context, { ...EMPTY, name, body, ...own, ...(by && { by }) }, intent, { body }),
     'run',
   );
 }
@@ -96,10 +99,16 @@ export async function startByEvents(
   job: Job,
   events: readonly JobEvent[],
 ): Promise<readonly EventOutcome[]> {
-  const startAlone = (event: JobEvent): Promise<EventOutcome> =>
-    startByEvent(context, { ...event, name: job.name }, job).catch((error: unknown) => ({ type: 'failed', error }));
+  const overridesOf = (body: Uint8Array) => changeField(messageOverrides(job, body, context.makeRequestId));
+  const startAlone = async (event: JobEvent): Promise<EventOutcome> => {
+    try {
+      return await startByEvent(context, { ...event, name: job.name }, overridesOf(event.body));
+    } catch (error) {
+      return { type: 'failed', error };
+    }
+  };
   if (events.length === 1 || context.backend.facts().level < 10) return Promise.all(events.map(startAlone));
-  const prepared = prepareBatch(job, events);
+  const prepared = prepareBatch(events, overridesOf);
   const runs = prepared.flatMap((one) => ('type' in one ? [] : [one]));
   const submitted = runs.length === 0 ? [] : await submitBatch(context, job.name, runs);
   const outcomes: EventOutcome[] = [];
@@ -112,12 +121,15 @@ export async function startByEvents(
 }
 
 /** Prepares as many events as fit in one entry. Invalid events become failed outcomes. */
-function prepareBatch(job: Job, events: readonly JobEvent[]): readonly (EventRun | EventOutcome)[] {
+function prepareBatch(
+  events: readonly JobEvent[],
+  overridesOf: (body: Uint8Array) => Pick<EventRun, 'change'>,
+): readonly (EventRun | EventOutcome)[] {
   const prepared: (EventRun | EventOutcome)[] = [];
   let bytes = 0;
   for (const { body, requestId, by } of events) {
     try {
-      const run = { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...eventOverrides(job, body) };
+      const run = { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...overridesOf(body) };
       bytes += Buffer.byteLength(JSON.stringify(run));
       if (bytes > BATCH_BYTES_MAX && prepared.length > 0) break;
       prepared.push(run);
@@ -130,7 +142,7 @@ function prepareBatch(job: Job, events: readonly JobEvent[]): readonly (EventRun
 
 /** Each event has its own request id, so a retry can be batched differently. */
 async function submitBatch(context: ApiContext, name: string, events: readonly EventRun[]): Promise<EventOutcome[]> {
-  const call = { ...EMPTY, name, body: new Uint8Array(), by: { door: 'nats' } } as const;
+  const call = { ...EMPTY, name, body: NO_BODY, by: { door: 'nats' } } as const;
   try {
     const { runs } = expectResult(
       await submit(context, call, { type: 'run-jobs', name, runs: [], isLast: true, events }),
@@ -148,40 +160,13 @@ async function submitBatch(context: ApiContext, name: string, events: readonly E
 }
 
 const EMPTY = { query: {}, id: '' };
+const NO_BODY = new Uint8Array();
 
 /** Accepts an ID of any length, and namespaces it so that it cannot collide with a client's request ID. */
 function ownRequestId(requestId: string): string {
   return `event ${sha256Hex(requestId)}`;
 }
 
-function eventOverrides(job: Job, body: Uint8Array): Pick<EventRun, 'change'> {
-  const change = body.byteLength === 0 ? {} : payloadOf(job, body);
+function changeField(change: RunOverrides): Pick<EventRun, 'change'> {
   return Object.keys(change).length === 0 ? {} : { change };
-}
-
-/** The sender is untrusted, so anything that looks like a secret reference stays literal text. */
-function payloadOf(job: Job, body: Uint8Array) {
-  if (kindOf(job.executor)?.payload === null) return {};
-  const text = textOf(body);
-  const read = jsonIn(text);
-  const change =
-    read === undefined ? parseOverrides(job, { payload: text }) : parseOverrides(job, { payload: read }, text);
-  return { ...change, executorConfig: withoutReferences(change.executorConfig ?? {}) };
-}
-
-/** Decodes an event's body. A zero in the first two bytes is treated as data, not as a sign of UTF-16. */
-function textOf(body: Uint8Array): string {
-  if (!body.subarray(0, 2).includes(0)) return decodeText(body, 'the body');
-  if (isUtf8(body)) return Buffer.from(body).toString();
-  throw new CodedError('invalid', 'the body is not UTF-8: send binary data as text, such as base64');
-}
-
-/** Returns undefined unless the text is a JSON object or array. */
-function jsonIn(text: string): Json | undefined {
-  if (!/^\s*[[{]/.test(text)) return undefined;
-  try {
-    return parseJson(Buffer.from(text));
-  } catch {
-    return undefined;
-  }
 }

@@ -1,5 +1,7 @@
 /** The HTTP transport: passes Dkron-compatible routes to `dispatch.ts`. Fastify is used only in this folder. */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
+import { CodedError } from '../../base/errors.ts';
+import { EVENT_BYTES_MAX } from '../../jobs/runs/stored-payload.ts';
 import { bearerToken } from '../access/token-format.ts';
 import { dispatchRequest } from '../dispatch.ts';
 import { UNTIL_HEADER } from '../http-constants.ts';
@@ -8,11 +10,14 @@ import { jobPath } from '../job-json.ts';
 import { OPERATION_ENTRIES } from '../operation-table.ts';
 import { type ApiContext, type ApiRequest, type HookHeaders, type Operation, warningHeader } from '../request.ts';
 import { EXEC_JOB } from '../runs/start-handlers.ts';
+import { recordUnreadDelivery } from '../webhooks/handlers.ts';
 import { addDuplexRoute } from './fastify-duplex.ts';
 import {
+  bodyTooLarge,
   createBaseServer,
   type HttpServerOptions,
   type HttpTransport,
+  isBodyTooLarge,
   JSON_TYPE,
   notFound,
   queryOf,
@@ -71,6 +76,7 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
     instance.route({
       method,
       url,
+      ...(operation.name === 'hook' ? webhookRoute(context, operation) : {}),
       handler: async (request, reply) => {
         // The router accepts an empty parameter, which is really the list route with a trailing slash.
         if (Object.values(request.params as object).includes('')) return notFound(request, reply);
@@ -105,6 +111,19 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
   }
 }
 
+/** Raises the body limit, and records the deliveries that are refused before their handler runs. */
+function webhookRoute(context: ApiContext, operation: Operation): Pick<RouteOptions, 'bodyLimit' | 'onError'> {
+  return {
+    bodyLimit: EVENT_BYTES_MAX,
+    onError: (request, _reply, error, done) => {
+      const refusal = isBodyTooLarge(error) ? bodyTooLarge(request) : error;
+      if (refusal instanceof CodedError)
+        void recordUnreadDelivery(context, readHttpRequest(operation, request), refusal);
+      done();
+    },
+  };
+}
+
 function watchClose({ raw }: FastifyReply): Pick<ApiRequest, 'closed'> {
   return { closed: raw.destroyed ? Promise.resolve() : new Promise((resolve) => raw.once('close', resolve)) };
 }
@@ -132,15 +151,26 @@ export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, r
   };
 }
 
-/** The headers used by GitHub, GitLab and Standard Webhooks. */
+/** The headers used by GitHub, Gitea and its relatives, GitLab, Bitbucket, and Standard Webhooks and Svix. */
 function readHookHeaders(headers: FastifyRequest['headers']): HookHeaders {
   const header = (name: string): string | undefined => headers[name]?.toString();
+  const first = (...names: readonly string[]): string | undefined => names.map(header).find(Boolean);
+  const forge = (name: string): string | undefined => first(...FORGES.map((sender) => `x-${sender}-${name}`));
+  const [id, timestamp, signatures] = ['id', 'timestamp', 'signature'].map((name) =>
+    first(`webhook-${name}`, `svix-${name}`),
+  );
+  const hex = forge('signature');
   return {
     secret: header('x-gitlab-token') ?? bearerToken(headers.authorization),
-    signature: header('x-hub-signature-256'),
-    delivery: header('idempotency-key') ?? header('x-github-delivery') ?? header('webhook-id'),
+    signature: header('x-hub-signature-256') ?? (hex === undefined ? header('x-hub-signature') : `sha256=${hex}`),
+    delivery: header('idempotency-key') ?? header('x-github-delivery') ?? header('webhook-id') ?? forge('delivery'),
+    standard: id && timestamp && signatures ? { id, timestamp, signatures } : undefined,
+    event: forge('event') ?? first('x-gitlab-event', 'x-event-key'),
+    isForge: forge('event') !== undefined,
   };
 }
+
+const FORGES = ['github', 'gitea', 'forgejo', 'gogs'];
 
 /** Detects early releases of our CLI, which send only Node's default headers, unlike Python or curl. */
 function isEarlierCommandLine(headers: FastifyRequest['headers']): boolean {

@@ -141,7 +141,11 @@ export function createBaseServer(
   });
   instance.setErrorHandler((error, request, reply) => {
     drainBody(request, reply);
-    return sendResponse(reply, errorResponse(error, context), queryOf(request));
+    return sendResponse(
+      reply,
+      errorResponse(isBodyTooLarge(error) ? bodyTooLarge(request) : error, context),
+      queryOf(request),
+    );
   });
   instance.setNotFoundHandler((request, reply) => notFound(request, reply));
   addRoutes(instance);
@@ -256,10 +260,17 @@ export function notFound(request: FastifyRequest, reply: FastifyReply): FastifyR
   return sendResponse(reply, answer, queryOf(request));
 }
 
+export function isBodyTooLarge(error: unknown): boolean {
+  return (error as { code?: string }).code === 'FST_ERR_CTP_BODY_TOO_LARGE';
+}
+
+export function bodyTooLarge({ routeOptions: { bodyLimit = BODY_BYTES_MAX } }: FastifyRequest): CodedError {
+  const hint = bodyLimit === BODY_BYTES_MAX ? ` ${JOB_LIMIT_HINT}` : '';
+  return new CodedError('too-large', `the request body exceeds ${bodyLimit} bytes${hint}`);
+}
+
 function errorResponse(error: unknown, context: ProbeContext): ApiResponse {
-  const { statusCode, code, message } = error as { statusCode?: number; code?: string; message?: string };
-  if (code === 'FST_ERR_CTP_BODY_TOO_LARGE')
-    return problem('too-large', `the request body exceeds ${BODY_BYTES_MAX} bytes ${JOB_LIMIT_HINT}`);
+  const { statusCode, message } = error as { statusCode?: number; message?: string };
   if (statusCode !== undefined && statusCode >= 400 && statusCode < 500) {
     return problem('invalid', message ?? 'malformed request', { status: statusCode });
   }

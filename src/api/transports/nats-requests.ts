@@ -51,8 +51,7 @@ export class NatsRequests {
         await this.#events.send(connection, message, { ...answer, events: answer.events });
         return answer;
       }
-      const bytesMax = (connection.info?.max_payload ?? 1024 * 1024) - HEADERS_BYTES;
-      const fitting = truncateResponse(operation, answer, bytesMax);
+      const fitting = truncateResponse(operation, answer, this.#responseBytesMax);
       this.#write(message, fitting);
       return fitting.answer;
     } catch (error) {
@@ -78,9 +77,15 @@ export class NatsRequests {
     });
   }
 
+  get #responseBytesMax(): number {
+    return (this.#connection()?.info?.max_payload ?? 1024 * 1024) - HEADERS_BYTES;
+  }
+
   async #perform(operation: Operation, message: ServiceMsg): Promise<ApiResponse> {
     try {
-      return await this.#answer(operation, readNatsRequest(operation, message));
+      const request = readNatsRequest(operation, message);
+      const limit = operation.name === 'work' && { responseBytesMax: this.#responseBytesMax };
+      return await this.#answer(operation, limit === false ? request : { ...request, ...limit });
     } catch (error) {
       return this.#errorResponse('a request could not be read', message, error);
     }

@@ -93,6 +93,7 @@ const WORK = object(
       ),
     ),
     batch: optional(object(BATCH_COUNTS, 'EndedBatch')),
+    event: optional(text('the name of the webhook event that triggered the run')),
     timeout_ms: orNull(integer('the time limit of the attempt')),
     again: bool(
       '`true`: the attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires',

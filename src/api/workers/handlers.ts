@@ -1,13 +1,14 @@
 /** A worker's long poll, which reports progress and results and receives new tasks, and its heartbeat. */
 import { CodedError, noSuch } from '../../base/errors.ts';
 import {
+  isLargeTask,
   type WorkerAnswer,
   type WorkerCall,
   type WorkerTask,
   withoutOutput,
 } from '../../executors/workers/worker-call.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import { type JsonOut, RawJson, shorten } from '../json.ts';
+import { type JsonOut, RawJson, shorten, writeJson } from '../json.ts';
 import type { ApiContext, ApiRequest, ApiResponse, WorkerPort } from '../request.ts';
 import { readResult } from '../view-json.ts';
 import { readWorkerCall } from './read-call.ts';
@@ -15,20 +16,39 @@ import { readWorkerCall } from './read-call.ts';
 /** The feature level from which every server can host a worker that has a stream. */
 export const STREAM_LEVEL = 10;
 
-export async function handleWorkerPoll(context: ApiContext, { body, closed }: ApiRequest): Promise<ApiResponse> {
+export async function handleWorkerPoll(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { body, closed, responseBytesMax } = request;
   const workers = workersOf(context);
   const call = { ...readWorkerCall(body), id: context.makeRequestId() };
   await checkJobs(context, call.jobs);
   try {
     const answer = await Promise.race([closed ?? new Promise<void>(() => {}), awaitWork(context, call, true)]);
     if (answer === undefined) throw new CodedError('conflict', 'the worker has closed its connection');
+    const fitting =
+      responseBytesMax === undefined ? answer : await withoutOversized(context, call, answer, responseBytesMax);
     const stream = context.backend.facts().level >= STREAM_LEVEL;
-    return { status: 200, headers: {}, body: { ...writeWorkerResponse(answer), stream } };
+    return { status: 200, headers: {}, body: { ...writeWorkerResponse(fitting), stream } };
   } catch (error) {
     workers.abandon(call);
     await deregisterIfRejected(workers, call, error);
     throw error;
   }
+}
+
+/** Fails a task that no NATS response can carry, which would otherwise block all of the worker's other tasks. */
+async function withoutOversized(
+  context: ApiContext,
+  call: WorkerCall,
+  answer: WorkerAnswer,
+  bytesMax: number,
+): Promise<WorkerAnswer> {
+  const [task] = answer.start;
+  if (task === undefined || !isLargeTask(task)) return answer;
+  if (Buffer.byteLength(writeJson({ ...writeWorkerResponse(answer), stream: false })) <= bytesMax) return answer;
+  const error = `the payload does not fit in a NATS message of ${bytesMax} bytes: connect the worker by HTTP, or raise max_payload`;
+  const failed = { execution: task.execution, output: '', progress: null, end: { result: null, error } };
+  const report = { ...call, place: answer.place, waitMs: 0, runs: [...withoutOutput(call).runs, failed] };
+  return withoutOversized(context, report, await awaitWork(context, report, true), bytesMax);
 }
 
 export async function handleWorkerHeartbeat(context: ApiContext, { body }: ApiRequest): Promise<ApiResponse> {
@@ -101,5 +121,6 @@ function writeTask(task: WorkerTask): JsonOut {
     timeout_ms: timeoutMs,
     again: isTriedAgain,
     lease_ms: task.leaseMs,
+    event: task.event,
   };
 }

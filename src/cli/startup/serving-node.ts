@@ -11,6 +11,7 @@ import { type ApiContext, CHANGE_STREAMS_MAX, type SecretKey, WAITING_REQUESTS_M
 import { sendTraces } from '../../api/telemetry/otel-traces.ts';
 import { refreshDelayedRuns, refreshQueueMetrics } from '../../api/telemetry/queue-metrics.ts';
 import { StateMetrics } from '../../api/telemetry/state-metrics.ts';
+import { DeliveryRecorder } from '../../api/webhooks/delivery-recorder.ts';
 import { type ScheduleOptions, startBackupSchedule } from '../../backup/schedule.ts';
 import { packBackup } from '../../backup/state-items.ts';
 import { openStore } from '../../backup/system-backup-location.ts';
@@ -153,6 +154,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       logRefusal(refusal);
       refusals.add(refusal);
     },
+    deliveries: new DeliveryRecorder({ backend, clock: node.system.clock, makeRequestId: randomUUID }),
     ...(secretKey === undefined ? {} : { secrets: secretKey }),
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,

@@ -81,7 +81,18 @@ export class Attempt {
     return this.#controller;
   }
 
-  #contextOf({ execution, run, job, attempt, fence, scheduled_at, parents, workflow, batch }: Task): WorkContext {
+  #contextOf({
+    execution,
+    run,
+    job,
+    attempt,
+    fence,
+    scheduled_at,
+    event,
+    parents,
+    workflow,
+    batch,
+  }: Task): WorkContext {
     const self = this;
     return {
       execution,
@@ -90,6 +101,7 @@ export class Attempt {
       attempt,
       fence,
       scheduled_at,
+      ...(event === undefined ? {} : { event }),
       parents,
       ...(workflow === undefined ? {} : { workflow }),
       ...(batch === undefined ? {} : { batch }),

@@ -69,7 +69,7 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
 
 /** Returns an error message if the job's options are invalid. */
 export function functionCallOf(task: Task): FunctionCall | string {
-  const read = readFunctionOptions(task.config);
+  const read = readFunctionOptions(task.config, task.hasStoredPayload);
   if (read.type === 'faults') return formatOptionErrors('function', read.faults, task.masked);
   return { ...callParts(task), ...read.options };
 }
@@ -81,6 +81,7 @@ export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions>
     ...{ execution, run, job, attempt, fence, graceMs, outputBytesMax },
     ...(isTriedAgain === undefined ? {} : { isTriedAgain }),
     ...(traceparent === undefined ? {} : { traceparent }),
+    ...(task.event === undefined ? {} : { event: task.event }),
     ...(masked === undefined ? {} : { masked }),
     ...(begunAtMs === undefined ? {} : { begunAtMs }),
     ...(livesElsewhere === undefined ? {} : { livesElsewhere }),

@@ -170,6 +170,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       parents: parents.map((parent) => ({ ...parent, result: JSON.parse(parent.result ?? 'null') as unknown })),
       workflow,
       batch,
+      event: call.event,
       // The raw input, which preserves numbers that JSON.parse rounds.
       inputText: call.input,
     });

@@ -44,6 +44,7 @@ export type FunctionCall = FunctionOptions &
     | 'outputBytesMax'
     | 'traceparent'
     | 'masked'
+    | 'event'
     | 'begunAtMs'
     | 'livesElsewhere'
     | 'parents'

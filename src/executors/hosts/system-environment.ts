@@ -29,6 +29,7 @@ export function taskEnvironment(
     | 'attempt'
     | 'scheduledAtMs'
     | 'fence'
+    | 'event'
     | 'traceparent'
     | 'parents'
     | 'workflow'
@@ -57,6 +58,7 @@ export function taskEnvironment(
         }),
     ...(task.workflow && workflowVariables(task.workflow)),
     ...(task.batch && batchVariables(task.batch)),
+    ...(task.event === undefined ? {} : { CARILLON_EVENT: task.event }),
     ...(task.traceparent === undefined ? {} : { TRACEPARENT: task.traceparent }),
   };
 }

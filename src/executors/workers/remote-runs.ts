@@ -109,7 +109,7 @@ export class RemoteRuns implements Executor {
   }
 
   start(task: Task, ended: (ending: Ending) => void): void {
-    const read = readWorkerOptions(task.config);
+    const read = readWorkerOptions(task.config, task.hasStoredPayload);
     if (read.type === 'faults') {
       const text = formatOptionErrors('worker', read.faults, task.masked);
       return queueMicrotask(() => ended(failedEnding('bad configuration', text)));
@@ -131,6 +131,7 @@ export class RemoteRuns implements Executor {
       input,
       timeoutMs,
       leaseMs,
+      ...(task.event === undefined ? {} : { event: task.event }),
     };
     this.#add({ ...task, startedAtMs: this.#clock.now(), timeoutMs }, work, ended);
     this.#onChange();

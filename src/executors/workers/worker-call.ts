@@ -91,6 +91,7 @@ export interface WorkerTask extends Pick<Task, 'workflow' | 'batch'> {
   readonly isTriedAgain: boolean;
   /** The job's `lease`, or null if it has none. Older builds omit this. */
   readonly leaseMs?: number | null;
+  readonly event?: string;
 }
 
 /** Returns a request that can be handled a second time without repeating its output. */
@@ -109,6 +110,11 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
     return index > 0 && bytes > WORK_BYTES_MAX;
   });
   return past === -1 ? tasks : tasks.slice(0, past);
+}
+
+/** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */
+export function isLargeTask(task: WorkerTask): boolean {
+  return Buffer.byteLength(JSON.stringify(task)) > WORK_BYTES_MAX;
 }
 
 /** Messages between servers, used when a request reaches a server other than the one that the worker is attached to. */

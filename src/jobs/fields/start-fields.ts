@@ -170,7 +170,7 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'one run per event',
     meaning:
-      'how long a run waits for more events before it starts, up to `24h`. The events share one run, which gets the newest payload',
+      'how long a run waits for more events before it starts, up to `24h`. The events share one run, which gets the newest payload, or all of them with `gather_payloads`',
     level: 9,
   }),
   maxRuns: field({

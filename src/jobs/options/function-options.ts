@@ -23,22 +23,23 @@ export interface FunctionOptions {
 
 export const INPUT_BYTES_MAX = 64 * 1_024;
 
-export function readFunctionOptions(config: ExecutorConfig): OptionsRead<FunctionOptions> {
+export function readFunctionOptions(config: ExecutorConfig, isStored = false): OptionsRead<FunctionOptions> {
   const reader = new OptionReader('function', config);
   const module = reader.needed('module').trim();
   const exportName = reader.text('export').trim() || 'default';
-  const input = readInput(reader);
+  const input = readInput(reader, isStored);
   const timeoutMs = reader.parsed('timeout', parseTimeLimit, DURATION_SYNTAX);
   const memoryBytesMax = reader.parsed('mem_limit', parseSize, SIZE_SYNTAX);
   return reader.result({ module, exportName, input, timeoutMs, memoryBytesMax });
 }
 
-export function readInput(reader: OptionReader): string {
+/** `isStored`: the input is an event's stored payload, which has its own limit. */
+function readInput(reader: OptionReader, isStored: boolean): string {
   const input = reader.json('input');
   if (input === undefined) return '';
   const text = inputText(input, reader.json(WRITTEN_INPUT));
   const sizeBytes = Buffer.byteLength(text, 'utf8');
-  if (sizeBytes > INPUT_BYTES_MAX) {
+  if (sizeBytes > INPUT_BYTES_MAX && !isStored) {
     // Report the size instead of the value, which would make the response just as large.
     reader.addError('input', `at most ${INPUT_BYTES_MAX} bytes of JSON`, 'is too large', `(${sizeBytes} bytes)`);
   }
@@ -51,9 +52,9 @@ export interface WorkerOptions {
   readonly timeoutMs: number | null;
 }
 
-export function readWorkerOptions(config: ExecutorConfig): OptionsRead<WorkerOptions> {
+export function readWorkerOptions(config: ExecutorConfig, isStored = false): OptionsRead<WorkerOptions> {
   const reader = new OptionReader('worker', config);
-  const input = readInput(reader);
+  const input = readInput(reader, isStored);
   const timeoutMs = reader.parsed('timeout', parseTimeLimit, DURATION_SYNTAX);
   return reader.result({ input, timeoutMs });
 }

@@ -70,8 +70,10 @@ function inputsOf({ inputs }: Destination, { executorConfig, supplied }: Supplie
   return Object.keys(variables).every((name) => name in values) ? { ...supplied?.inputs, ...values } : undefined;
 }
 
-/** Returns the JSON text of the payload that the caller sent, if any. */
-export function payloadJson({ executor = '', executorConfig, supplied }: SuppliedOverrides): string | undefined {
+/** Returns the JSON text of the payload that the caller sent, unless there is none or it is stored separately. */
+export function payloadJson(change: SuppliedOverrides): string | undefined {
+  const { executor = '', executorConfig, supplied, storedPayload } = change;
+  if (storedPayload !== undefined) return undefined;
   const source = payloadOptionOf(executor);
   const value = source === null ? undefined : executorConfig?.[source.option];
   if (source === null || value === undefined || supplied?.isJobInput === true) return undefined;
@@ -83,7 +85,7 @@ export function payloadJson({ executor = '', executorConfig, supplied }: Supplie
 }
 
 /** Also clears the job's options that would take precedence over the payload. */
-function payloadOptions({ option, isJson, isBase64, replaces = [] }: Payload, json: string): ExecutorConfig {
+export function payloadOptions({ option, isJson, isBase64, replaces = [] }: Payload, json: string): ExecutorConfig {
   const value = JSON.parse(json) as Json;
   if (isJson === true) return { [WRITTEN_INPUT]: '', ...withInput({}, value, json) };
   if (value === null) return {};

@@ -101,6 +101,8 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'set-limit':
     case 'set-record':
     case 'note':
+    case 'note-deliveries':
+    case 'stage-payload':
     case 'note-results':
     case 'forget-runs':
     case 'settle-failures':

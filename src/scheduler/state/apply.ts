@@ -16,6 +16,8 @@ import {
   unquarantineJob,
 } from './core/quarantine.ts';
 import type { State } from './core/state.ts';
+import { noteDeliveries } from './events/note-deliveries.ts';
+import { stagePayload } from './events/stored-payloads.ts';
 import { deleteJob, putJob, putJobs, refuse, replanJobs, toggleJob } from './jobs/apply-jobs.ts';
 import { acknowledgeJob, forgetRuns, importResults } from './jobs/job-results.ts';
 import { setShortage } from './limits/backpressure.ts';
@@ -105,6 +107,7 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
     case 'unquarantine-job':
     case 'settle-failures':
     case 'purge-queue':
+    case 'stage-payload':
     case 'forget-runs':
       return jobNamed(state, command.name)?.uid;
     default:
@@ -168,6 +171,10 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return setRecord(applying, command);
     case 'note':
       return addAuditNotes(applying, command.notes);
+    case 'note-deliveries':
+      return noteDeliveries(applying, command.jobs);
+    case 'stage-payload':
+      return stagePayload(applying, command);
     case 'note-results':
       return importResults(applying, command.results);
     case 'forget-runs':

@@ -79,6 +79,8 @@ class Context:
     fence: int
     """A fencing token that increases with each attempt."""
     scheduled_at: datetime | None
+    event: str | None
+    """The name of the webhook event that triggered the run."""
     parents: list[dict[str, Any]]
     """The parent runs of a dependent job, each with `job`, `run`, `state` and `result`."""
     workflow: Workflow | None
@@ -93,6 +95,7 @@ class Context:
         self.attempt = task["attempt"]
         self.fence = task["fence"]
         self.scheduled_at = parse_datetime(task["scheduled_at"]) if task.get("scheduled_at") else None
+        self.event = task.get("event")
         self.parents = task.get("parents", [])
         self.workflow = _read_workflow(task["workflow"]) if task.get("workflow") else None
         self.batch = _read_batch(task["batch"]) if task.get("batch") else None

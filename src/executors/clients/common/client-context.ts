@@ -15,6 +15,7 @@ export interface ClientWork {
     | 'scheduledAtMs'
     | 'graceMs'
     | 'traceparent'
+    | 'event'
     | 'begunAtMs'
     | 'parents'
     | 'workflow'

@@ -229,6 +229,8 @@ function operationOf(command: ClientCommand): string {
     case 'toggle-job':
     case 'delete-job':
     case 'note':
+    case 'note-deliveries':
+    case 'stage-payload':
     case 'restore':
     case 'refuse':
       return command.type;

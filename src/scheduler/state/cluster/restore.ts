@@ -58,6 +58,8 @@ const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   ended: true,
   failure: true,
   errors: true,
+  payloads: true,
+  payload: true,
   check: true,
   record: true,
   audit: true,

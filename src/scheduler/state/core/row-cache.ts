@@ -24,6 +24,8 @@ export interface Cell {
 
 /** Capacity for rows that the next fire or finish reads: enough for 10,000 running jobs, at about 600 bytes each. */
 const LIVE_MAX = 60_000;
+/** Capacity for the parts of stored payloads, which have up to 192 KiB each. */
+const PAYLOADS_MAX = 100;
 /** Capacity for all other rows. */
 const OTHERS_MAX = 10_000;
 
@@ -31,6 +33,7 @@ export class RowCache {
   readonly #cells: Map<string, Cell>;
   /** Oldest first. May contain cells that have since been changed or removed. */
   readonly #live = new Ring<Cell>();
+  readonly #payloads = new Ring<Cell>();
   readonly #others = new Ring<Cell>();
 
   constructor(cells: Map<string, Cell>) {
@@ -47,16 +50,18 @@ export class RowCache {
 
   evict(): void {
     this.#evictFrom(this.#live, LIVE_MAX);
+    this.#evictFrom(this.#payloads, PAYLOADS_MAX);
     this.#evictFrom(this.#others, OTHERS_MAX);
   }
 
   clear(): void {
     this.#live.clear();
+    this.#payloads.clear();
     this.#others.clear();
   }
 
   #push(cell: Cell): void {
-    cell.queue = isLive(cell.row) ? this.#live : this.#others;
+    cell.queue = isLive(cell.row) ? this.#live : cell.key.startsWith('payload/') ? this.#payloads : this.#others;
     cell.queue.push(cell);
   }
 

@@ -49,6 +49,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'run-job':
     case 'run-jobs':
     case 'retry-workflow':
+    case 'stage-payload':
     case 'restore':
       return true;
     case 'settle-failures':
@@ -63,6 +64,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'set-limit':
     case 'set-record':
     case 'note':
+    case 'note-deliveries':
     case 'note-results':
     case 'forget-runs':
     case 'purge-queue':

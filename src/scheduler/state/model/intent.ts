@@ -11,6 +11,7 @@ import type { LimitChange, SharedLimit } from '../../../jobs/placement/concurren
 import type { RunOverrides, RunState } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
+import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { AuditNote } from './audit-rows.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { RecordChange } from './record-rows.ts';
@@ -74,6 +75,9 @@ export type DirectIntent =
   | { readonly type: 'note'; readonly notes: readonly AuditNote[] }
   /** Since feature level 10. */
   | ({ readonly type: 'settle-failures' } & SettleFailures)
+  /** Records webhook deliveries that started no run. Since feature level 10, like the next one. */
+  | { readonly type: 'note-deliveries'; readonly jobs: readonly NotedDeliveries[] }
+  | ({ readonly type: 'stage-payload' } & StagedPart)
   /** Imports job counters from another scheduler. Since feature level 8. */
   | { readonly type: 'note-results'; readonly results: readonly ImportedResults[] }
   /** Deletes a job's ended runs and resets its counters. Since feature level 8. */
@@ -108,6 +112,21 @@ export interface ManyRuns extends CheckedVersion {
 /** An event that shares a log entry with others. It is deduplicated as if it had been submitted alone, as `run-job`. */
 export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'by'> {
   readonly change?: RunOverrides;
+}
+
+export interface NotedDeliveries {
+  readonly name: string;
+  /** Newest first. */
+  readonly deliveries: readonly RefusedDelivery[];
+}
+
+/** A part of a large payload, which precedes the request for its run. Parts are staged in order, from 0. */
+export interface StagedPart {
+  /** The job's name. */
+  readonly name: string;
+  readonly id: string;
+  readonly index: number;
+  readonly data: string;
 }
 
 /** `retry` and `discard` act on kept failures only; `replay` retries any finished run. */

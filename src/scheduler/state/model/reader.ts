@@ -55,6 +55,7 @@ export function jobView(source: RowSource, row: JobRow): JobView {
     ...(status.droppedUntilMs === null
       ? {}
       : { dropped: { count: status.droppedFailures, untilMs: status.droppedUntilMs } }),
+    ...(status.refusedDeliveries.length === 0 ? {} : { refusedDeliveries: status.refusedDeliveries }),
     ...(status.purge === null ? {} : { purge: status.purge }),
     ...parentsView(source, row, status),
   };

@@ -24,6 +24,7 @@ import type { ClusterLevel } from './feature-level.ts';
 import type { RequestRow } from './intent.ts';
 import type { ClusterShortage, Restored, Restoring } from './meta-fields.ts';
 import type { CheckRow, MessageCounts, MessageRow } from './notification-rows.ts';
+import type { PayloadPartRow, PayloadsRow } from './payload-rows.ts';
 import type {
   BatchMemberRow,
   BatchRow,
@@ -410,6 +411,8 @@ export type StateRow =
   | EndedRow
   | FailureRow
   | ErrorsRow
+  | PayloadsRow
+  | PayloadPartRow
   | MessageRow
   | CheckRow
   | RecordRow

@@ -4,6 +4,7 @@ import type { JobStatus } from '../../../jobs/job.ts';
 import type { Pause } from '../../../jobs/pause.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
+import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { NotificationState } from './notification-rows.ts';
 
 /** `status/<uid>`: changes with every fire and every ended run. */
@@ -82,6 +83,8 @@ export interface StatusRow {
   readonly startedRuns: number;
   /** Set when `apply` has failed for this job (`quarantine.ts`). */
   readonly quarantine: Quarantine | null;
+  /** Webhook deliveries that started no run, newest first. Since feature level 10. */
+  readonly refusedDeliveries: readonly RefusedDelivery[];
   /** The latest purge of the job's backlog. Since feature level 10. */
   readonly purge: QueuePurge | null;
   /** An ephemeral job has succeeded, and waits for its accepted runs (`ephemeral-jobs.ts`). Since feature level 10. */
@@ -165,6 +168,7 @@ export const NEW_STATUS: StatusRow = {
   droppedUntilMs: null,
   expiredFailures: 0,
   droppedResults: 0,
+  refusedDeliveries: [],
   retentionMs: null,
 };
 

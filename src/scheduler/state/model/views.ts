@@ -8,6 +8,7 @@ import type { Label, Pause } from '../../../jobs/pause.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
 import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
+import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import type { Acknowledgement, ParentRunEnd, Quarantine, QueuePurge } from './status-row.ts';
@@ -43,6 +44,7 @@ export interface JobView extends Attributed {
   /** The acknowledgement, if any. It has expired if its `untilMs` is in the past. */
   readonly taken?: Acknowledgement;
   readonly quarantine?: Quarantine;
+  readonly refusedDeliveries?: readonly RefusedDelivery[];
   /** Kept failures that a count limit has dropped, and when the newest of them failed. */
   readonly dropped?: { readonly count: number; readonly untilMs: number };
   readonly purge?: QueuePurge;

@@ -19,6 +19,7 @@ import {
   secretsFlag,
 } from '../core/apply-context.ts';
 import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
+import { admitPayload, completePayload } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { backlogRefusal } from '../limits/backlog-caps.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
@@ -178,6 +179,8 @@ export function submitRun(applying: ApplyContext, row: JobRow, requested: RunReq
     const message = `job '${row.job.name}' needs a value for its input ${missing}`;
     return { type: 'refused', code: 'invalid', message };
   }
+  const noRoom = admitPayload(applying, row, change);
+  if (noRoom !== undefined) return noRoom;
   const beginsMs = terms.atMs ?? loggedMs + (terms.delayMs ?? 0);
   const known = terms.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, terms.key);
   const shared = known && deduplicate(applying, row, known, { ...requested, onSameKey: terms.onSameKey, beginsMs });
@@ -254,7 +257,8 @@ function createRequestedRun(
   { terms, beginsMs, isQueued }: RunPlan,
 ): RunRow {
   const { state } = applying;
-  const { change, scheduledAtMs, place, isEvent, requestId, targets, scope, batch } = requested;
+  const { scheduledAtMs, place, isEvent, requestId, targets, scope, batch } = requested;
+  const change = requested.change && completePayload(applying, row.uid, requested.change);
   const cause = isEvent === true ? CAUSE.event : scheduledAtMs === undefined ? CAUSE.hand : CAUSE.backfill;
   if (place !== undefined && scheduledAtMs !== undefined) {
     if (!isRangeUnchanged(state, row.uid, place)) throw new StaleCommand();

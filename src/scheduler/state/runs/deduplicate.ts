@@ -2,8 +2,9 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
-import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
+import { hasPayload, mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
 import { type ApplyContext, patchRun, runRow, secretsFlag } from '../core/apply-context.ts';
+import { canGather, gatherPayload } from '../events/stored-payloads.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import { runView } from '../model/reader.ts';
@@ -40,7 +41,9 @@ export function deduplicate(
   if (!isAtLevel(applying.state, 10)) return updateBelowLevel10(applying, run, request);
   // A started run has already read its payload. Events are gathered only during the delay.
   const isUpdatable = run.state === 'delayed' || (run.state === 'pending' && !isEvent);
-  return isUpdatable ? update(applying, job, run, request) : undefined;
+  return isUpdatable && canGather(applying.state, run, request.change)
+    ? update(applying, job, run, request)
+    : undefined;
 }
 
 function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Duplicate): RunView | Refusal {
@@ -51,6 +54,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
     const message = `run ${run.id} cannot be updated: ${merged}; use on_same_key replace instead`;
     return { type: 'refused', code: 'conflict', message };
   }
+  const kept = merged && change && withPayloadOf(applying, run, change, merged);
   const isPostponed = onSameKey === 'postpone' && postpone(applying, job, run, beginsMs);
   if (!isPostponed && merged === undefined && priority === undefined) return runView(run);
   const ranked = priority === undefined ? {} : { priority };
@@ -58,7 +62,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
   const { lack: _lack, ...placeable } = runRow(state, run.id);
   const updated: RunRow = {
     ...((change?.tags ?? change?.node) === undefined ? runRow(state, run.id) : placeable),
-    ...(merged === undefined ? {} : { change: merged, ...secretsFlag(state, merged) }),
+    ...(kept === undefined ? {} : { change: kept, ...secretsFlag(state, kept) }),
     ...ranked,
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
   };
@@ -67,6 +71,14 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
   const wait = state.get<WaitRow>(keys.wait(run.id, null));
   if (wait !== undefined) replaceWait(applying, { ...wait, ...ranked });
   return runView(updated);
+}
+
+/** Gives the merged overrides the stored payload that follows from the request, if any. */
+function withPayloadOf(applying: ApplyContext, run: RunRow, change: RunOverrides, merged: RunOverrides): RunOverrides {
+  if (merged.storedPayload === undefined || !hasPayload(change)) return merged;
+  const { storedPayload: _replaced, ...others } = merged;
+  const storedPayload = gatherPayload(applying, run, change);
+  return storedPayload === undefined ? others : { ...others, storedPayload };
 }
 
 /** Returns false if the run keeps its position: behind its key, or after it was handed back by a node. */

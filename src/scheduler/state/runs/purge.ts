@@ -10,6 +10,7 @@ import { countCalendars } from '../cluster/records.ts';
 import { type ApplyContext, linkedRun, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
 import { contain, endQuarantine } from '../core/quarantine.ts';
 import { detachFromParent, orphanChildren } from '../dependencies/children.ts';
+import { purgePayload } from '../events/stored-payloads.ts';
 import { detachFailures } from '../failures/kept-failures.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, attemptsOfTarget, isLarge } from '../history/large-run.ts';
 import { orphanUnits } from '../limits/shared-limits.ts';
@@ -88,6 +89,8 @@ const ROWS_OF_DELAYED = 4;
 /** Performs one purge step, or returns null when done. `removed` estimates the number of rows. */
 function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: PurgeRow; removed: number } | null {
   const { state } = applying;
+  const payloadRows = purgePayload(applying, uid);
+  if (payloadRows > 0) return { rest: row, removed: payloadRows };
   if (row.openHead !== null) {
     const part = shrinkLargeRun(applying, uid, row.openHead);
     if (part > 0) return { rest: row, removed: part };

@@ -35,6 +35,7 @@ import {
 } from '../core/apply-context.ts';
 import { dropUnlistedResponse, relistResponse } from '../core/idempotency.ts';
 import type { State } from '../core/state.ts';
+import { holdPayload, releasePayload } from '../events/stored-payloads.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type RunRow } from '../model/rows.ts';
@@ -68,6 +69,7 @@ export function insertRun(
   const row = { ...run, ...link(applying.state, isDelayed ? 'delayed' : 'active', run), ...later };
   applying.state.create(keys.run(...partsOfRun(run.id)), row, hasUniqueId(run));
   if (isDelayed) indexDelay(applying, row, 1);
+  holdPayload(applying.state, row);
   return row;
 }
 
@@ -141,6 +143,7 @@ export function removeRun(applying: ApplyContext, run: RunRow): void {
   if (run.state === 'delayed') indexDelay(applying, run, -1);
   if (finishedMs !== null) state.delete(keys.ended(finishedMs, id));
   else if (request !== undefined) dropUnlistedResponse(applying, request);
+  releasePayload(applying, run);
   state.delete(keys.run(...partsOfRun(id)));
 }
 

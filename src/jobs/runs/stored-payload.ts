@@ -1,0 +1,32 @@
+/**
+ * Event payloads that are stored apart from their run, because they are large or a list of gathered payloads. Each
+ * payload is one line of JSON, gzipped and cut into parts that fit in a Raft log entry. Concatenated gzip streams are
+ * a gzip stream, so the state machine extends a list without reading it. Only the executing node unpacks the parts.
+ */
+import { gunzipSync, gzipSync } from 'node:zlib';
+
+/** The limit for a webhook's body, for its payload as JSON, and for all payloads of a gathered run together. */
+export const EVENT_BYTES_MAX = 4 * 1024 * 1024;
+/** 192 KiB as base64, so that a row also fits in one step of a restore. */
+const PART_BYTES = 144 * 1024;
+/** The fastest level, since packing blocks the server's main thread. */
+const GZIP_LEVEL = 1;
+
+/** Returns at least one part, in base64. `json` must have no line breaks. */
+export function packPayload(json: string): readonly string[] {
+  const packed = gzipSync(`${json}\n`, { level: GZIP_LEVEL });
+  return Array.from({ length: Math.ceil(packed.length / PART_BYTES) }, (_, index) =>
+    packed.toString('base64', index * PART_BYTES, (index + 1) * PART_BYTES),
+  );
+}
+
+/** Returns the JSON text. Throws if the parts are incomplete. */
+export function unpackPayload(parts: readonly string[], isList: boolean): string {
+  const packed = Buffer.concat(parts.map((part) => Buffer.from(part, 'base64')));
+  const lines = gunzipSync(packed).toString().slice(0, -1);
+  return isList ? `[${lines.replaceAll('\n', ',')}]` : lines;
+}
+
+export function joinParts(first: string, second: string): string {
+  return Buffer.concat([Buffer.from(first, 'base64'), Buffer.from(second, 'base64')]).toString('base64');
+}

@@ -1,0 +1,14 @@
+/** Records webhook deliveries that started no run in their jobs' status rows. Since feature level 10. */
+import { withRefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
+import { type Applied, type ApplyContext, jobNamed, patchStatus, statusRow } from '../core/apply-context.ts';
+import type { NotedDeliveries } from '../model/intent.ts';
+
+export function noteDeliveries({ state }: ApplyContext, jobs: readonly NotedDeliveries[]): Applied {
+  for (const { name, deliveries } of jobs) {
+    const uid = jobNamed(state, name)?.uid;
+    if (uid === undefined) continue;
+    const refusedDeliveries = deliveries.reduceRight(withRefusedDelivery, statusRow(state, uid).refusedDeliveries);
+    patchStatus(state, uid, { refusedDeliveries });
+  }
+  return { result: { type: 'noted' }, answer: { type: 'noted' } };
+}

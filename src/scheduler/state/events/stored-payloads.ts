@@ -1,0 +1,182 @@
+/**
+ * Stores event payloads that do not fit in a run's row (`jobs/runs/stored-payload.ts`). Since feature level 10.
+ *
+ *   stage-payload … ──► run-job, with the last part ──► used by the run and its retries ──► deleted with the last one
+ *
+ * A job's payloads have a quota. To stay within it, those of the oldest ended runs are deleted early, and such a run
+ * cannot be retried. If active runs use the whole quota, new payloads are refused.
+ */
+import { noSuch } from '../../../base/errors.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { isFinished, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
+import { EVENT_BYTES_MAX, joinParts } from '../../../jobs/runs/stored-payload.ts';
+import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import type { Refusal, StagedPart } from '../model/intent.ts';
+import type { PayloadEntry, PayloadPartRow, PayloadsRow } from '../model/payload-rows.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
+
+export const STORED_BYTES_MAX = 128 * 1024 * 1024;
+export const STORED_PAYLOADS_MAX = 1_000;
+/** An upload that no run has claimed after this long was abandoned, or its run was refused. */
+const ABANDONED_MS = 300_000;
+const ABANDONED_PER_ENTRY = 2;
+/** Gathered payloads share a part up to this length, so that a long list has few rows. */
+const JOINED_LENGTH_MAX = 64 * 1024;
+/** Deleting a part costs about as much as deleting this many ordinary rows. */
+const ROWS_PER_PART = 20;
+
+type Owner = Pick<RunRow, 'id' | 'change'>;
+
+export function stagePayload(applying: ApplyContext, { name, id, index, data }: StagedPart): Applied {
+  const { state } = applying;
+  const row = jobNamed(state, name);
+  if (row === undefined) return refused('not-found', noSuch('job', name));
+  const refusal = admitPart(applying, row, { id, index, data });
+  if (refusal !== undefined) return { result: refusal, answer: refusal };
+  addPart(applying, row.uid, id, data);
+  return { result: { type: 'noted' }, answer: { type: 'noted' } };
+}
+
+/** Makes room for a requested run's payload, or returns why the run is refused. */
+export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOverrides): Refusal | undefined {
+  if (change?.storedPayload === undefined) return undefined;
+  const { id, upload } = change.storedPayload;
+  if (upload !== undefined) return admitPart(applying, row, { id, index: upload.staged, data: upload.last });
+  if (entryOf(applying.state, row.uid, id) !== undefined) return undefined;
+  const message = 'the payload of the run was deleted to make room for newer ones: deliver the event again';
+  return { type: 'refused', code: 'conflict', message };
+}
+
+/** Stores the last part of an admitted payload, and returns the overrides as a run keeps them. */
+export function completePayload(applying: ApplyContext, uid: string, change: RunOverrides): RunOverrides {
+  if (change.storedPayload?.upload === undefined) return change;
+  const { upload, ...storedPayload } = change.storedPayload;
+  addPart(applying, uid, storedPayload.id, upload.last);
+  return { ...change, storedPayload };
+}
+
+/** Whether an event can share a waiting run, without losing a payload that is to be kept. */
+export function canGather(state: State, { id, change: own }: Owner, change: RunOverrides | undefined): boolean {
+  const [list, added] = [own?.storedPayload, change?.storedPayload];
+  if (list?.count === undefined || added?.count === undefined) return list?.count === added?.count;
+  const isShared = entryOf(state, partsOfRun(id)[0], list.id)?.runs.length !== 1;
+  return !isShared && list.bytes + added.bytes <= EVENT_BYTES_MAX;
+}
+
+/** Appends an admitted payload to the run's list, or replaces the run's. Returns the payload that the run then has. */
+export function gatherPayload(applying: ApplyContext, run: Owner, change: RunOverrides): StoredPayload | undefined {
+  const { state } = applying;
+  const [uid] = partsOfRun(run.id);
+  const [list, added] = [run.change?.storedPayload, change.storedPayload];
+  if (list?.count !== undefined && added?.upload !== undefined) {
+    const parts = [...payloadParts(state, uid, added.id), added.upload.last];
+    deletePayload(applying, uid, added.id);
+    for (const part of parts) appendPart(applying, uid, list.id, part);
+    return { id: list.id, bytes: list.bytes + added.bytes, count: list.count + 1 };
+  }
+  const completed = completePayload(applying, uid, change);
+  holdPayload(state, { id: run.id, change: completed });
+  if (list?.id !== added?.id) releasePayload(applying, run);
+  return completed.storedPayload;
+}
+
+export function holdPayload(state: State, { id, change }: Owner): void {
+  if (change?.storedPayload === undefined) return;
+  const [uid, key] = partsOfRun(id);
+  const entry = entryOf(state, uid, change.storedPayload.id);
+  if (entry !== undefined && !entry.runs.includes(key)) putEntry(state, uid, { ...entry, runs: [...entry.runs, key] });
+}
+
+export function releasePayload(applying: ApplyContext, { id, change }: Owner): void {
+  if (change?.storedPayload === undefined) return;
+  const [uid, key] = partsOfRun(id);
+  const entry = entryOf(applying.state, uid, change.storedPayload.id);
+  if (entry === undefined) return;
+  const runs = entry.runs.filter((run) => run !== key);
+  if (runs.length === 0) deletePayload(applying, uid, entry.id);
+  else putEntry(applying.state, uid, { ...entry, runs });
+}
+
+/** Deletes one payload of a deleted job. Returns the work in rows, or 0 if none is left. */
+export function purgePayload(applying: ApplyContext, uid: string): number {
+  const [entry] = applying.state.has(keys.job(uid)) ? [] : entriesOf(applying.state, uid);
+  if (entry === undefined) return 0;
+  deletePayload(applying, uid, entry.id);
+  return entry.parts * ROWS_PER_PART;
+}
+
+/** Returns no parts if the payload has been deleted. */
+export function payloadParts(state: State, uid: string, id: string): readonly string[] {
+  const length = entryOf(state, uid, id)?.parts ?? 0;
+  return Array.from({ length }, (_, index) => (state.get(keys.payload(uid, id, index)) as PayloadPartRow).data);
+}
+
+function admitPart(
+  applying: ApplyContext,
+  { uid, job }: JobRow,
+  { id, index, data }: Omit<StagedPart, 'name'>,
+): Refusal | undefined {
+  const { state, loggedMs } = applying;
+  const isAbandoned = ({ runs, createdMs }: PayloadEntry): boolean =>
+    runs.length === 0 && createdMs + ABANDONED_MS <= loggedMs;
+  for (const entry of entriesOf(state, uid).filter(isAbandoned).slice(0, ABANDONED_PER_ENTRY))
+    deletePayload(applying, uid, entry.id);
+  if ((entryOf(state, uid, id)?.parts ?? 0) !== index)
+    return { type: 'refused', code: 'conflict', message: 'the upload of the payload was interrupted: send it again' };
+  const hasEnded = (key: string): boolean => isFinished(state.get<RunRow>(keys.run(uid, key))?.state ?? 'cancelled');
+  for (;;) {
+    const entries = entriesOf(state, uid);
+    const bytes = entries.reduce((sum, { storedBytes }) => sum + storedBytes, data.length);
+    if (bytes <= STORED_BYTES_MAX && (index > 0 || entries.length < STORED_PAYLOADS_MAX)) return undefined;
+    const unused = entries.find((entry) => (entry.runs.length === 0 ? isAbandoned(entry) : entry.runs.every(hasEnded)));
+    if (unused === undefined) break;
+    deletePayload(applying, uid, unused.id);
+  }
+  const quota = `${STORED_PAYLOADS_MAX} payloads or ${STORED_BYTES_MAX / 1024 / 1024} MiB compressed`;
+  const message = `the active runs of job '${job.name}' use all its room for large payloads (${quota}): try again when some have ended`;
+  return { type: 'refused', code: 'overloaded', message };
+}
+
+function addPart({ state, loggedMs }: ApplyContext, uid: string, id: string, data: string): void {
+  const entry = entryOf(state, uid, id) ?? { id, parts: 0, storedBytes: 0, createdMs: loggedMs, runs: [] };
+  state.put(keys.payload(uid, id, entry.parts), { type: 'payload', data });
+  putEntry(state, uid, { ...entry, parts: entry.parts + 1, storedBytes: entry.storedBytes + data.length });
+}
+
+function appendPart(applying: ApplyContext, uid: string, id: string, data: string): void {
+  const { state } = applying;
+  const entry = entryOf(state, uid, id) as PayloadEntry;
+  const key = keys.payload(uid, id, entry.parts - 1);
+  const last = (state.get(key) as PayloadPartRow).data;
+  if (last.length + data.length > JOINED_LENGTH_MAX) return addPart(applying, uid, id, data);
+  const joined = joinParts(last, data);
+  state.put(key, { type: 'payload', data: joined });
+  putEntry(state, uid, { ...entry, storedBytes: entry.storedBytes - last.length + joined.length });
+}
+
+function deletePayload({ state, work }: ApplyContext, uid: string, id: string): void {
+  const parts = entryOf(state, uid, id)?.parts;
+  if (parts === undefined) return;
+  for (let index = 0; index < parts; index += 1) state.delete(keys.payload(uid, id, index));
+  work.retentionRows = (work.retentionRows ?? 0) + parts * ROWS_PER_PART;
+  const payloads = entriesOf(state, uid).filter((entry) => entry.id !== id);
+  if (payloads.length === 0) state.delete(keys.payloads(uid));
+  else state.put(keys.payloads(uid), { type: 'payloads', payloads });
+}
+
+function putEntry(state: State, uid: string, entry: PayloadEntry): void {
+  const entries = entriesOf(state, uid);
+  const index = entries.findIndex(({ id }) => id === entry.id);
+  const payloads = index === -1 ? [...entries, entry] : entries.with(index, entry);
+  state.put(keys.payloads(uid), { type: 'payloads', payloads });
+}
+
+function entryOf(state: State, uid: string, id: string): PayloadEntry | undefined {
+  return entriesOf(state, uid).findLast((entry) => entry.id === id);
+}
+
+function entriesOf(state: State, uid: string): readonly PayloadEntry[] {
+  return state.get<PayloadsRow>(keys.payloads(uid))?.payloads ?? [];
+}

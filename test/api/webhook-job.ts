@@ -1,0 +1,118 @@
+/** A job with a webhook, from the HTTP route through the state machine to the task on a node. */
+import assert from 'node:assert/strict';
+import { createHash, createHmac } from 'node:crypto';
+import { DeliveryRecorder, RECORD_EVERY_MS } from '../../src/api/webhooks/delivery-recorder.ts';
+import { Orders, Outgoing } from '../../src/dispatcher/orders.ts';
+import type { Task } from '../../src/executors/executor.ts';
+import { functionCallOf } from '../../src/executors/functions/function-executor.ts';
+import type { ExecuteItem } from '../../src/executors/protocol.ts';
+import { taskOfItem } from '../../src/executors/task-of-item.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import { callOf } from '../../src/scheduler/state/core/idempotency.ts';
+import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import { complete } from '../../src/scheduler/leader/complete.ts';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
+import { Machine } from '../scheduler/machine.ts';
+import { setup } from './http-transport.ts';
+
+export const SECRET = 'a-long-random-text';
+export const REFERENCE = `\${secret:db}`;
+export const BEARER = { authorization: `Bearer ${SECRET}` };
+export const FUNCTION = { executor: 'function', executorConfig: { module: 'a.mjs' } };
+export const INPUTS = {
+  env: { type: 'text', default: 'staging', allowed: ['staging', 'prod'] },
+  note: { type: 'text', default: '' },
+} as const;
+
+export function hookOf(fields: Partial<Job> = {}, level = 10) {
+  const machine = new Machine();
+  const { nowMs, clock } = machine;
+  machine.apply({ type: 'genesis', nowMs, cluster: 'c', settings: DEFAULT_CLUSTER_SETTINGS });
+  machine.apply({ type: 'raise-level', nowMs, level, version: '' });
+  const target = machine.node('n1', { knownLevel: 10 });
+  const put = (more: Partial<Job>) => machine.put({ name: 'deploy', targets: 1, webhookSecret: SECRET, ...more });
+  const uid = put(fields);
+  const { backend, call } = setup({ clock, deliveries: { add: (...args) => recorder.add(...args) } });
+  const recorder = new DeliveryRecorder({ backend, clock, makeRequestId: () => machine.nextRequest() });
+  const view = () => jobView(machine.state, machine.job(uid));
+  backend.level = level;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
+  backend.jobToRun = async (name) => (name === 'deploy' ? view() : undefined);
+  backend.job = async () => ({ job: view(), index: 1 });
+  backend.submit = async (submission) => {
+    const completing = { ...machine, random: () => 0, isSettled: true };
+    const completed = complete(completing, callOf(submission, machine.nextRequest()));
+    if (completed.type === 'result') return completed.result;
+    assert.ok(completed.type === 'command');
+    const answered = machine.apply(completed.command).find((event) => event.type === 'answered');
+    assert.ok(answered !== undefined);
+    return answered.result;
+  };
+  const items: ExecuteItem[] = [];
+  const outgoing = new Outgoing({
+    node: 'leader',
+    state: machine.state,
+    orders: new Orders(),
+    toNode: (_node, message) => void (message.type === 'execute' && items.push(...message.items)),
+  });
+  const order = (run: string, to = target) => {
+    machine.nowMs = Math.max(machine.nowMs, machine.run(run)?.beginsMs ?? 0);
+    machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [run] });
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [to] }] });
+    outgoing.execute(to.node, `${run}-0-1`);
+    outgoing.send(() => () => {});
+  };
+  const start = (run: string): Task => {
+    outgoing.beat();
+    order(run);
+    const task = taskOfItem(items.at(-1) as ExecuteItem, {});
+    assert.ok(typeof task !== 'string', String(task));
+    return task;
+  };
+  return {
+    ...{ machine, uid, put, order, start, items, outgoing },
+    async deliver(body: string, headers: Record<string, string> = BEARER, path = 'deploy') {
+      const reply = await call('POST', `/v1/hooks/${path}`, body, headers);
+      const answer = JSON.parse(reply.text) as {
+        run?: { id: string };
+        detail?: string;
+        ignored?: string;
+        repeated?: true;
+      };
+      return { ...answer, status: reply.status, run: answer.run?.id ?? '', warning: reply.headers['carillon-warning'] };
+    },
+    async why() {
+      for (const stepMs of [0, RECORD_EVERY_MS]) {
+        await new Promise(setImmediate);
+        clock.advance(stepMs);
+      }
+      const { text } = await call('GET', '/v1/jobs/deploy/why');
+      return JSON.parse(text) as { answer: string; refused_deliveries?: Record<string, unknown>[] };
+    },
+    stdin: (run: string) => Buffer.from(String(start(run).config['payload']), 'base64').toString(),
+    payloadRows: () => [...machine.rows().keys()].filter((key) => key.startsWith('payload')),
+    end: (run: string, outcome: 'failed' | 'succeeded') => machine.finish(`${run}-0-1`, outcome),
+    retry(run: string) {
+      const result = machine.submit({ type: 'settle-failures', name: 'deploy', action: 'replay', runs: [run] });
+      assert.ok(result.type === 'settled' && result.outcomes[0] !== undefined);
+      return result.outcomes[0];
+    },
+  };
+}
+
+export const hex = (text: string) => createHmac('sha256', SECRET).update(text).digest('hex');
+export const github = (event: string, signed: string) => ({
+  'x-github-event': event,
+  'x-hub-signature-256': `sha256=${hex(signed)}`,
+});
+
+/** Text that hardly compresses. */
+export function noise(length: number, seed = ''): string {
+  return createHash('shake256', { outputLength: length }).update(seed).digest('base64').slice(0, length);
+}
+
+export function inputOf(task: Task): string {
+  const call = functionCallOf(task);
+  assert.ok(typeof call !== 'string', String(call));
+  return call.input;
+}
