@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
 import { TokenCache } from '../../src/api/access/token-cache.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
+import type { Task } from '../../src/executors/executor.ts';
 import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
@@ -11,7 +12,7 @@ import { MemoryNetwork } from '../cluster/memory-transport.ts';
 import { pick } from '../helpers/seed.ts';
 import { NOON_MS, schedules } from '../scheduler/machine.ts';
 import { CLUSTER_UUID } from '../sim/members.ts';
-import { SimExecutor } from '../sim/sim-executor.ts';
+import { type Fate, SimExecutor } from '../sim/sim-executor.ts';
 import { SimNode, type Surroundings } from '../sim/sim-node.ts';
 import { SimLog } from '../sim/sim-platform.ts';
 import { stateOf } from '../sim/standing.ts';
@@ -34,6 +35,8 @@ export class VirtualCluster {
   readonly replica = new Replica();
   readonly server: SimNode;
   readonly agent: SimNode;
+  /** Replaces the random duration and outcome of attempts. */
+  fateOf: ((task: Task) => Fate) | undefined;
   readonly #clock = new VirtualClock(NOON_MS);
   readonly #turns = new VirtualTurns();
   readonly #random: Random;
@@ -158,11 +161,12 @@ export class VirtualCluster {
 
   #surroundings(): Surroundings {
     const [clock, random] = [this.#clock, this.#random];
-    const onStart = () => ({
-      runMs: pick(random, RUN_MS),
-      outcome: pick(random, ['succeeded', 'succeeded', 'failed'] as const),
-      outputBytes: 5,
-    });
+    const onStart = (task: Task): Fate =>
+      this.fateOf?.(task) ?? {
+        runMs: pick(random, RUN_MS),
+        outcome: pick(random, ['succeeded', 'succeeded', 'failed'] as const),
+        outputBytes: 5,
+      };
     return {
       clock,
       turns: this.#turns,

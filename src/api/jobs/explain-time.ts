@@ -165,7 +165,7 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: 
   if (!triggersOf(job).isScheduled) {
     const rule = `it has no schedule of its own: it runs after ${describeParents(job)}`;
     const joins = waitingStepsText(subject.recent, (ms) => formatInJobZone(subject, ms));
-    return `${rule}${arrivedText(subject)}${joins}${whyNoChild(subject)}${triggersWithoutRun(subject)}${newestText(subject, run, lacking)}`;
+    return `${rule}${arrivedText(subject)}${whyNoChild(subject)}${triggersWithoutRun(subject)}${joins}${newestText(subject, run, lacking)}`;
   }
   if (UNTIMED_SCHEDULES.has(job.schedule))
     return `it has no scheduled times: its schedule is ${job.schedule}${newestText(subject, run, lacking)}`;

@@ -5,13 +5,17 @@ import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
 import type { ParentRunEnd, StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import type { JoinRow, StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import type { StepView } from '../../scheduler/state/model/workflow-views.ts';
 import type { DiskReader } from './disk-reader.ts';
+import { readListedRun } from './list-runs.ts';
 
 export interface ExplainedStep extends StepView {
   /** The parents that a waiting step still needs, or those that kept an `upstream-failed` step from running. */
   readonly blockers: readonly string[];
+  /** The attempt that made its run fail, while the run is retained. */
+  readonly failedAttempt?: ExecutionView | undefined;
 }
 
 const ROWS_PER_SCAN = 500;
@@ -42,6 +46,8 @@ export function explainStep(reader: DiskReader, workflow: WorkflowRow, step: Ste
       blockers: [],
     };
   if (state === 'waiting') return { ...step, state, blockers: awaitedParents(reader, workflow, step) };
+  if ((state === 'failed' || state === 'partially-failed') && run !== undefined)
+    return { ...step, state, blockers: [], failedAttempt: readListedRun(reader, run)?.item.telling };
   const hasFailed = (parent: string): boolean => {
     const own = reader.get<StepRow>(keys.step(workflow.id, parent));
     return own !== undefined && ['failed', 'cancelled'].includes(stepKindOf(own));

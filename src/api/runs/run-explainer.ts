@@ -132,6 +132,6 @@ const RUNNING: RunFilter = {
   ...{ metadata: {}, limit: 1_000, cursor: null },
 };
 
-function endingOf({ state, exitCode, signal, reason }: ExecutionView): string {
+export function endingOf({ state, exitCode, signal, reason }: ExecutionView): string {
   return describeEnding({ outcome: isOpen(state) ? null : state, exit_code: exitCode, signal, reason });
 }

@@ -77,6 +77,7 @@ function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<ApiRes
   const { query } = WORKFLOW_OPERATIONS['workflow-retry'];
   // If `from` were ignored, other jobs would run than the caller wants.
   rejectUnknownFilters({ ...request, id: '' }, query, { id: request.id });
+  if (request.query['from'] === '') throw invalidField('from', '', 'the name of a job', 'is empty');
   const { from } = readFields(query, request.query);
   const start = from === undefined ? {} : { from };
   return changeWorkflow(context, request, (workflow) => ({ type: 'retry-workflow', workflow, ...start }), from);
@@ -108,7 +109,9 @@ async function readWorkflow(
 async function unknownWorkflow(context: ApiContext, id: string): Promise<CodedError> {
   if (parseRunId(id) === undefined) {
     const hint =
-      parseWorkflowId(id) === undefined ? '' : ', or it is no longer retained (see keep_runs of its root job)';
+      parseWorkflowId(id) === undefined
+        ? ': specify the ID of a workflow run or of one of its runs'
+        : ', or it is no longer retained (see keep_runs of its root job)';
     return new CodedError('not-found', `there is no workflow run ${quotedName(id)}${hint}`);
   }
   const run = (await context.backend.run(id))?.run;

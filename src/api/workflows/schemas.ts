@@ -23,7 +23,7 @@ export const WORKFLOW_STEP = object(
     job: text('the name of the job'),
     state: word(STATES_OF_STEP, 'the state of its run; or `waiting` for parents; or its outcome without a run'),
     reason: orNull(text('why it was skipped or missed')),
-    why: orNull(text('a human-readable reason why it did not run')),
+    why: orNull(text('a human-readable reason why it failed or did not run')),
     run: orNull(text('its newest run; after a retry, the earlier run until the next one is created')),
     after: listOf(text(), 'the jobs that it depends on'),
     since: time('when it started waiting, or when its run was created'),

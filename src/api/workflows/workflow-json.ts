@@ -3,11 +3,15 @@ import { formatCaller } from '../../jobs/caller.ts';
 import { describeReason } from '../../jobs/runs/describe-outcome.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { logicalDateOf, STEP_REASON_DESCRIPTIONS } from '../../jobs/workflows/workflow.ts';
+import { shorten } from '../json.ts';
 import type { ReadWorkflow } from '../reads/workflow-runs.ts';
 import type { ExplainedStep } from '../reads/workflow-steps.ts';
+import { endingOf } from '../runs/run-explainer.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from './schemas.ts';
 import { sortSteps } from './step-order.ts';
+
+const WHY_LENGTH_MAX = 200;
 
 export function writeWorkflow(view: ReadWorkflow): WorkflowRun {
   return {
@@ -50,8 +54,9 @@ function writeStep(step: ExplainedStep): WorkflowStep {
   };
 }
 
-/** Says why a step has no run, or returns null. */
-export function describeStep({ state, reason = '', blockers, continuedIn }: ExplainedStep): string | null {
+/** Says why a step failed or has no run, or returns null. */
+function describeStep({ state, reason = '', blockers, continuedIn, failedAttempt }: ExplainedStep): string | null {
+  if (failedAttempt !== undefined) return shorten(endingOf(failedAttempt), WHY_LENGTH_MAX);
   if (state === 'continued') return `it joined workflow run ${continuedIn}`;
   if (state === 'upstream-failed')
     return blockers.length === 0 ? describeReason(state) : `${blockers.join(' and ')} did not succeed`;

@@ -140,14 +140,9 @@ function addRetry(workflow: Command): void {
     );
   sessionAction<RetryFlags>(retry, async (session, { from, wait = false, timeout }, given = '') => {
     readTimeout(timeout);
-    // An unset shell variable must not retry other jobs than intended.
-    if (from === '') throw new CodedError('invalid', '--from is empty: specify a job');
     const reply = await session.ask({ operation: 'workflow-retry', id: given, query: definedFields({ from }) });
-    const { id, state, changed_steps: steps = 0 } = workflowIn(reply);
-    const text =
-      steps === 0
-        ? `workflow run ${id} is ${state}, and has nothing to retry; --from JOB runs a job again`
-        : `workflow run ${id}: retrying ${pluralize(steps, 'step')}`;
+    const { id, changed_steps: steps = 0 } = workflowIn(reply);
+    const text = `workflow run ${id}: retrying ${pluralize(steps, 'step')}`;
     if (!wait) {
       session.print(`${session.isJson ? reply.text : text}\n`);
       return 0;
