@@ -50,6 +50,8 @@ async function listAudit(context: ApiContext, request: ApiRequest): Promise<ApiR
 const JOB_OPERATION_NAMES: ReadonlySet<string> = new Set([
   ...OPERATION_ENTRIES.flatMap(([name, { http }]) => (http.some((route) => route.includes('/:job')) ? [name] : [])),
   'run-stop',
+  'workflow-cancel',
+  'workflow-retry',
   'note-results',
 ]);
 

@@ -38,6 +38,8 @@ const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['
   'run-jobs',
   'stop-run',
   'settle-failures',
+  'cancel-workflow',
+  'retry-workflow',
 ]);
 
 /** Applies a client command and records its changes. */
