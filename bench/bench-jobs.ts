@@ -4,6 +4,7 @@ import { callJson, type HttpConnection } from './http-client.ts';
 export interface BenchJob {
   readonly name: string;
   readonly schedule: string;
+  readonly after?: readonly string[];
   readonly tags: Readonly<Record<string, string>>;
   readonly executor: string;
   readonly executor_config: Readonly<Record<string, string>>;

@@ -9,6 +9,13 @@ const POLL_MS = 20;
 const DRAIN_MS_MAX = 60_000;
 const JOB = 'bench-bulk';
 
+export interface Submissions {
+  readonly submit: (connection: HttpConnection) => Promise<void>;
+  /** How many submissions have finished since the node started. */
+  readonly finished: () => Promise<number>;
+  readonly inFlightMax: number;
+}
+
 /**
  * Submits for so many seconds, never more than `bulkInFlight` ahead of what has finished, then waits for the rest. The
  * clock stops when the job's own counters say that every submitted run has succeeded; all of them count, over all of
@@ -21,13 +28,18 @@ export async function bulk(context: BenchContext): Promise<Figure[]> {
     const [watcher] = connectTo(target, 1);
     if (watcher === undefined) throw new Error('no connection');
     await putJob(watcher, noopJob(JOB));
+    const runs: Submissions = {
+      submit: (connection) => enqueue(connection, JOB),
+      finished: () => finishedRuns(watcher, JOB),
+      inFlightMax: scale.bulkInFlight,
+    };
     progress.step('bulk: warm-up');
-    await submitFor(target, watcher, scale.bulkInFlight, scale.warmUpSeconds * 1_000);
+    await submitFor(target, runs, scale.warmUpSeconds * 1_000);
     progress.step('bulk: no-op function runs');
     const measures = await bestOf(scale.bestOf, async () => {
       const costs = watchCosts(target);
       const beganMs = performance.now();
-      const count = await submitFor(target, watcher, scale.bulkInFlight, scale.seconds * 1_000);
+      const count = await submitFor(target, runs, scale.seconds * 1_000);
       const tookMs = performance.now() - beganMs;
       return { perSecond: (1_000 * count) / tookMs, count, ...costs(count) };
     });
@@ -40,13 +52,8 @@ export async function bulk(context: BenchContext): Promise<Figure[]> {
 }
 
 /** Submits for so long and waits for all; gives how many. */
-async function submitFor(
-  target: Target,
-  watcher: HttpConnection,
-  inFlightMax: number,
-  milliseconds: number,
-): Promise<number> {
-  const before = await finishedRuns(watcher);
+export async function submitFor(target: Target, submissions: Submissions, milliseconds: number): Promise<number> {
+  const before = await submissions.finished();
   const endMs = performance.now() + milliseconds;
   let submitted = 0;
   let finished = 0;
@@ -54,18 +61,18 @@ async function submitFor(
   const submit = async (connection: HttpConnection) => {
     // One at least: costs are told for each.
     while (performance.now() < endMs || submitted === 0) {
-      if (submitted - finished >= inFlightMax) {
+      if (submitted - finished >= submissions.inFlightMax) {
         await pause(POLL_MS / 4);
         continue;
       }
       submitted += 1;
-      expectStatus(await connection.call('POST', `/v1/jobs/${JOB}/run?wait=false`), 202, 'run');
+      await submissions.submit(connection);
     }
   };
   const watch = async () => {
     while (performance.now() < endMs || finished < submitted) {
       if (performance.now() > endMs + DRAIN_MS_MAX) throw new Error(`${submitted - finished} runs did not finish`);
-      finished = (await finishedRuns(watcher)) - before;
+      finished = (await submissions.finished()) - before;
       if (finished < submitted || performance.now() < endMs) await pause(POLL_MS);
     }
   };
@@ -77,8 +84,12 @@ async function submitFor(
   return submitted;
 }
 
-async function finishedRuns(connection: HttpConnection): Promise<number> {
-  const job = await callJson(connection, { method: 'GET', path: `/v1/jobs/${JOB}`, status: 200 });
+export async function enqueue(connection: HttpConnection, name: string): Promise<void> {
+  expectStatus(await connection.call('POST', `/v1/jobs/${name}/run?wait=false`), 202, 'run');
+}
+
+export async function finishedRuns(connection: HttpConnection, name: string): Promise<number> {
+  const job = await callJson(connection, { method: 'GET', path: `/v1/jobs/${name}`, status: 200 });
   const { success_count, error_count } = job as { readonly success_count: number; readonly error_count: number };
   if (error_count > 0) throw new Error(`${error_count} runs failed`);
   return success_count;

@@ -25,6 +25,7 @@ export interface Scale {
   readonly bestOf: number;
   readonly clientCounts: readonly number[];
   readonly bulkInFlight: number;
+  readonly workflowsInFlight: number;
   readonly herdJobs: number;
   readonly herdEverySeconds: number;
   readonly herdSeconds: number;
@@ -64,6 +65,7 @@ export const FULL_SCALE: Scale = {
   bestOf: 1,
   clientCounts: [1, 8, 32],
   bulkInFlight: 2_000,
+  workflowsInFlight: 1_000,
   herdJobs: 1_000,
   herdEverySeconds: 5,
   herdSeconds: 60,

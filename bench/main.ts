@@ -37,12 +37,14 @@ import { makeReport, type Section, writeMarkdown } from './report.ts';
 import { runAndWait } from './run-and-wait.ts';
 import { measureWakeUp } from './wake-up.ts';
 import { way } from './way.ts';
+import { WORKFLOW_FLOORS, workflows } from './workflows.ts';
 
 /** In the order of the report; idle first, while the machine is. */
 const QUESTIONS: ReadonlyMap<string, Question> = new Map([
   ['idle', idle],
   ['run-and-wait', runAndWait],
   ['bulk', bulk],
+  ['workflows', workflows],
   ['put', put],
   ['file', file],
   ['list', list],
@@ -110,6 +112,7 @@ const floors = [
   ...backlogFloors(scale.isFillOnly ? [] : scale.backlogs),
   ...DKRON_FLOORS,
   ...QUEUE_FLOORS,
+  ...WORKFLOW_FLOORS,
 ];
 const asked = floors.filter((floor) => sections.some(({ question }) => question === floor.question));
 const report = makeReport(machine, scale, sections, asked);

@@ -22,11 +22,13 @@ import { runAndWait } from '../../bench/run-and-wait.ts';
 import type { Shape } from '../../bench/shape.ts';
 import { measureLoad } from '../../bench/study/loaded.ts';
 import { measureLoads } from '../../bench/study/stage-cells.ts';
+import { WORKFLOW_FLOORS, workflows } from '../../bench/workflows.ts';
 
 const QUESTIONS: readonly (readonly [string, Question])[] = [
   ['idle', idle],
   ['run-and-wait', runAndWait],
   ['bulk', bulk],
+  ['workflows', workflows],
   ['put', put],
   ['file', file],
   ['list', list],
@@ -44,6 +46,8 @@ const SMALL: BenchContext = {
     warmUpSeconds: 0.2,
     clientCounts: [1, 32],
     bulkInFlight: 50,
+    workflowsInFlight: 10,
+    rounds: 1,
     herdJobs: 5,
     herdEverySeconds: 1,
     herdSeconds: 2,
@@ -63,7 +67,7 @@ const SMALL: BenchContext = {
 
 for (const [question, ask] of QUESTIONS) {
   test(`the bench measures every floor of ${question}`, { timeout: 300_000 }, async () => {
-    const floors = FLOORS.filter((floor) => floor.question === question);
+    const floors = [...FLOORS, ...WORKFLOW_FLOORS].filter((floor) => floor.question === question);
 
     const figures = await ask(SMALL);
 
@@ -73,7 +77,7 @@ for (const [question, ask] of QUESTIONS) {
       assert.ok(values.length > 0, label);
       for (const [name, value] of values) assert.ok(Number.isFinite(value) && value >= 0, `${label}: ${name} ${value}`);
     }
-    const judged = judge(figures).filter(({ floor }) => floor.question === question);
+    const judged = judge(figures, floors);
     assert.equal(judged.length, floors.length);
     assert.deepEqual(
       judged.filter(({ verdict }) => verdict === 'not measured'),
