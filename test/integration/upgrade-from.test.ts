@@ -1,6 +1,6 @@
 /**
  * An upgrade under load, server by server, from an earlier build: `npm run test:upgrade`, which builds that commit first. Its token, jobs
- * and clients go on working, and no waiting run is lost or duplicated.
+ * and clients go on working, no waiting run is lost or duplicated, and half-finished joins complete.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -15,6 +15,7 @@ import { connect } from '../../src/client/connect.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { endFires } from '../helpers/end-fires.ts';
+import { HalfFinishedJoins } from '../helpers/half-finished-joins.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { QueuedRuns } from '../helpers/queued-runs.ts';
 
@@ -22,7 +23,7 @@ const run = promisify(execFile);
 const COMMIT = process.env['CARILLON_UPGRADE_FROM'];
 const SERVERS = ['s1', 's2', 's3'] as const;
 
-test('servers are upgraded one by one, and keep token, jobs, clients and waiting runs', {
+test('servers are upgraded one by one, and keep token, jobs, clients, waiting runs and joins', {
   skip: COMMIT === undefined && 'npm run test:upgrade',
 }, async (t) => {
   const main = await build(COMMIT ?? '');
@@ -59,6 +60,8 @@ test('servers are upgraded one by one, and keep token, jobs, clients and waiting
   const earlierWorkers = await earlier.connect(cluster.nats.url, { cluster: cluster.name });
   await queued.start(earlierWorkers);
   await queued.enqueueRound();
+  const joins = new HalfFinishedJoins(cluster);
+  await joins.start();
   const upgrade = async (name: string): Promise<void> => {
     await cluster.stop(name);
     cluster.command = undefined;
@@ -83,6 +86,7 @@ test('servers are upgraded one by one, and keep token, jobs, clients and waiting
     assert.equal((await server.call('GET', '/v1/jobs')).status, 401);
   }
   const { fires } = await endFires(cluster, 'tick');
+  await joins.finish();
   await queued.enqueueRound();
   const newWorkers = await connect(cluster.nats.url, { cluster: cluster.name });
   await queued.finish(newWorkers);

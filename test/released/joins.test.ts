@@ -1,0 +1,120 @@
+/** Joins that were half finished at feature level 9, whose rows `log.test.ts` shows to be those of 9c52d5a6. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { seededRandom } from '../../src/base/random.ts';
+import type { Job } from '../../src/jobs/job.ts';
+import { ownStateOf } from '../../src/scheduler/state/model/workflow-views.ts';
+import { checkState } from '../scheduler/invariants.ts';
+import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
+
+const DIAMOND = { a: {}, b: { after: ['a'] }, c: { after: ['a'] }, d: { after: ['b', 'c'] } };
+
+function atLevel9(jobs: Readonly<Record<string, Partial<Job>>>) {
+  const machine = new Machine();
+  const raise = (level: number) => machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
+  raise(9);
+  const target = machine.node('n1');
+  for (const [name, changes] of Object.entries(jobs)) machine.put({ name, ...changes });
+  const active = (name: string) => machine.openRuns(machine.uid(name) as string).reverse();
+  const assign = (run: string) =>
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [target] }] });
+  const start = (name: string) => {
+    machine.nowMs += MINUTE_MS;
+    machine.submit({ type: 'run-job', name });
+    return active(name).at(-1)?.id as string;
+  };
+  const finish = (run = '') => {
+    machine.nowMs += MINUTE_MS;
+    if (machine.run(run)?.state === 'pending') assign(run);
+    machine.finish(`${run}-0-1`, 'succeeded');
+    checkState(machine);
+    return run;
+  };
+  return {
+    ...{ machine, target, active, assign, start, finish },
+    finishOldest: (name: string) => finish(active(name)[0]?.id),
+    upgrade() {
+      machine.flush();
+      machine.crash(seededRandom(1), 'prefix');
+      raise(10);
+    },
+    /** The parent runs of each active run, oldest first. */
+    parentsOf: (name: string) => active(name).map(({ parents = [] }) => parents.map(({ run }) => run).sort()),
+    workflowStates: () =>
+      [...machine.rows().values()].flatMap((row) => (row.type === 'workflow' ? ownStateOf(row) : [])),
+  };
+}
+
+test('a join with one parent arrived runs once when the other ends after the upgrade', () => {
+  const { start, finish, finishOldest, upgrade, parentsOf, workflowStates } = atLevel9({
+    extract: {},
+    load: {},
+    report: { after: ['extract', 'load'] },
+  });
+  const extract = finish(start('extract'));
+
+  upgrade();
+  const load = finish(start('load'));
+
+  assert.deepEqual(parentsOf('report'), [[extract, load].sort()]);
+  finishOldest('report');
+  assert.deepEqual(workflowStates(), ['succeeded']);
+  finish(start('load'));
+  assert.deepEqual(parentsOf('report'), []);
+});
+
+for (const [when, before] of [
+  ['its root is running', 0],
+  ['both branches are active', 1],
+  ['one branch has ended', 2],
+] as const) {
+  test(`a diamond completes if ${when} at the upgrade, and the next run through it is joined on its own`, () => {
+    const { start, finishOldest, upgrade, parentsOf } = atLevel9(DIAMOND);
+    const order = ['a', 'b', 'c'];
+    start('a');
+    const ended = order.slice(0, before).map(finishOldest);
+
+    upgrade();
+    ended.push(...order.slice(before).map(finishOldest));
+    start('a');
+    const next = order.map(finishOldest);
+
+    assert.deepEqual(parentsOf('d'), [ended.slice(1).sort(), next.slice(1).sort()]);
+  });
+}
+
+test('a workflow run that overtakes a half-finished diamond takes no parent from it', () => {
+  const { active, start, finish, finishOldest, upgrade, parentsOf } = atLevel9(DIAMOND);
+  finish(start('a'));
+  const oldB = finishOldest('b');
+
+  upgrade();
+  finish(start('a'));
+  const newC = finish(active('c').at(-1)?.id);
+  assert.deepEqual(parentsOf('d'), []);
+  const newB = finishOldest('b');
+  const oldC = finishOldest('c');
+
+  assert.deepEqual(parentsOf('d'), [[newB, newC].sort(), [oldB, oldC].sort()]);
+});
+
+test('a scheduled run that waits for a parent starts when the parent ends after the upgrade', () => {
+  const { machine, target, active, assign, start, finish, upgrade, parentsOf } = atLevel9({
+    extract: {},
+    load: {},
+    invoices: { schedule: '0 30 12 * * *', after: ['extract', 'load'], startWithinMs: 90 * MINUTE_MS },
+  });
+  const extract = finish(start('extract'));
+  machine.nowMs = Date.parse('2026-01-01T12:30:00Z');
+  machine.fire(machine.uid('invoices') as string, [target]);
+  const waiting = active('invoices')[0]?.id as string;
+
+  upgrade();
+  assign(waiting);
+  assert.equal(machine.run(waiting)?.state, 'pending');
+  const load = finish(start('load'));
+  assign(waiting);
+
+  assert.equal(machine.run(waiting)?.state, 'running');
+  assert.deepEqual(parentsOf('invoices'), [[extract, load].sort()]);
+});
