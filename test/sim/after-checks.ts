@@ -1,6 +1,7 @@
 /**
  * A model of `after`. A job without a schedule is triggered exactly once each time all of its parents have ended as required since its
- * last trigger, or one of them with `after_any`. A scheduled run does not start before they have.
+ * last trigger, or one of them with `after_any`; from feature level 10 on, `join-checks.ts` and `step-trigger-checks.ts` judge that.
+ * At every level, a scheduled run does not start before its parents have ended as required.
  */
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
@@ -9,21 +10,18 @@ import { triggersOf } from '../../src/jobs/triggers.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
+import { fits, parentsOf } from './job-graph.ts';
 import type { Ledger } from './ledger.ts';
 import { check } from './violation.ts';
 
 type RunEnded = Extract<StateEvent, { readonly type: 'run-ended' }>;
+type End = Pick<RunEnded, 'job' | 'state'>;
 /** By parent name: its newest end that the child required. */
 type Ends = ReadonlyMap<string, RunState>;
-
-const FITTING: Readonly<Record<string, readonly RunState[]>> = {
-  succeeded: ['succeeded'],
-  failed: ['failed', 'partially-failed'],
-  ended: ['succeeded', 'failed', 'partially-failed'],
-};
 
 export class AfterChecks {
   readonly #ledger: Ledger;
@@ -50,12 +48,13 @@ export class AfterChecks {
     if (event.type === 'fired' && event.isTrigger === true && this.#ledger.jobOf(event.uid)?.after != null)
       this.#owe(event.uid, -1);
     if (event.type === 'assigned') this.#checkStart(state, event.execution);
-    if (event.type !== 'run-ended' || !this.#countsForChildren(state, event)) return;
-    for (const uid of this.#ledger.uids) this.#arrive(uid, this.#ledger.jobOf(uid) as Job, event);
+    const end = this.#endIn(state, event);
+    if (end !== undefined) for (const uid of this.#ledger.uids) this.#arrive(uid, this.#ledger.jobOf(uid) as Job, end);
   }
 
   /** After each entry. Later entries may start children that this one left. */
   settle(state: State): void {
+    if (isAtLevel(state, 10)) return this.#owed.clear();
     if (pendingTriggers(state) > 0) return;
     for (const [uid, owed] of this.#owed) {
       const name = this.#ledger.jobOf(uid)?.name;
@@ -68,6 +67,13 @@ export class AfterChecks {
     this.#owed.clear();
   }
 
+  /** A scheduled time or a trigger may be missed without a run. */
+  #endIn(state: State, event: StateEvent): End | undefined {
+    if (event.type === 'run-ended') return this.#countsForChildren(state, event) ? event : undefined;
+    if (event.type !== 'fired' || event.outcome !== 'missed' || event.reason === 'restored') return undefined;
+    return { job: this.#ledger.jobOf(event.uid)?.name ?? '', state: 'missed' };
+  }
+
   /** Neither a stopped run nor a run with another command has done the job's work. */
   #countsForChildren(state: State, { run, finished }: RunEnded): boolean {
     const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
@@ -76,7 +82,7 @@ export class AfterChecks {
     return !isStopped && change?.executorConfig?.['command'] === undefined;
   }
 
-  #arrive(uid: string, job: Job, { job: parent, state: end }: RunEnded): void {
+  #arrive(uid: string, job: Job, { job: parent, state: end }: End): void {
     if (!isRequired(job, parent, end)) return;
     const { isScheduled, isOneEnough } = triggersOf(job);
     if (isOneEnough && !isScheduled) return this.#owe(uid, 1);
@@ -105,11 +111,8 @@ export class AfterChecks {
   }
 }
 
-function isRequired({ after }: Job, parent: string, end: RunState): boolean {
-  return (after ?? []).some((text) => {
-    const [name, required = 'succeeded'] = text.split(' ');
-    return name === parent && FITTING[required]?.includes(end) === true;
-  });
+function isRequired(job: Job, parent: string, end: RunState): boolean {
+  return job.after !== null && fits(parentsOf(job).get(parent), end);
 }
 
 function isSatisfied(job: Job, ends: Ends): boolean {

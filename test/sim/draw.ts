@@ -60,4 +60,5 @@ export const SOURCES = {
   events: 47,
   outliving: 100,
   queues: 101,
+  workflows: 102,
 } as const;

@@ -32,12 +32,14 @@ import { Ledger } from './ledger.ts';
 import { OrderChecks } from './order-checks.ts';
 import { PayloadChecks } from './payload-checks.ts';
 import { PolicyChecks } from './policy-checks.ts';
+import { takeWrites } from './row-writes.ts';
 import { RunChecks } from './run-checks.ts';
 import type { SimNode } from './sim-node.ts';
 import { TermChecks } from './term-checks.ts';
 import { TriggerChecks } from './trigger-checks.ts';
 import { check } from './violation.ts';
 import { Voters } from './voters.ts';
+import { WorkflowChecks } from './workflow-checks.ts';
 import type { World } from './world.ts';
 
 interface Committed {
@@ -99,6 +101,7 @@ export class Invariants {
   readonly voters = new Voters();
   readonly events = new EventChecks();
   readonly payloads = new PayloadChecks();
+  readonly workflows = new WorkflowChecks();
   /** Null: this cluster goes on from no backup. */
   lost: Lost | null = null;
   readonly #counters = new CounterChecks();
@@ -157,6 +160,7 @@ export class Invariants {
     const other = this.#leaders.get(term);
     check(other === undefined || other === leader, () => `${other} and ${leader} both lead term ${term}`);
     this.#leaders.set(term, leader);
+    this.workflows.elected();
   }
 
   /** Gives the hash of the state, for the trace, or ''. `nowMs`: what time it really is. */
@@ -165,6 +169,7 @@ export class Invariants {
     const { meta } = state;
     const hash = index % HASH_EVERY === 0 ? this.#hashOf(state) : '';
     const crc = crc32Of(entry.data);
+    const writes = takeWrites(state);
     check(
       meta.loggedMs <= nowMs + TIME_MS_MAX,
       () => `${node.name}: entry ${index} takes logged time ${meta.loggedMs - nowMs} ms ahead of the real one`,
@@ -195,6 +200,7 @@ export class Invariants {
     for (const [one, own] of commands) this.#count(state, one, own);
     for (const event of events) this.#record(state, event);
     this.#after.settle(state);
+    this.workflows.applied(state, writes, events);
     for (const [one, own] of commands) this.#checkRequestedRuns(state, one, own);
     for (const event of events) {
       this.payloads.record(event);

@@ -231,10 +231,10 @@ function drawPrograms(random: Random): Part<'programs' | 'programDeathEveryMs'> 
   return { programs: chance(random, 0.3) ? pick(random, [1, 2]) : 0, programDeathEveryMs: some(random, 5_000, 30_000) };
 }
 
-function drawFields(random: Random): Part<'hasAllFields' | 'eventEveryMs' | 'hasQueueTrial'> {
+function drawFields(random: Random): Part<'hasAllFields' | 'eventEveryMs' | 'hasQueueTrial' | 'hasWorkflowTrial'> {
   const hasAllFields = chance(random, 0.6);
   const eventEveryMs = hasAllFields ? between(random, 100, 1_500) : 0;
-  return { hasAllFields, eventEveryMs, hasQueueTrial: chance(random, 0.35) };
+  return { hasAllFields, eventEveryMs, hasQueueTrial: chance(random, 0.35), hasWorkflowTrial: chance(random, 0.35) };
 }
 
 /** As with other damage: which servers are a majority without them is hard to say while that changes. */

@@ -171,6 +171,8 @@ export interface Plan {
   readonly isOutlived: boolean;
   /** Another small cluster has a trial of queues. */
   readonly hasQueueTrial: boolean;
+  /** And another one has a random graph of dependent jobs. */
+  readonly hasWorkflowTrial: boolean;
 }
 
 /** No write takes longer, but on a disk that hangs. */
@@ -269,12 +271,13 @@ export const QUIET: Plan = {
   isUpgraded: false,
   isOutlived: false,
   hasQueueTrial: false,
+  hasWorkflowTrial: false,
 };
 
 /** After the faults: what is left of a plan, since it says what the cluster is and does, not what goes wrong. */
 export function calmed(plan: Plan): Plan {
   const { voters, agents, spares, fleet, isThreaded, driftMax, keepEntries, logBytesMax, appendBytesMax } = plan;
-  const { rowMs, hasOldZones, programs, isOutlived, hasQueueTrial, hasAllFields } = plan;
+  const { rowMs, hasOldZones, programs, isOutlived, hasQueueTrial, hasWorkflowTrial, hasAllFields } = plan;
   const { appendEntriesMax, inflightMessagesMax, inflightBytesMax, runMsMax, failedShare, slotsMax } = plan;
   const { outageMsMax, isCoreFirst, isHungOnce, isReplaced, isRolledBack, isCrowded, isUpgraded, isTold } = plan;
   const members = { rowMs, hasOldZones, programs, isTold, voters, agents, spares, fleet, isThreaded, driftMax };
@@ -287,6 +290,7 @@ export function calmed(plan: Plan): Plan {
     isUpgraded,
     isOutlived,
     hasQueueTrial,
+    hasWorkflowTrial,
   };
   const compaction = { keepEntries, logBytesMax };
   const limits = { ...compaction, appendBytesMax, appendEntriesMax, inflightMessagesMax, inflightBytesMax };
@@ -295,7 +299,7 @@ export function calmed(plan: Plan): Plan {
 
 /** Without the draws of `job-field-draws.ts` and without events: a seed chosen before those existed keeps its story. */
 export function withBasicJobs(plan: Plan): Plan {
-  return { ...plan, hasAllFields: false, eventEveryMs: 0, hasQueueTrial: false };
+  return { ...plan, hasAllFields: false, eventEveryMs: 0, hasQueueTrial: false, hasWorkflowTrial: false };
 }
 
 /** For the first line of a trace: what this plan has that a quiet one has not. */

@@ -28,6 +28,7 @@ import { hasSession, isLed, stateOf } from './standing.ts';
 import { upgrade } from './upgrade.ts';
 import { stopDelayed, stopHopeless } from './vain-waits.ts';
 import { check } from './violation.ts';
+import { addWorkflowTrial } from './workflow-trial.ts';
 import type { Workload } from './workload.ts';
 import type { World } from './world.ts';
 
@@ -89,6 +90,7 @@ export async function recover({ world, workload, operator, membership, reads, se
   await meetCrowds(world, workload);
   await comeToRest(world, workload);
   await becomeEqual(world);
+  world.invariants.workflows.checkAtRest();
   world.invariants.checkRows(world);
   await checkAllRows(world);
   checkWork(world);
@@ -101,6 +103,7 @@ export async function recover({ world, workload, operator, membership, reads, se
   await upgrade(world, workload);
   if (world.plan.isOutlived) await outliveNodes(world);
   if (world.plan.hasQueueTrial) await tryQueues(world);
+  if (world.plan.hasWorkflowTrial) await addWorkflowTrial(world);
 }
 
 /**

@@ -16,6 +16,7 @@ import { recover } from './recovery.ts';
 import { Registers } from './registers.ts';
 import { Violation } from './violation.ts';
 import { loseAll } from './way-back.ts';
+import type { WorkflowCounts } from './workflow-records.ts';
 import { Workload, type WorkloadCounts } from './workload.ts';
 import { World } from './world.ts';
 
@@ -49,13 +50,14 @@ export interface SimulationReport {
   readonly operator: OperatorCounts;
   readonly membership: MembershipCounts;
   readonly reads: ReadCounts;
+  readonly workflows: WorkflowCounts;
   readonly digest: string;
   readonly failure: { readonly message: string; readonly lastLines: string } | null;
 }
 
 export const EVENTS_DEFAULT = 20_000;
-/** The queue trial replaces this share of a seed's events, which take about as long. */
-const QUEUE_TRIAL_SHARE = 0.25;
+/** The queue trial and the workflow trial each replace this share of a seed's events, which take about as long. */
+const TRIAL_SHARE = 0.25;
 /** Of each way. They take long, and differ less from seed to seed than what comes before. */
 const LOST_SHARE = 0.07;
 
@@ -85,7 +87,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     for (const node of world.nodes) node.start();
     if (plan.isSettled) await settle(world);
     for (const player of players) player.start();
-    const faultEvents = plan.hasQueueTrial ? events * (1 - QUEUE_TRIAL_SHARE) : events;
+    const faultEvents = events * (1 - TRIAL_SHARE * (Number(plan.hasQueueTrial) + Number(plan.hasWorkflowTrial)));
     await (virtualMs === undefined ? world.run(() => world.events >= faultEvents) : world.runFor(virtualMs));
     for (const player of players) player.isStopped = true;
     fleet.end();
@@ -109,6 +111,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     operator: operator.counts,
     membership: membership.counts,
     reads: reads.counts,
+    workflows: world.invariants.workflows.counts,
     digest: world.trace.digest(),
     failure,
   };

@@ -1,6 +1,7 @@
 /** What came of all seeds so far: failures and the sum on stdout, progress on stderr. */
 import { spawnSync } from 'node:child_process';
 import { EVENTS_DEFAULT, type SimulationReport } from './simulate.ts';
+import { addCounts, NO_WORKFLOW_COUNTS } from './workflow-records.ts';
 
 export class Tally {
   failures = 0;
@@ -12,6 +13,7 @@ export class Tally {
   #done = 0;
   #events = 0;
   readonly #sums = { hints: 0, lostHints: 0, wrongHints: 0, transfers: 0, transferred: 0, stops: 0, drained: 0 };
+  readonly #workflows = { ...NO_WORKFLOW_COUNTS };
 
   constructor(seeds: number, eventsEach: number, flags: readonly string[]) {
     this.#seeds = seeds;
@@ -31,6 +33,7 @@ export class Tally {
     sums.transferred += operator.transferred;
     sums.stops += operator.stops;
     sums.drained += operator.drained;
+    addCounts(this.#workflows, report.workflows);
     if (report.failure !== null) this.#tellFailure(report.seed, report.failure);
     this.#tellProgress(report);
   }
@@ -46,6 +49,11 @@ export class Tally {
       `${sums.hints} hints reached raft, ${sums.lostHints} were lost, ${sums.wrongHints} were wrong; ` +
         `${sums.transferred} of ${sums.transfers} transfers succeeded; ` +
         `${sums.drained} of ${sums.stops} stops were drained`,
+    );
+    console.log(
+      Object.entries(this.#workflows)
+        .map(([name, count]) => `${count} ${name}`)
+        .join(', '),
     );
   }
 

@@ -1,4 +1,7 @@
-/** Each success of a parent has one outcome for each of its children, in the entry that records the success or soon after it. */
+/**
+ * Each success of a parent has one outcome for each of its children, in the entry that records the success or soon after it.
+ * From feature level 10 on, `step-trigger-checks.ts` counts the triggers.
+ */
 import { parseExecutionId } from '../../src/jobs/ids.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
@@ -22,6 +25,8 @@ export class TriggerChecks {
     if (!isAtLevel(state, 7)) return;
     if (state.meta.appliedIndex !== this.#index && !this.#isLeft) this.#next(state.meta.appliedIndex);
     this.#isLeft = pendingTriggers(state) > 0;
+    // The successes of level 9 may have children left, whose triggers cannot be told from newer ones.
+    if (isAtLevel(state, 10)) return this.#wanted.clear();
     if (event.type === 'stopped') this.#stopped.add(parseExecutionId(event.execution)?.run ?? '');
     if (event.type === 'fired' && event.isTrigger === true) add(this.#found, event.uid);
     if (event.type !== 'run-ended') return;

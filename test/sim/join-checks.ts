@@ -1,0 +1,161 @@
+/**
+ * No join mixes two workflow runs. A run gets exactly the parents that its job requires, each parent run counts once,
+ * and a job whose parents have all ended as required is not held back.
+ */
+import { causeOfRun } from '../../src/jobs/ids.ts';
+import { CAUSE } from '../../src/jobs/run.ts';
+import type { WorkflowContext } from '../../src/jobs/workflows/workflow.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { ParentRunEnd } from '../../src/scheduler/state/model/status-row.ts';
+import type { StepRow } from '../../src/scheduler/state/model/workflow-rows.ts';
+import { fits, type GraphJob, type JobGraph } from './job-graph.ts';
+import { check } from './violation.ts';
+import type { RunRecord, WorkflowCounts, WorkflowRecord } from './workflow-records.ts';
+
+/** The reasons for which a job's parents, and not its own settings, keep it from running. */
+const PARENT_REASONS: ReadonlySet<string | undefined> = new Set([
+  'not-needed',
+  'upstream-skipped',
+  'superseded',
+  'unmatched',
+  'removed',
+]);
+
+export class JoinChecks {
+  readonly #graph: JobGraph;
+  readonly #runs: ReadonlyMap<string, RunRecord>;
+  readonly #counts: WorkflowCounts;
+  readonly #find: (id: string) => WorkflowRecord | undefined;
+  /** By child and parent run: the workflow run in which the child was given it. */
+  readonly #given = new Map<string, WorkflowRecord>();
+  /** By join and root job: the entry that created the newest workflow run in which the join has started. */
+  readonly #newest = new Map<string, number>();
+
+  constructor(
+    graph: JobGraph,
+    runs: ReadonlyMap<string, RunRecord>,
+    counts: WorkflowCounts,
+    find: (id: string) => WorkflowRecord | undefined,
+  ) {
+    this.#graph = graph;
+    this.#runs = runs;
+    this.#counts = counts;
+    this.#find = find;
+  }
+
+  /** Call for each new run. Returns its origins. */
+  checkParents(workflow: WorkflowRecord, { id, job, parents = [] }: RunRow): RunRecord['origins'] {
+    const origins = new Map([[workflow.row.job, workflow.row.id]]);
+    const child = this.#graph.get(job);
+    const sources = [workflow, ...parents.flatMap((parent) => this.#workflowOf(parent) ?? [])];
+    const isUnedited = this.#graph.isUnedited(job, Math.min(...sources.map(({ index }) => index)));
+    // The root may have been triggered before the upgrade to level 10.
+    const isTriggered = causeOfRun(id) === CAUSE.parent && job !== workflow.row.job;
+    if (child === undefined || !child.isStep || !isUnedited) return origins;
+    if (isTriggered) this.#checkTrigger(workflow, child, id, parents);
+    for (const parent of parents)
+      for (const [root, origin] of this.#runs.get(parent.run)?.origins ?? []) {
+        const other = origins.get(root) ?? origin;
+        check(
+          other === origin || !isTriggered,
+          () => `${id} of ${job} mixes the workflow runs ${other} and ${origin} of ${root}`,
+        );
+        origins.set(root, other);
+      }
+    return origins;
+  }
+
+  #workflowOf({ run, workflow = '' }: ParentRunEnd): WorkflowRecord | undefined {
+    // A missed range of scheduled times has no run.
+    const id = run === '' ? workflow : this.#runs.get(run)?.context.id;
+    return id === undefined ? undefined : this.#find(id);
+  }
+
+  #checkTrigger(workflow: WorkflowRecord, child: GraphJob, id: string, parents: readonly ParentRunEnd[]): void {
+    const { name } = child.job;
+    const names = parents.map(({ job }) => job);
+    check(
+      new Set(names).size === names.length && names.length === (child.isJoin ? child.parents.size : 1),
+      () => `${id} of ${name} starts after ${names}, and needs ${child.job.after}`,
+    );
+    for (const parent of parents) {
+      const run = this.#runs.get(parent.run);
+      const end = run === undefined ? parent.state : run.isVoid ? 'cancelled' : run.end;
+      check(fits(child.parents.get(parent.job), end ?? ''), () => `${id} of ${name} starts after ${parent.job} ${end}`);
+      if (end === 'missed') this.#counts['runs after a miss'] += 1;
+      if (this.#graph.followsOnly(parent.job, workflow.row.job))
+        check(
+          this.#workflowOf(parent) === workflow && parent.run === (workflow.steps.get(parent.job)?.run ?? ''),
+          () => `${id} of ${name} in workflow run ${workflow.row.id} gets ${parent.run} from elsewhere`,
+        );
+      if (run !== undefined) this.#checkGivenOnce(workflow, name, run);
+    }
+    if (child.isJoin) this.#checkJoin(workflow, child, id, parents);
+  }
+
+  /** A retry of either workflow run gives it again. */
+  #checkGivenOnce(workflow: WorkflowRecord, child: string, parent: RunRecord): void {
+    const earlier = this.#given.get(`${child} ${parent.id}`);
+    const isRetried = [workflow, this.#find(parent.context.id)].some((one) => one?.row.retries !== undefined);
+    check(earlier === undefined || isRetried, () => `${parent.id} starts ${child} twice`);
+    this.#given.set(`${child} ${parent.id}`, workflow);
+  }
+
+  #checkJoin(workflow: WorkflowRecord, { job }: GraphJob, id: string, parents: readonly ParentRunEnd[]): void {
+    const sources = new Set(parents.map((parent) => this.#workflowOf(parent)));
+    if (sources.size === 1) {
+      const key = `${job.name} ${workflow.row.job}`;
+      this.#counts['joins within a workflow run'] += 1;
+      if (workflow.index < (this.#newest.get(key) ?? 0)) this.#counts['joins that overtook another'] += 1;
+      else this.#newest.set(key, workflow.index);
+    } else if (job.afterMatch === 'date') {
+      const dates = [...sources].flatMap((one) => (one === undefined ? [] : dateOf(one.row, job.afterWindowMs ?? 0)));
+      check(new Set(dates).size === 1, () => `${id} of ${job.name} joins the dates ${dates}`);
+      this.#counts['joins by date'] += 1;
+    } else this.#counts['joins by newest run'] += 1;
+  }
+
+  /** Call when the workflow run has ended. Judges the jobs that depend on nothing outside it. */
+  checkOutcome({ row, steps, index }: WorkflowRecord, { job, state, reason }: StepRow): void {
+    const child = this.#graph.get(job);
+    if (child === undefined || job === row.job || state === 'cancelled' || reason === 'parents') return;
+    if (!this.#graph.isUnedited(job, index) || !this.#graph.followsOnly(job, row.job)) return;
+    const ends = [...child.parents].map(([name, required]) => ({ required, end: steps.get(name)?.state }));
+    const met = ends.filter(({ required, end }) => fits(required, end));
+    const isSatisfied = met.length >= (child.isJoin ? ends.length : 1);
+    const isHeldBack = state === 'upstream-failed' || state === 'continued' || PARENT_REASONS.has(reason);
+    const describe = (): string =>
+      `${job} is ${state} ${reason ?? ''} in workflow run ${row.id}: ${JSON.stringify(ends)}`;
+    check(isSatisfied !== isHeldBack, describe);
+    const hasFailedParent = ends.some(
+      ({ required, end }) => required === 'succeeded' && (end === 'failed' || end === 'upstream-failed'),
+    );
+    check(isSatisfied || !hasFailedParent || state === 'upstream-failed', describe);
+  }
+
+  /** After each entry: no steps wait for each other that together have all parents of their job. */
+  settle(state: State, unfinished: Iterable<WorkflowRecord>): void {
+    const arrived = new Map<string, Set<string>>();
+    for (const { steps, index } of unfinished)
+      for (const { job, match } of steps.values()) {
+        const child = match === undefined ? undefined : this.#graph.get(job);
+        if (child === undefined || !this.#graph.isUnedited(job, index)) continue;
+        const own = [...child.parents].filter(([name, required]) => fits(required, steps.get(name)?.state));
+        // One of several parents may have been withdrawn by a later failure.
+        if (own.length !== 1) continue;
+        const names = arrived.get(`${job} ${match}`) ?? new Set();
+        const [[name]] = own as [[string, string]];
+        check(!names.has(name), () => `entry ${state.meta.appliedIndex}: two runs of ${name} wait to start ${job}`);
+        arrived.set(`${job} ${match}`, names.add(name));
+        check(
+          names.size < child.parents.size,
+          () => `entry ${state.meta.appliedIndex}: ${job} waits with all its parents`,
+        );
+      }
+  }
+}
+
+function dateOf({ logicalMs, offsetMs = 0 }: WorkflowContext, windowMs: number): string {
+  return new Date(logicalMs + offsetMs + windowMs).toISOString().slice(0, 10);
+}

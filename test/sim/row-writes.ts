@@ -1,0 +1,24 @@
+/** The rows that each state writes, in order. A check sees them even if the same entry changes or deletes them again. */
+import { State } from '../../src/scheduler/state/core/state.ts';
+import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
+
+const TYPES: ReadonlySet<string> = new Set(['job', 'run', 'workflow', 'step']);
+const WRITES = new WeakMap<State, Write[]>();
+
+export interface Write {
+  readonly key: string;
+  readonly row: StateRow;
+}
+
+for (const name of ['put', 'create'] as const) {
+  const method = State.prototype[name];
+  State.prototype[name] = function (this: State, key: string, row: StateRow, isUnique?: boolean): void {
+    if (TYPES.has(row.type)) WRITES.get(this)?.push({ key, row }) ?? WRITES.set(this, [{ key, row }]);
+    method.call(this, key, row, isUnique);
+  };
+}
+
+/** Returns the jobs, runs, workflow runs and steps that were written since the last call. */
+export function takeWrites(state: State): readonly Write[] {
+  return WRITES.get(state)?.splice(0) ?? [];
+}

@@ -1,0 +1,90 @@
+/**
+ * Counts triggers from feature level 10 on. A job that follows each parent is triggered exactly once by each end that it
+ * requires, a join once per decision, and a retry triggers again. Each trigger is recorded once in the job's history.
+ */
+import { SKIP_REASONS } from '../../src/jobs/fire.ts';
+import { causeOfRun } from '../../src/jobs/ids.ts';
+import { CAUSE } from '../../src/jobs/run.ts';
+import type { State } from '../../src/scheduler/state/core/state.ts';
+import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
+import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
+import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import type { StepRow } from '../../src/scheduler/state/model/workflow-rows.ts';
+import { fits, type JobGraph } from './job-graph.ts';
+import { check } from './violation.ts';
+import { isOpen, type WorkflowRecord } from './workflow-records.ts';
+
+/** All but `#graph` cover the entries since the last one that left no children to later entries. */
+export class StepTriggerChecks {
+  readonly #graph: JobGraph;
+  /** By child uid: expected minus recorded triggers. */
+  readonly #owed = new Map<string, number>();
+  /** Workflow run, parent and child of each end that `#owed` includes. */
+  readonly #ends = new Set<string>();
+  /** Children that a cancellation may have reached before their parent's end did. */
+  readonly #excused = new Set<string>();
+  #isExcused = true;
+  #firstIndex = 0;
+
+  constructor(graph: JobGraph) {
+    this.#graph = graph;
+  }
+
+  excuse({ steps }: WorkflowRecord): void {
+    for (const name of steps.keys()) for (const { uid } of this.#graph.childrenOf(name)) this.#excused.add(uid);
+  }
+
+  /** The triggers are those of an earlier feature level, or of a workflow run from before a restore. */
+  excuseAll(): void {
+    this.#isExcused = true;
+  }
+
+  /** Call when a step has a new state. */
+  record(workflow: WorkflowRecord, before: StepRow | undefined, step: StepRow): void {
+    const { id, job: root, isCancelled } = workflow.row;
+    if (step.job !== root && before?.state !== 'active' && isInHistory(step)) {
+      const isOwed = isTriggered(step) && this.#ends.has(`${id} ${step.parents?.[0]?.job} ${step.job}`);
+      if (!isOwed) this.#owe(step.uid, 1);
+    }
+    if (isOpen(step) || isCancelled === true || step.reason === 'restored') return;
+    for (const { uid, job, parents, isStep, isJoin } of this.#graph.childrenOf(step.job)) {
+      if (!isStep || isJoin || !fits(parents.get(step.job), step.state)) continue;
+      // After an edit, the child may have had its outcome already.
+      const own = workflow.steps.get(job.name);
+      if (parents.size === 1 && own !== undefined && (own.state !== 'waiting' || own.match !== undefined)) continue;
+      this.#ends.add(`${id} ${step.job} ${job.name}`);
+      this.#owe(uid, 1);
+    }
+  }
+
+  /** After each entry. */
+  settle(state: State, events: readonly StateEvent[]): void {
+    const index = state.meta.appliedIndex;
+    for (const event of events) if (event.type === 'fired' && event.isTrigger === true) this.#owe(event.uid, -1);
+    if (pendingTriggers(state) > 0) return;
+    for (const [uid, count] of this.#isExcused ? [] : this.#owed) {
+      const child = count === 0 ? undefined : this.#graph.withUid(uid);
+      check(
+        child === undefined || child.index >= this.#firstIndex || this.#excused.has(uid),
+        () => `entry ${index}: ${child?.job.name} has ${Math.abs(count)} triggers too ${count > 0 ? 'few' : 'many'}`,
+      );
+    }
+    for (const collection of [this.#owed, this.#ends, this.#excused]) collection.clear();
+    this.#isExcused = !isAtLevel(state, 10);
+    this.#firstIndex = index + 1;
+  }
+
+  #owe(uid: string, count: number): void {
+    this.#owed.set(uid, (this.#owed.get(uid) ?? 0) + count);
+  }
+}
+
+function isInHistory(step: StepRow): boolean {
+  return step.state === 'upstream-failed' || step.state === 'missed' || isTriggered(step);
+}
+
+/** `run again` starts a step without a trigger. */
+function isTriggered({ state, reason, run = '' }: StepRow): boolean {
+  if (state === 'active') return causeOfRun(run) === CAUSE.parent;
+  return state === 'missed' ? reason !== 'parents' : SKIP_REASONS.some((skip) => skip === reason);
+}

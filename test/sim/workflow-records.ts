@@ -1,0 +1,54 @@
+/** What the checks remember of workflow runs. They keep it all, whatever the product's retention removes. */
+import type { RunState } from '../../src/jobs/run.ts';
+import type { WorkflowContext } from '../../src/jobs/workflows/workflow.ts';
+import type { StepRow, WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
+
+export interface WorkflowRecord {
+  row: WorkflowRow;
+  /** The entry that created it. */
+  readonly index: number;
+  /** By job name. */
+  readonly steps: Map<string, StepRow>;
+  /** The newest run of each job. */
+  readonly runs: Map<string, RunRecord>;
+}
+
+export interface RunRecord {
+  readonly id: string;
+  readonly job: string;
+  readonly context: WorkflowContext;
+  /** By root job: the workflow run from which this run got its data, directly or through its parents. */
+  readonly origins: ReadonlyMap<string, string>;
+  /** How often its workflow run had been retried at the end of the entry that created it. */
+  retries: number;
+  end: RunState | null;
+  /** It was stopped or had another command, so it has not done its job's work. */
+  isVoid: boolean;
+}
+
+/** How often each case has occurred, to show that the checks have something to judge. */
+export const NO_WORKFLOW_COUNTS = {
+  'workflow runs': 0,
+  overlapping: 0,
+  backfilled: 0,
+  retried: 0,
+  cancelled: 0,
+  'edited while active': 0,
+  'active at a failover': 0,
+  'joins within a workflow run': 0,
+  'joins that overtook another': 0,
+  'joins by newest run': 0,
+  'joins by date': 0,
+  'runs after a miss': 0,
+  'upstream failures': 0,
+  'expired joins': 0,
+};
+export type WorkflowCounts = typeof NO_WORKFLOW_COUNTS;
+
+export function addCounts(sums: WorkflowCounts, counts: WorkflowCounts): void {
+  for (const name of Object.keys(sums) as (keyof WorkflowCounts)[]) sums[name] += counts[name];
+}
+
+export function isOpen(step: StepRow | undefined): boolean {
+  return step?.state === 'waiting' || step?.state === 'active';
+}
