@@ -193,7 +193,8 @@ function parentRuns(state: State, arrivals: readonly ParentRunEnd[]): readonly P
   return arrivals
     .toSorted((one, other) => other.atMs - one.atMs)
     .map(({ job, run, state: end, workflow }) => {
-      const result = resultOf(state, run) ?? stepResultOf(state, run, workflow);
+      // A scheduled time that was missed has no run.
+      const result = run === '' ? null : (resultOf(state, run) ?? stepResultOf(state, job, run, workflow));
       if (result !== null) left -= Buffer.byteLength(result);
       return { job, run, state: end, result: left < 0 ? null : result };
     })
@@ -209,8 +210,8 @@ function resultOf(state: State, run: string): string | null {
 }
 
 /** A step keeps its run's result after the run has left the history. */
-function stepResultOf(state: State, run: string, workflow: string | undefined): string | null {
-  const step = workflow === undefined ? undefined : state.get<StepRow>(keys.step(workflow, partsOfRun(run)[0]));
+function stepResultOf(state: State, job: string, run: string, workflow: string | undefined): string | null {
+  const step = workflow === undefined ? undefined : state.get<StepRow>(keys.step(workflow, job));
   return step?.run === run ? (step.result ?? null) : null;
 }
 

@@ -79,13 +79,19 @@ test('the result of a parent run that has left the history comes from its step, 
   const step = { type: 'step', uid: '0-7', job: 'extract', state: 'succeeded', sinceMs: 0, older: null } as const;
 
   const order = orderOf({ parents }, ({ state }) =>
-    state.create(keys.step(workflow.id, '0-7'), { ...step, run: '0-7-hnew', result: '17' }),
+    state.create(keys.step(workflow.id, 'extract'), { ...step, run: '0-7-hnew', result: '17' }),
   );
 
   assert.deepEqual(
     order.parents?.map(({ result }) => result),
     [null, '17'],
   );
+});
+
+test('a parent whose scheduled time was missed has no run and no result', () => {
+  const order = orderOf({ parents: [{ job: 'extract', run: '', state: 'missed', atMs: 0, workflow: workflow.id }] });
+
+  assert.deepEqual(order.parents, [{ job: 'extract', run: '', state: 'missed', result: null }]);
 });
 
 test('orders with large inputs or parent results are split into messages that NATS accepts', () => {
