@@ -83,19 +83,35 @@ for (const [when, before] of [
   });
 }
 
-test('a workflow run that overtakes a half-finished diamond takes no parent from it', () => {
-  const { active, start, finish, finishOldest, upgrade, parentsOf } = atLevel9(DIAMOND);
-  finish(start('a'));
-  const oldB = finishOldest('b');
+for (const when of ['before', 'after'] as const) {
+  test(`a workflow run that overtakes a diamond whose first branch ended ${when} the upgrade leaves it to complete`, () => {
+    const { active, start, finish, finishOldest, upgrade, parentsOf } = atLevel9(DIAMOND);
+    finish(start('a'));
+    if (when === 'after') upgrade();
+    const oldB = finishOldest('b');
+    if (when === 'before') upgrade();
 
+    finish(start('a'));
+    const newC = finish(active('c').at(-1)?.id);
+    assert.deepEqual(parentsOf('d'), []);
+    const newB = finishOldest('b');
+    const oldC = finishOldest('c');
+
+    assert.deepEqual(parentsOf('d'), [[newB, newC].sort(), [oldB, oldC].sort()]);
+  });
+}
+
+test('a join that has been half finished for a week gives way to a workflow run', () => {
+  const { machine, start, finish, finishOldest, upgrade, parentsOf } = atLevel9(DIAMOND);
+  finish(start('b'));
   upgrade();
-  finish(start('a'));
-  const newC = finish(active('c').at(-1)?.id);
-  assert.deepEqual(parentsOf('d'), []);
-  const newB = finishOldest('b');
-  const oldC = finishOldest('c');
+  machine.nowMs += 7 * 24 * 60 * MINUTE_MS;
 
-  assert.deepEqual(parentsOf('d'), [[newB, newC].sort(), [oldB, oldC].sort()]);
+  start('a');
+  for (const name of ['a', 'b', 'c', 'd']) finishOldest(name);
+  finish(start('c'));
+
+  assert.deepEqual(parentsOf('d'), []);
 });
 
 test('a scheduled run that waits for a parent starts when the parent ends after the upgrade', () => {

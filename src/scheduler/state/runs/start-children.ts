@@ -21,6 +21,7 @@ import {
   recordForSchedule,
   runsInSlot,
   slotOf,
+  spansUpgrade,
   storeSlot,
   withParentRuns,
 } from '../workflows/matching.ts';
@@ -113,7 +114,8 @@ function joinParents(applying: ApplyContext, deciding: Deciding, join: Exclude<J
   );
   const isAlone = join.type === 'satisfied' && !join.needsOthers;
   // A retry leaves the slot to newer workflow runs, except for its own parent runs.
-  if (isAlone && (workflowRow(state, id).retries ?? 0) > 0) {
+  // A join that was half finished at the upgrade stays there too, since its other parents may still be running.
+  if (isAlone && ((workflowRow(state, id).retries ?? 0) > 0 || before.some((run) => spansUpgrade(state, run)))) {
     storeSlot(
       applying,
       child,

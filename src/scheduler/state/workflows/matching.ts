@@ -43,6 +43,15 @@ export function runsInSlot(state: State, uid: string, slot: Slot): readonly Pare
   return state.get<JoinRow>(keys.join(uid, slot))?.arrived ?? [];
 }
 
+/** Whether a recent parent run belongs to a chain that started below feature level 10, without a workflow run. */
+export function spansUpgrade(state: State, { atMs, workflow }: ParentRunEnd): boolean {
+  if (atMs + MATCH_TIMEOUT_MS <= state.meta.loggedMs) return false;
+  if (workflow === undefined) return true;
+  const root = state.get<WorkflowRow>(keys.workflow(workflow))?.job;
+  const step = root === undefined ? undefined : state.get<StepRow>(keys.step(workflow, root));
+  return step?.parents?.some((parent) => parent.workflow === undefined) === true;
+}
+
 /** Adds parent runs, and withdraws successes that a failure has followed. Of two runs of a parent, the later counts. */
 export function withParentRuns(
   job: Job,
