@@ -17,7 +17,7 @@ import type { World } from './world.ts';
 const SHARES = { get: 0.1, has: 0.1, put: 1, create: 1, delete: 1 } as const;
 
 /** Hears of each row that a state looks at or changes. */
-type Watcher = (what: keyof typeof SHARES) => void;
+type Watcher = (what: keyof typeof SHARES, key: string, row?: StateRow) => void;
 
 /** By state. States without one are those of the checks. */
 const WATCHERS = new WeakMap<State, Watcher>();
@@ -26,7 +26,7 @@ const WATCHERS = new WeakMap<State, Watcher>();
 for (const what of Object.keys(SHARES) as (keyof typeof SHARES)[]) {
   const method = State.prototype[what] as (this: State, key: string, row?: StateRow) => unknown;
   const watched = function (this: State, key: string, row?: StateRow): unknown {
-    WATCHERS.get(this)?.(what);
+    WATCHERS.get(this)?.(what, key, row);
     return method.call(this, key, row);
   };
   Object.assign(State.prototype, { [what]: watched });
@@ -37,6 +37,8 @@ interface Rows {
   index: number;
   count: number;
   deleted: number;
+  /** The keys of the steps that it has changed. A step may be decided without any event. */
+  readonly steps: Set<string>;
 }
 
 export class Costs {
@@ -61,7 +63,7 @@ export class Costs {
     const rows = this.#rows.get(state);
     if (rows === undefined) return this.#watch(node, state);
     if (rows.index !== index) return;
-    const things = events.length + data.length / BYTES_PER_THING;
+    const things = events.length + rows.steps.size + data.length / BYTES_PER_THING;
     const rowsMax = Math.min(ROWS_MAX, ROWS_MIN + ROWS_PER_THING * things + ROWS_PER_DELETED * rows.deleted);
     check(
       rows.count <= rowsMax,
@@ -70,18 +72,20 @@ export class Costs {
   }
 
   #watch(node: SimNode, state: State): void {
-    const rows: Rows = { index: 0, count: 0, deleted: 0 };
+    const rows: Rows = { index: 0, count: 0, deleted: 0, steps: new Set() };
     this.#rows.set(state, rows);
-    WATCHERS.set(state, (what) => {
+    WATCHERS.set(state, (what, key, row) => {
       if (this.#isFree) return;
       const { appliedIndex } = state.meta;
       if (rows.index !== appliedIndex) {
         rows.index = appliedIndex;
         rows.count = 0;
         rows.deleted = 0;
+        rows.steps.clear();
       }
       rows.count += 1;
       if (what === 'delete') rows.deleted += 1;
+      if (row?.type === 'step') rows.steps.add(key);
       node.compute(SHARES[what] * this.#world.plan.rowMs);
     });
   }
