@@ -121,6 +121,46 @@ test('a join is missed after after_timeout, and its parent run no longer counts'
   assert.deepEqual(machine.ledger(uid('d')), ['missed:parents 1 13:30:00']);
 });
 
+test('a disabled job is skipped after after_timeout, and not missed', () => {
+  const { next, advance, steps, machine, uid } = pair({ afterTimeoutMs: HOUR_MS / 2, disabled: true });
+  const x = next('x');
+
+  advance(HOUR_MS / 2);
+
+  assert.equal(steps(x.id)['d'], 'skipped disabled');
+  assert.deepEqual(machine.ledger(uid('d')), ['skipped:disabled 1 13:30:00']);
+});
+
+test('a third parent does not complete a join with parents from two workflow runs of one root', () => {
+  const { start, end, active } = graph({ a: '', x: '', b: 'a', c: 'a', d: 'b, c, x' });
+  for (const cancelled of ['b', 'c']) {
+    start('a');
+    for (const name of ['a', 'b', 'c']) end(name, name === cancelled ? 'cancelled' : 'succeeded');
+  }
+
+  start('x');
+  end('x');
+
+  assert.deepEqual(active('d'), []);
+});
+
+test("a join behind another join waits for tonight's run of it, and does not take last night's", () => {
+  const { start, end, active } = graph({ a: '', x: '', both: 'a, x', b: 'a', d: 'both, b' });
+  const night = (outcome: 'succeeded' | 'failed') => {
+    start('a');
+    end('a');
+    const b = end('b', outcome).id;
+    start('x');
+    end('x');
+    return [b, end('both').id].sort();
+  };
+  night('failed');
+
+  const second = night('succeeded');
+
+  assert.deepEqual(active('d').map(parentRuns), [second]);
+});
+
 test('without after_timeout the workflow run ends after a week, and its parent run still counts', () => {
   const { start, end, advance, steps, active } = pair();
   const id = start('x');

@@ -9,6 +9,7 @@ import { isWorkflowFinished } from '../../../jobs/workflows/workflow.ts';
 import { type Applied, type ApplyContext, jobNamed, jobRow, refused, runRow } from '../core/apply-context.ts';
 import { contain } from '../core/quarantine.ts';
 import { countChild, mayStartChild } from '../dependencies/children.ts';
+import { decideTrigger } from '../history/fires.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow, workflowView } from '../model/workflow-views.ts';
@@ -102,6 +103,9 @@ function expireStep(applying: ApplyContext, id: string, child: JobRow, step: Ste
   if (afterMatch === 'newest' && afterTimeoutMs === null && step.match !== undefined)
     return endWaitingStep(applying, id, step, { state: 'skipped', reason: 'unmatched' });
   leaveSlot(applying, id, step);
-  recordOutcomeOfTrigger(applying, child, MISSED);
-  endWaitingStep(applying, id, step, { state: MISSED.outcome, reason: MISSED.reason });
+  // A job that is disabled or paused would not have run anyway, so nobody is notified of a miss.
+  const { outcome, reason } = decideTrigger(applying, child, false);
+  const decision = outcome === 'skipped' ? { outcome, reason } : MISSED;
+  recordOutcomeOfTrigger(applying, child, decision);
+  endWaitingStep(applying, id, step, { state: decision.outcome, reason: decision.reason });
 }

@@ -18,6 +18,7 @@ import { endWaitingStep } from '../workflows/end-steps.ts';
 import { afterOf, decideJoin, followsEachParent, type Join, type Outcome, parentRunOf } from '../workflows/join.ts';
 import {
   MATCH_TIMEOUT_MS,
+  matchableRuns,
   recordForSchedule,
   runsInSlot,
   slotOf,
@@ -124,7 +125,7 @@ function joinParents(applying: ApplyContext, deciding: Deciding, join: Exclude<J
     );
     return startStep(applying, deciding, join.parents);
   }
-  const arrived = isAlone ? join.parents : withParentRuns(job, before, join);
+  const arrived = isAlone ? join.parents : withParentRuns(job, matchableRuns(state, id, before, join.parents), join);
   const isIn = (other: string): boolean => arrived.some(({ workflow }) => workflow === other);
   const isFull = arrived.length === triggersOf(job).parents.length;
   const owner = !isFull ? undefined : join.type === 'satisfied' && isIn(id) ? id : waiting.findLast(isIn);

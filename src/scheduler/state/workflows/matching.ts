@@ -52,6 +52,24 @@ export function spansUpgrade(state: State, { atMs, workflow }: ParentRunEnd): bo
   return step?.parents?.some((parent) => parent.workflow === undefined) === true;
 }
 
+/**
+ * Returns the runs in a slot that may be joined with `parents`, the parent runs of a workflow run. That excludes those of
+ * its root's other workflow runs, and earlier runs of a parent that it has handed over to another workflow run.
+ */
+export function matchableRuns(
+  state: State,
+  id: string,
+  runs: readonly ParentRunEnd[],
+  parents: readonly ParentRunEnd[],
+): readonly ParentRunEnd[] {
+  if (parents.length === 0) return runs;
+  return runs.filter(({ job, atMs, workflow = id }) => {
+    if (workflow !== id && partsOfRun(workflow)[0] === partsOfRun(id)[0]) return false;
+    const step = state.get<StepRow>(keys.step(id, job));
+    return step?.state !== 'continued' || atMs >= (step.endedMs ?? 0);
+  });
+}
+
 /** Adds parent runs, and withdraws successes that a failure has followed. Of two runs of a parent, the later counts. */
 export function withParentRuns(
   job: Job,
