@@ -78,7 +78,11 @@ async function createLoads(watcher: HttpConnection, inFlightMax: number): Promis
   for (const [name, after] of Object.entries(GRAPH))
     await putJob(watcher, { ...noopJob(jobName(name)), ...(after.length > 0 && { after: after.map(jobName) }) });
   for (const name of ['single', 'batch']) await putJob(watcher, noopJob(jobName(name)));
-  const batch = { method: 'POST', path: `/v1/jobs/${jobName('batch')}/runs`, body: { runs: JOBS.map(() => ({})) } };
+  const batch = {
+    method: 'POST' as const,
+    path: `/v1/jobs/${jobName('batch')}/runs`,
+    body: { runs: JOBS.map(() => ({})) },
+  };
   return [
     {
       ...{ label: WORKFLOWS, runs: JOBS.length, inFlightMax },

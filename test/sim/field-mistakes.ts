@@ -1,6 +1,7 @@
 /** Mistakes that only the draws of `job-field-draws.ts` and the events of `event-senders.ts` reveal. */
 import type { Mistake } from './mistakes.ts';
 import { QUEUE_MISTAKES } from './queue-mistakes.ts';
+import { WORKFLOW_MISTAKES } from './workflow-mistakes.ts';
 
 const WITHOUT_FLAG: readonly Mistake[] = [
   {
@@ -47,7 +48,9 @@ const WITHOUT_FLAG: readonly Mistake[] = [
   },
 ];
 
-export const FIELD_MISTAKES: readonly Mistake[] = [...WITHOUT_FLAG, ...QUEUE_MISTAKES].map((mistake) => ({
-  ...mistake,
-  hasAllFields: true,
-}));
+export const FIELD_MISTAKES: readonly Mistake[] = [...WITHOUT_FLAG, ...QUEUE_MISTAKES, ...WORKFLOW_MISTAKES].map(
+  (mistake) => ({
+    ...mistake,
+    hasAllFields: true,
+  }),
+);

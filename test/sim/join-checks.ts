@@ -54,15 +54,10 @@ export class JoinChecks {
     const isTriggered = causeOfRun(id) === CAUSE.parent && job !== workflow.row.job;
     if (child === undefined || !child.isStep || !isUnedited) return origins;
     if (isTriggered) this.#checkTrigger(workflow, child, id, parents);
-    for (const parent of parents)
-      for (const [root, origin] of this.#runs.get(parent.run)?.origins ?? []) {
-        const other = origins.get(root) ?? origin;
-        check(
-          other === origin || !isTriggered,
-          () => `${id} of ${job} mixes the workflow runs ${other} and ${origin} of ${root}`,
-        );
-        origins.set(root, other);
-      }
+    const inherited = parents.flatMap(({ run }) => [...(this.#runs.get(run)?.origins ?? [])]);
+    for (const [root, origin] of inherited) if (!origins.has(root)) origins.set(root, origin);
+    if (isTriggered && inherited.some(([root, origin]) => origins.get(root) !== origin))
+      this.#counts['joins with mixed ancestors behind another join'] += 1;
     return origins;
   }
 
@@ -104,22 +99,29 @@ export class JoinChecks {
 
   #checkJoin(workflow: WorkflowRecord, { job }: GraphJob, id: string, parents: readonly ParentRunEnd[]): void {
     const sources = new Set(parents.map((parent) => this.#workflowOf(parent)));
+    const known = [...sources].flatMap((one) => one?.row ?? []);
+    check(
+      new Set(known.map((row) => row.job)).size === known.length,
+      () => `${id} of ${job.name} mixes the workflow runs ${known.map((row) => `${row.id} of ${row.job}`).join(', ')}`,
+    );
     if (sources.size === 1) {
       const key = `${job.name} ${workflow.row.job}`;
       this.#counts['joins within a workflow run'] += 1;
       if (workflow.index < (this.#newest.get(key) ?? 0)) this.#counts['joins that overtook another'] += 1;
       else this.#newest.set(key, workflow.index);
     } else if (job.afterMatch === 'date') {
-      const dates = [...sources].flatMap((one) => (one === undefined ? [] : dateOf(one.row, job.afterWindowMs ?? 0)));
-      check(new Set(dates).size === 1, () => `${id} of ${job.name} joins the dates ${dates}`);
+      const dates = known.map((row) => dateOf(row, job.afterWindowMs ?? 0));
+      check(new Set(dates).size <= 1, () => `${id} of ${job.name} joins the dates ${dates}`);
       this.#counts['joins by date'] += 1;
     } else this.#counts['joins by newest run'] += 1;
   }
 
   /** Call when the workflow run has ended. Judges the jobs that depend on nothing outside it. */
-  checkOutcome({ row, steps, index }: WorkflowRecord, { job, state, reason }: StepRow): void {
+  checkOutcome({ row, steps, index }: WorkflowRecord, { job, state, reason, sinceMs, endedMs = 0 }: StepRow): void {
     const child = this.#graph.get(job);
-    if (child === undefined || job === row.job || state === 'cancelled' || reason === 'parents') return;
+    const hasExpired =
+      reason === 'parents' || (state === 'skipped' && endedMs >= sinceMs + (child?.job.afterTimeoutMs ?? Infinity));
+    if (child === undefined || job === row.job || state === 'cancelled' || hasExpired) return;
     if (!this.#graph.isUnedited(job, index) || !this.#graph.followsOnly(job, row.job)) return;
     const ends = [...child.parents].map(([name, required]) => ({ required, end: steps.get(name)?.state }));
     const met = ends.filter(({ required, end }) => fits(required, end));

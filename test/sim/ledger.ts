@@ -327,7 +327,11 @@ function triggered(account: Account, { firstMs, outcome, reason }: FiredEvent): 
   const { row, stretches, open } = account;
   const { name, disabled } = row.job;
   check(!triggersOf(row.job).isScheduled, () => `${name} is triggered at ${firstMs}, and no parent starts it`);
-  check(disabled === (reason === 'disabled'), () => `${name} is triggered at ${firstMs}: ${outcome} ${reason}`);
+  // A failed parent is recorded for a disabled job too, since no trigger was due.
+  check(
+    disabled === (reason === 'disabled') || reason === 'upstream-failed',
+    () => `${name} is triggered at ${firstMs}: ${outcome} ${reason}`,
+  );
   check(firstMs >= (stretches.at(-1)?.lastMs ?? 0), () => `${name} is triggered at ${firstMs}, before its last fire`);
   stretches.push({ generation: row.generation, firstMs, lastMs: firstMs, count: 1 });
   if (outcome === 'open') open.add(firstMs);

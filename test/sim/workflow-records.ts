@@ -39,6 +39,7 @@ export const NO_WORKFLOW_COUNTS = {
   'joins that overtook another': 0,
   'joins by newest run': 0,
   'joins by date': 0,
+  'joins with mixed ancestors behind another join': 0,
   'runs after a miss': 0,
   'upstream failures': 0,
   'expired joins': 0,
