@@ -32,7 +32,7 @@ export function hookOf(fields: Partial<Job> = {}, level = 10) {
   const target = machine.node('n1', { knownLevel: 10 });
   const put = (more: Partial<Job>) => machine.put({ name: 'deploy', targets: 1, webhookSecret: SECRET, ...more });
   const uid = put(fields);
-  const { backend, call } = setup({ clock, deliveries: { add: (...args) => recorder.add(...args) } });
+  const { backend, call, context } = setup({ clock, deliveries: { add: (...args) => recorder.add(...args) } });
   const recorder = new DeliveryRecorder({ backend, clock, makeRequestId: () => machine.nextRequest() });
   const view = () => jobView(machine.state, machine.job(uid));
   backend.level = level;
@@ -70,7 +70,7 @@ export function hookOf(fields: Partial<Job> = {}, level = 10) {
     return task;
   };
   return {
-    ...{ machine, uid, put, order, start, items, outgoing },
+    ...{ machine, context, uid, put, order, start, items, outgoing },
     async deliver(body: string, headers: Record<string, string> = BEARER, path = 'deploy') {
       const reply = await call('POST', `/v1/hooks/${path}`, body, headers);
       const answer = JSON.parse(reply.text) as {

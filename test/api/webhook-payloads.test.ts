@@ -1,6 +1,7 @@
 /** Large and gathered payloads of webhook deliveries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { startByEvents } from '../../src/api/runs/start-by-event.ts';
 import { taskOfItem } from '../../src/executors/task-of-item.ts';
 import { EVENT_BYTES_MAX } from '../../src/jobs/runs/stored-payload.ts';
 import { STORED_PAYLOADS_MAX } from '../../src/scheduler/state/events/stored-payloads.ts';
@@ -212,4 +213,33 @@ test('an event that does not fit the gathered payloads starts the next run', asy
 
   const payloads = [...new Set(runs.map(({ run }) => run))].map(hook.stdin);
   assert.deepEqual(payloads, [`["${large}"]`, '["does not fit","c"]', 'newest only']);
+});
+
+test('NATS messages that share a log entry are all gathered, and keep their own size limit', async () => {
+  const hook = hookOf({ gatherMs: 30_000, gatherPayloads: 'all' });
+  const bodies = ['{"a":1}', 'x'.repeat(70_000), 'b'];
+  const events = bodies.map((body, place) => ({
+    body: Buffer.from(body),
+    requestId: `m${place}`,
+    by: { door: 'nats' } as const,
+  }));
+
+  const [first, ...others] = await startByEvents(hook.context, hook.machine.job(hook.uid).job, events);
+
+  assert.ok(first?.type === 'run');
+  assert.deepEqual([hook.stdin(first.run.id), others.map(({ type }) => type)], ['[{"a":1},"b"]', ['failed', 'run']]);
+});
+
+test('the retry of a workflow run gives its first job the stored payload and the event again', async () => {
+  const hook = hookOf();
+  hook.machine.put({ name: 'notify', schedule: '', parentJob: 'deploy' });
+  const body = noise(400_000);
+  const { run } = await hook.deliver(body, github('push', body));
+  hook.start(run);
+  hook.end(run, 'failed');
+
+  hook.machine.submit({ type: 'retry-workflow', workflow: hook.machine.run(run)?.workflow?.id ?? '' });
+
+  const { config, event } = hook.start(hook.machine.openRuns(hook.uid)[0]?.id ?? '');
+  assert.ok(event === 'push' && config['payload'] === Buffer.from(body).toString('base64'));
 });

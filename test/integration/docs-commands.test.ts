@@ -99,6 +99,7 @@ const NOTES: Readonly<Record<string, readonly Note[]>> = {
     { begins: 'carillon health --json', skipped: ROOT },
     { begins: 'carillon backup show', skipped: 'needs the backup of a lost cluster' },
   ],
+  'docs/webhooks.md': [{ begins: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/secrets.md': [{ begins: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/troubleshooting.md': [
     { begins: 'export CARILLON_TOKEN', skipped: 'is for a cluster with systemd' },

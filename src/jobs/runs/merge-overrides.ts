@@ -42,7 +42,7 @@ export function mergeRunOverrides(waiting: SuppliedOverrides, update: SuppliedOv
 }
 
 /** Whether the overrides have a payload, in either form. */
-export function hasPayload(change: SuppliedOverrides): boolean {
+export function carriesPayload(change: SuppliedOverrides): boolean {
   return change.storedPayload !== undefined || payloadJson(change) !== undefined;
 }
 
@@ -66,8 +66,8 @@ function mergeOptions(waiting: SuppliedOverrides, update: SuppliedOverrides): Me
   const hasVariables = 'env' in merged && typeof variables !== 'string';
   const scopes = new Set([waiting, update].flatMap(({ supplied }) => supplied?.scope ?? []));
   const [scope] = scopes.size > 1 ? [MIXED] : scopes;
-  const isReplaced = (payloadOptionOf(update.executor ?? '')?.option ?? '') in (update.executorConfig ?? {});
-  const { isText } = (isReplaced ? update : waiting).supplied ?? {};
+  const hasPayload = (payloadOptionOf(update.executor ?? '')?.option ?? '') in (update.executorConfig ?? {});
+  const { isText } = (hasPayload ? update : waiting).supplied ?? {};
   const supplied = { ...(isText === undefined ? {} : { isText }), ...(scope === undefined ? {} : { scope }) };
   return {
     executorConfig: hasVariables ? { ...merged, env: writeVariables(variables) } : merged,
@@ -77,8 +77,8 @@ function mergeOptions(waiting: SuppliedOverrides, update: SuppliedOverrides): Me
 
 /** A function has one `input`: the newest payload, with the inputs of all requests as fields. */
 function mergeInput(waiting: SuppliedOverrides, update: SuppliedOverrides): Merged {
-  const isReplaced = update.executorConfig !== undefined && update.supplied?.isJobInput !== true;
-  const base = isReplaced || waiting.executorConfig === undefined ? update : waiting;
+  const hasPayload = update.executorConfig !== undefined && update.supplied?.isJobInput !== true;
+  const base = hasPayload || waiting.executorConfig === undefined ? update : waiting;
   const config = base.executorConfig ?? {};
   const inputs = { ...waiting.supplied?.inputs, ...update.supplied?.inputs };
   if (Object.keys(inputs).length === 0) return { executorConfig: config, supplied: undefined };

@@ -2,7 +2,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
-import { hasPayload, mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
+import { carriesPayload, mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
 import { type ApplyContext, patchRun, runRow, secretsFlag } from '../core/apply-context.ts';
 import { canGather, gatherPayload } from '../events/stored-payloads.ts';
 import { isAtLevel } from '../model/feature-level.ts';
@@ -75,7 +75,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
 
 /** Gives the merged overrides the stored payload that follows from the request, if any. */
 function withPayloadOf(applying: ApplyContext, run: RunRow, change: RunOverrides, merged: RunOverrides): RunOverrides {
-  if (merged.storedPayload === undefined || !hasPayload(change)) return merged;
+  if (merged.storedPayload === undefined || !carriesPayload(change)) return merged;
   const { storedPayload: _replaced, ...others } = merged;
   const storedPayload = gatherPayload(applying, run, change);
   return storedPayload === undefined ? others : { ...others, storedPayload };
