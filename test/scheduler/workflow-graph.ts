@@ -14,12 +14,13 @@ export const DAY_MS = 24 * HOUR_MS;
 
 /** Applies what the leader would propose for deferred children and due timers. */
 export function settle(machine: Machine): void {
-  for (;;) {
+  for (let rounds = 0; ; rounds += 1) {
     const { nowMs } = machine;
     while (pendingTriggers(machine.state) > 0) machine.apply({ type: 'start-children', nowMs });
     const timers = [...machine.rows().keys()].filter((key) => key.startsWith('later/')).map((key) => key.split('/'));
     const ids = timers.filter(([, atMs]) => Number(atMs) <= nowMs).map(([, , id]) => id as string);
     if (ids.length === 0) return;
+    assert.ok(rounds < 1_000, `these timers fire without end: ${ids}`);
     machine.apply({ type: 'end-delays', nowMs, ids: ids.slice(0, COMMAND_ITEMS_MAX) });
   }
 }
@@ -42,11 +43,11 @@ export function graph(jobs: Record<string, string | Partial<Job>>) {
     return result;
   };
   const uid = (name: string) => machine.uid(name) as string;
-  /** Oldest first. */
+  /** Oldest first. `workflow` may also be the id of one run. */
   const active = (name: string, workflow?: string) =>
     machine
       .openRuns(uid(name))
-      .filter((run) => workflow === undefined || run.workflow?.id === workflow)
+      .filter((run) => workflow === undefined || run.workflow?.id === workflow || run.id === workflow)
       .reverse();
   const row = (id: string) => findWorkflow(machine.state, id) as WorkflowRow;
   const newest = (name: string) => active(name).at(-1)?.workflow?.id as string;

@@ -34,7 +34,7 @@ export function checkWorkflows(rows: Rows): void {
     if (row.timerMs !== undefined) timers += 1;
   }
   assert.equal(count('ended-workflow'), listed, 'the lists of ended workflow runs have no gaps');
-  const stored = [...rows.keys()].filter((key) => /^later\/.*-.*-(w\w{26}|x|d\d+)$/.test(key));
+  const stored = [...rows.keys()].filter((key) => /^later\/.*-.*-(w\w{26}|x|d\w+)$/.test(key));
   assert.equal(stored.length, timers, 'each timer belongs to a workflow run, a list or a join');
 }
 

@@ -233,3 +233,48 @@ for (const [name, job, runs, isBlocked] of [
 
     assert.equal(jobs.isBlocked(), isBlocked);
   });
+
+/** `p` runs in the workflow run of `x`, and `q` in that of `r`. */
+function behindJoin() {
+  const jobs = graph({ r: '', x: '', p: 'r, x', q: 'r', d: 'p, q' });
+  const both = () =>
+    ['r', 'x'].map((name) => {
+      const id = jobs.start(name);
+      jobs.end(name);
+      return id;
+    });
+  return { ...jobs, both };
+}
+
+test('parents that share an ancestor are joined by its run, even if one has continued in another workflow run', () => {
+  const { both, end, active } = behindJoin();
+  const [, [, second]] = [both(), both()] as [string[], string[]];
+
+  const [q1, q2, p2, p1] = [end('q'), end('q'), end('p', 'succeeded', second), end('p')];
+
+  assert.deepEqual(active('d').map(parentRuns), [[p2.id, q2.id].sort(), [p1.id, q1.id].sort()]);
+});
+
+for (const [failing, other] of ['pq', 'qp'])
+  test(`a manual run completes such a join after ${failing} has failed`, () => {
+    const { both, start, end, active } = behindJoin();
+    both();
+    end(failing as string, 'failed');
+    const kept = end(other as string);
+
+    start(failing as string);
+    const again = end(failing as string);
+
+    assert.deepEqual(active('d').map(parentRuns), [[kept.id, again.id].sort()]);
+  });
+
+test('a waiting join does not start with a substitute for its own parent', () => {
+  const { start, end, active } = graph({ a: '', b: 'a', c: 'b', d: 'a, b, c' });
+  const [whole, part] = [start('a'), start('b')];
+  for (const job of ['b', 'c']) end(job, 'succeeded', part);
+
+  for (const job of ['a', 'b']) end(job, 'succeeded', whole);
+  end('c', 'failed');
+
+  assert.deepEqual(active('d'), []);
+});

@@ -3,7 +3,7 @@ import { cacheLast } from '../../../base/cache-last.ts';
 import { partsOfRun, uidFromKey, uidKey } from '../../../jobs/ids.ts';
 import type { AuditList } from './audit-rows.ts';
 import type { RecordKind } from './record-rows.ts';
-import type { WorkflowList } from './workflow-rows.ts';
+import type { Slot, WorkflowList } from './workflow-rows.ts';
 
 export const keys = {
   meta: 'meta',
@@ -46,7 +46,7 @@ export const keys = {
   workflowsOfJob: (uid: string): [from: string, to: string] => [`workflow/${uidKey(uid)}/`, `workflow/${uidKey(uid)}0`],
   workflowStart: (createdMs: number, id: string) => `workflow-start/${padded(createdMs, 15)}/${id}`,
   step: (workflow: string, job: string) => `step/${pathOfWorkflow(workflow)}/${escaped(job)}`,
-  join: (uid: string, day: number) => `join/${uidKey(uid)}/${day}`,
+  join: (uid: string, slot: Slot) => `join/${uidKey(uid)}/${slot}`,
   workflows: (uid: string) => `workflows/${uidKey(uid)}`,
   endedWorkflow: (uid: string, list: WorkflowList, number: number) =>
     `ended-workflow/${uidKey(uid)}/${list}/${padded(number, 12)}`,

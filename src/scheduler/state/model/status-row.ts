@@ -178,8 +178,10 @@ export interface ParentRunEnd {
   readonly run: string;
   readonly state: RunState;
   readonly atMs: number;
-  /** The workflow run of the parent's run. Since feature level 10, like the next field. */
+  /** The workflow run of the parent's run. Since feature level 10, like the next fields. */
   readonly workflow?: string;
+  /** The other workflow runs from which that run descends, through joins. */
+  readonly via?: readonly string[];
   /** The time for which the run counts, if that is not when it ended: the logical time of its workflow run. */
   readonly forMs?: number;
 }

@@ -65,8 +65,11 @@ export interface StepRow {
   readonly hasOverrides?: true;
   /** It has ended, and some of its children have yet to be notified. */
   readonly isNotifying?: true;
-  /** It waits for parents from outside: among the job's newest parent runs, or among those of this logical day. */
-  readonly match?: 'newest' | number;
+  /**
+   * It waits for parents from outside: among the job's newest parent runs, those of this logical day, or those that
+   * descend from the workflow run with this key (`shared-ancestor.ts`).
+   */
+  readonly match?: Slot;
   /** When it stops waiting. */
   readonly untilMs?: number;
   /** For the state `continued`: the workflow run that took over. */
@@ -74,7 +77,9 @@ export interface StepRow {
   readonly older: string | null;
 }
 
-/** `join/<uid>/<day>`: the parent runs of one logical date that have not yet started the job. */
+export type Slot = 'newest' | number | `w${string}`;
+
+/** `join/<uid>/<slot>`: the parent runs of one logical date or ancestor that have not yet started the job. */
 export interface JoinRow {
   readonly type: 'join';
   readonly arrived: readonly ParentRunEnd[];

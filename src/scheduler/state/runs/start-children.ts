@@ -9,28 +9,15 @@
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { drainTriggers, forChildren } from '../dependencies/children.ts';
-import { recordTrigger } from '../history/fires.ts';
 import type { StepEnd } from '../model/queue-rows.ts';
 import type { JobRow } from '../model/rows.ts';
-import type { ParentRunEnd } from '../model/status-row.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
-import { afterOf, decideJoin, followsEachParent, type Join, type Outcome, parentRunOf } from '../workflows/join.ts';
-import {
-  MATCH_TIMEOUT_MS,
-  matchableRuns,
-  recordForSchedule,
-  runsInSlot,
-  slotOf,
-  spansUpgrade,
-  storeSlot,
-  withParentRuns,
-} from '../workflows/matching.ts';
+import { afterOf, decideJoin, followsEachParent, parentRunOf } from '../workflows/join.ts';
+import { recordForSchedule } from '../workflows/matching.ts';
 import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
 import { startChildrenBelowLevel10, triggerChild } from './apply-ends.ts';
-import { markRetried } from './settle-failures.ts';
-
-const UPSTREAM_FAILED = { outcome: 'skipped', reason: 'upstream-failed' } as const;
+import { joinParents } from './join-parents.ts';
 
 /** Notifies the children of ended steps, oldest first, as far as the entry's budget allows. */
 export function notifyChildren(applying: ApplyContext): void {
@@ -87,85 +74,5 @@ export function advanceStep(
     const deadline = job.afterTimeoutMs === null ? {} : { untilMs: step.sinceMs + job.afterTimeoutMs };
     return putStep(applying, id, { ...step, ...deadline });
   }
-  if (!triggersOf(job).isOneEnough) return joinParents(applying, { id, child, step, isRestored }, join);
-  if (join.type === 'blocked') blockStep(applying, { id, child, step, isRestored }, join.outcome);
-  else startStep(applying, { id, child, step, isRestored }, join.parents);
-}
-
-interface Deciding {
-  /** The id of the workflow run. */
-  readonly id: string;
-  readonly child: JobRow;
-  readonly step: Step;
-  readonly isRestored: boolean;
-}
-
-/**
- * Decides a job with several parents, once those in this workflow run have ended. If it cannot run here, the parents
- * that ended as required still count for it, so that a manual run of the one that failed completes the join.
- */
-function joinParents(applying: ApplyContext, deciding: Deciding, join: Exclude<Join, { type: 'wait' }>): void {
-  const { state, loggedMs } = applying;
-  const { id, child, step } = deciding;
-  const { uid, job } = child;
-  const slot = slotOf(state, job, workflowRow(state, id));
-  const before = runsInSlot(state, uid, slot);
-  const waiting = [...new Set(before.flatMap(({ workflow }) => workflow ?? []))].filter(
-    (other) => stepRow(state, other, job.name)?.match === slot,
-  );
-  const isAlone = join.type === 'satisfied' && !join.needsOthers;
-  // A retry leaves the slot to newer workflow runs, except for its own parent runs.
-  // A join that was half finished at the upgrade stays there too, since its other parents may still be running.
-  if (isAlone && ((workflowRow(state, id).retries ?? 0) > 0 || before.some((run) => spansUpgrade(state, run)))) {
-    storeSlot(
-      applying,
-      child,
-      slot,
-      before.filter(({ workflow }) => workflow !== id),
-    );
-    return startStep(applying, deciding, join.parents);
-  }
-  const arrived = isAlone ? join.parents : withParentRuns(job, matchableRuns(state, id, before, join.parents), join);
-  const isIn = (other: string): boolean => arrived.some(({ workflow }) => workflow === other);
-  const isFull = arrived.length === triggersOf(job).parents.length;
-  const owner = !isFull ? undefined : join.type === 'satisfied' && isIn(id) ? id : waiting.findLast(isIn);
-  storeSlot(applying, child, slot, owner === undefined ? arrived : []);
-
-  const stepIn = (other: string): Step => stepRow(state, other, job.name) as StepRow;
-  if (owner !== undefined)
-    startStep(applying, { ...deciding, id: owner, step: owner === id ? step : stepIn(owner) }, arrived);
-  if (join.type === 'blocked') blockStep(applying, deciding, join.outcome);
-  else if (owner === undefined && isIn(id))
-    putStep(applying, id, { ...step, match: slot, untilMs: step.untilMs ?? deadlineOf(child, loggedMs) });
-  else if (owner !== id) endWaitingStep(applying, id, step, SUPERSEDED);
-  for (const other of waiting) {
-    if (other === owner) continue;
-    if (!isIn(other)) endWaitingStep(applying, other, stepIn(other), SUPERSEDED);
-    else if (owner !== undefined)
-      endWaitingStep(
-        applying,
-        other,
-        { ...stepIn(other), parents: arrived },
-        { state: 'continued', continuedIn: owner },
-      );
-  }
-}
-
-const SUPERSEDED: Outcome = { state: 'skipped', reason: 'superseded' };
-
-function deadlineOf({ job }: JobRow, nowMs: number): number {
-  return nowMs + (job.afterTimeoutMs ?? MATCH_TIMEOUT_MS);
-}
-
-function blockStep(applying: ApplyContext, { id, child, step }: Deciding, outcome: Outcome): void {
-  if (outcome.state === 'upstream-failed') recordTrigger(applying, child, UPSTREAM_FAILED);
-  endWaitingStep(applying, id, step, outcome);
-}
-
-function startStep(applying: ApplyContext, deciding: Deciding, parents: readonly ParentRunEnd[]): void {
-  const { id, child, step, isRestored } = deciding;
-  const started = triggerChild(applying, child, { parents, isRestored, lineage: { type: 'step', workflow: id } });
-  if (typeof started !== 'string')
-    endWaitingStep(applying, id, { ...step, parents }, { state: started.outcome, reason: started.reason });
-  else if (step.run !== undefined) markRetried(applying, step.run, started);
+  joinParents(applying, { id, child, step, isRestored }, join);
 }

@@ -52,7 +52,7 @@ export function decideJoin(applying: ApplyContext, workflow: string, job: Job, o
     return { name, required: ends[at] as ParentOutcome, step: stepRow(state, workflow, name) };
   });
   applying.work.steps += all.length;
-  const ended = all.filter(hasEndedHere);
+  const ended = all.filter(isEndedParent);
   const isEach = followsEachParent(job);
   // Such a job has already run for the other parents that ended before its retry.
   const isDone = (run: ParentRunEnd): boolean =>
@@ -74,7 +74,7 @@ export function decideJoin(applying: ApplyContext, workflow: string, job: Job, o
     );
     return { type: 'blocked', outcome: whyBlocked(workflow, all), parents, failed };
   }
-  const others = all.filter((parent) => !hasEndedHere(parent));
+  const others = all.filter((parent) => !isEndedParent(parent));
   const earlier = others.flatMap(({ name, required }) =>
     kept.filter((run) => run.job === name && satisfiesOutcome(required, run.state)),
   );
@@ -82,8 +82,13 @@ export function decideJoin(applying: ApplyContext, workflow: string, job: Job, o
   return { type: 'satisfied', parents: [...earlier, ...parents], needsOthers: false };
 }
 
-function hasEndedHere(parent: Parent): parent is EndedParent {
-  return parent.step !== undefined && !isUnfinished(parent.step) && parent.step.state !== 'continued';
+function isEndedParent(parent: Parent): parent is EndedParent {
+  return hasEndedHere(parent.step);
+}
+
+/** Whether the step has an outcome in its own workflow run. */
+export function hasEndedHere(step: StepRow | undefined): boolean {
+  return step !== undefined && !isUnfinished(step) && step.state !== 'continued';
 }
 
 /** Returns the step's run if it ended as required. A time missed by a restore may in fact have run. */
@@ -91,11 +96,20 @@ export function parentRunOf(workflow: string, step: StepRow, required: ParentOut
   const { job, run = '', state, reason, endedMs = 0 } = step;
   const isFinal = state === 'succeeded' || state === 'failed' || state === 'partially-failed' || state === 'missed';
   if (!isFinal || reason === RESTORED || !satisfiesOutcome(required, state)) return undefined;
-  return { job, run, state, atMs: endedMs, workflow };
+  return { job, run, state, atMs: endedMs, workflow, ...viaOf(workflow, step.parents) };
+}
+
+const VIA_MAX = 20;
+
+/** Returns the other workflow runs from which a run with these parents descends. */
+export function viaOf(workflow: string, parents: readonly ParentRunEnd[] = []): Pick<ParentRunEnd, 'via'> {
+  const all = parents.flatMap(({ workflow: own = workflow, via = [] }) => [own, ...via]);
+  const via = [...new Set(all)].filter((other) => other !== workflow).slice(0, VIA_MAX);
+  return via.length === 0 ? {} : { via };
 }
 
 /** Whether a job without a step will get one, because an ancestor has yet to end or to notify its children. */
-function mayReach({ state, work }: ApplyContext, workflow: string, name: string, visited: Set<string>): boolean {
+export function mayReach({ state, work }: ApplyContext, workflow: string, name: string, visited: Set<string>): boolean {
   const unreached = [name];
   for (const one of unreached) {
     if (visited.has(one)) continue;
@@ -112,7 +126,7 @@ function mayReach({ state, work }: ApplyContext, workflow: string, name: string,
 }
 
 function whyBlocked(workflow: string, all: readonly Parent[]): Outcome {
-  const unmet = all.filter(hasEndedHere).filter(({ step, required }) => !parentRunOf(workflow, step, required));
+  const unmet = all.filter(isEndedParent).filter(({ step, required }) => !parentRunOf(workflow, step, required));
   // A job that runs after a failure or a miss is simply not needed otherwise.
   const needed = unmet.filter(({ required }) => required === 'succeeded' || required === 'ended');
   if (needed.some(({ step }) => ['failed', 'cancelled'].includes(stepKindOf(step))))

@@ -1,6 +1,6 @@
 /**
  * Matches parent runs from different workflow runs. They are collected in a slot, one run per parent: the job's newest
- * parent runs (`StatusRow.arrived`), or those of one logical date (`join/…`). The job starts when a slot is full.
+ * parent runs (`StatusRow.arrived`), or those of one logical date or ancestor (`join/…`). The job starts when a slot is full.
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
@@ -13,14 +13,12 @@ import { newestFire } from '../history/fires.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
-import type { JoinRow, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
+import type { JoinRow, Slot, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { parentRunOf } from './join.ts';
-
-export type Slot = NonNullable<StepRow['match']>;
 
 /** How long a step waits for parents from other workflow runs, unless its job has `after_timeout`. */
 export const MATCH_TIMEOUT_MS = 7 * DAY_MS;
-/** The id of a `join/` row's timer is `<uid>-d<day>`. A minus sign in the day would be taken for a separator. */
+/** The id of a `join/` row's timer is `<uid>-d<slot>`. A minus sign in a day would be taken for a separator. */
 const TIMER_PREFIX = 'd';
 
 export function slotOf(state: State, { afterMatch, afterWindowMs }: Job, workflow: WorkflowRow): Slot {
@@ -132,21 +130,21 @@ export function isJoinTimer(id: string): boolean {
   return partsOfRun(id)[1].startsWith(TIMER_PREFIX);
 }
 
-/** Deletes the parent runs of a date that has found no match. Their steps have their own deadlines. */
+/** Deletes the parent runs of a slot that has found no match. Their steps have their own deadlines. */
 export function onJoinTimer(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
   const [uid, key] = partsOfRun(id);
-  const day = Number(key.slice(TIMER_PREFIX.length));
-  const atMs = state.get<JoinRow>(keys.join(uid, day))?.untilMs ?? null;
+  const slot = key.slice(TIMER_PREFIX.length) as Slot;
+  const atMs = state.get<JoinRow>(keys.join(uid, slot))?.untilMs ?? null;
   if (atMs === null || atMs > loggedMs) events.push({ type: 'later', id, atMs });
-  else deleteJoin(applying, uid, day);
+  else deleteJoin(applying, uid, slot);
 }
 
 /** Returns the time of the row's timer, or 0 if there was no row. */
-function deleteJoin(applying: ApplyContext, uid: string, day: number): number {
-  const row = applying.state.get<JoinRow>(keys.join(uid, day));
+function deleteJoin(applying: ApplyContext, uid: string, slot: Slot): number {
+  const row = applying.state.get<JoinRow>(keys.join(uid, slot));
   if (row === undefined) return 0;
-  removeTimer(applying, `${uid}-${TIMER_PREFIX}${day}`, row.untilMs);
-  applying.state.delete(keys.join(uid, day));
+  removeTimer(applying, `${uid}-${TIMER_PREFIX}${slot}`, row.untilMs);
+  applying.state.delete(keys.join(uid, slot));
   return row.untilMs;
 }
