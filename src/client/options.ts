@@ -62,6 +62,8 @@ export interface RetryOptions {
 
 /** The fields of jobs and runs that can be durations. A test compares them with the server's tables. */
 const DURATIONS = [
+  'after_timeout',
+  'after_window',
   'catch_up_within',
   'delay',
   'gather',
