@@ -16,6 +16,7 @@ import './styles/terminal.css';
 import './styles/changes.css';
 import './styles/queues.css';
 import './styles/queue-runs.css';
+import './styles/workflows.css';
 import { QueryClientProvider } from '@tanstack/react-query';
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
@@ -36,6 +37,9 @@ import { QueuesPage } from './pages/queues.tsx';
 import { RunPage } from './pages/run.tsx';
 import { RunsPage } from './pages/runs.tsx';
 import { UpcomingPage } from './pages/upcoming.tsx';
+import { WorkflowPage } from './pages/workflow.tsx';
+import { WorkflowGridPage } from './pages/workflow-grid.tsx';
+import { WorkflowsPage } from './pages/workflows.tsx';
 
 /**
  * Ignores the second click of a double click if its target has changed. Otherwise a double click on "Run now" would
@@ -78,6 +82,9 @@ if (root !== null) {
                 <EditorPage />
               </Route>
               <Route path="/jobs/:job/edit">{({ job }) => <EditorPage key={job} name={job} />}</Route>
+              <Route path="/workflows" component={WorkflowsPage} />
+              <Route path="/workflows/:id">{({ id }) => <WorkflowPage key={id} id={id} />}</Route>
+              <Route path="/workflows/grid/:job">{({ job }) => <WorkflowGridPage key={job} root={job} />}</Route>
               <Route path="/queues" component={QueuesPage} />
               <Route path="/queues/:job">{({ job }) => <QueuePage key={job} name={job} />}</Route>
               <Route path="/runs" component={RunsPage} />

@@ -72,6 +72,8 @@ function isAffected(path: string, { jobs, nodes, cluster }: ChangeEvent): boolea
   // Workers are nodes.
   if (nodes && pathname.startsWith('/v1/queues')) return true;
   if (pathname === '/v1/members') return nodes || jobs.length > 0;
+  // A workflow run includes jobs other than the one that it is listed under.
+  if (pathname.startsWith('/v1/workflows')) return jobs.length > 0;
   const ofOne = /^\/v1\/(?:jobs|queues)\/([^/]+)/.exec(pathname)?.[1];
   const asked = searchParams.get('job') || searchParams.get('jobs');
   const names = ofOne === undefined ? asked?.split(',') : [decodeURIComponent(ofOne)];

@@ -14,6 +14,8 @@ export const REQUIRED_ROLES = {
   run: 'runner',
   'run-stop': 'runner',
   'run-again': 'operator',
+  'workflow-cancel': 'runner',
+  'workflow-retry': 'operator',
   'queue-retry': 'operator',
   'queue-discard': 'operator',
   'queue-purge': 'operator',

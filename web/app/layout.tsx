@@ -20,6 +20,7 @@ import { GlobalSearch } from './global-search.tsx';
 const MENU = [
   ['/', 'Overview'],
   ['/jobs', 'Jobs'],
+  ['/workflows', 'Workflows'],
   ['/queues', 'Queues'],
   ['/runs', 'Runs'],
   ['/upcoming', 'Upcoming'],

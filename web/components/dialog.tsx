@@ -4,6 +4,7 @@ import { type ReactNode, useEffect, useRef } from 'react';
 interface DialogProps {
   readonly title: string;
   readonly yes: string;
+  readonly no?: string;
   readonly isDestructive?: boolean;
   readonly isReady?: boolean;
   readonly onYes: () => void;
@@ -11,7 +12,8 @@ interface DialogProps {
   readonly children: ReactNode;
 }
 
-export function Dialog({ title, yes, isDestructive = false, isReady = true, onYes, onNo, children }: DialogProps) {
+export function Dialog(props: DialogProps) {
+  const { title, yes, no = 'Cancel', isDestructive = false, isReady = true, onYes, onNo, children } = props;
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   return (
@@ -26,7 +28,7 @@ export function Dialog({ title, yes, isDestructive = false, isReady = true, onYe
         {children}
         <div className="act">
           <button type="button" onClick={() => dialog.current?.close()}>
-            Cancel
+            {no}
           </button>
           <button type="submit" className={isDestructive ? 'main bad' : 'main'} disabled={!isReady}>
             {yes}

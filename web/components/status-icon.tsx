@@ -48,6 +48,22 @@ export function Shape({
       return <path className="skip line" d={`M${x - r} ${y}h${r * 2}`} />;
     case 'next':
       return <circle className="next" cx={x} cy={y} r={r - 1.2} />;
+    case 'blocked':
+      return <path className="blocked" d={`M${x} ${y - r * 0.9}l${r} ${r * 1.75}h${-r * 2}Z`} />;
+    case 'wait':
+      return (
+        <g className="wait">
+          <circle cx={x} cy={y} r={r - 0.6} />
+          <path d={`M${x} ${y - r + 0.6}a${r - 0.6} ${r - 0.6} 0 0 0 0 ${2 * r - 1.2}Z`} />
+        </g>
+      );
+    case 'continued':
+      return (
+        <path
+          className="continued"
+          d={`M${x - r} ${y}h${r * 2}m${-r * 0.8} ${-r * 0.8}l${r * 0.8} ${r * 0.8}l${-r * 0.8} ${r * 0.8}`}
+        />
+      );
   }
 }
 
@@ -68,13 +84,19 @@ export function StatusLabel({ kind, children }: { readonly kind: Status; readonl
   );
 }
 
-export function Legend({ kinds }: { readonly kinds: readonly Status[] }) {
+interface LegendProps {
+  readonly kinds: readonly Status[];
+  /** Replaces some of the default labels. */
+  readonly labels?: Readonly<Partial<Record<Status, string>>>;
+}
+
+export function Legend({ kinds, labels }: LegendProps) {
   return (
     <div className="legend">
       {kinds.map((kind) => (
         <span key={kind}>
           <StatusIcon kind={kind} />
-          {STATUS_LABELS[kind]}
+          {labels?.[kind] ?? STATUS_LABELS[kind]}
         </span>
       ))}
     </div>

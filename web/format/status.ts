@@ -5,7 +5,7 @@ import type { PastFire, RunState } from '../api/api-types.ts';
 import { withLocalTimes } from './text.ts';
 import { duration } from './time.ts';
 
-export type Status = 'ok' | 'run' | 'late' | 'bad' | 'missed' | 'skip' | 'next';
+export type Status = 'ok' | 'run' | 'late' | 'bad' | 'missed' | 'skip' | 'next' | 'blocked' | 'wait' | 'continued';
 
 export const STATUS_LABELS: Readonly<Record<Status, string>> = {
   ok: 'succeeded',
@@ -15,19 +15,23 @@ export const STATUS_LABELS: Readonly<Record<Status, string>> = {
   missed: 'missed',
   skip: 'skipped',
   next: 'upcoming',
+  blocked: 'upstream failed',
+  wait: 'waiting',
+  continued: 'continued elsewhere',
 };
 
 /** In ascending severity. Of overlapping markers, the most severe is shown. */
-export const SEVERITY: readonly Status[] = ['next', 'skip', 'ok', 'late', 'run', 'missed', 'bad'];
+export const SEVERITY: readonly Status[] = ['next', 'skip', 'ok', 'late', 'run', 'blocked', 'missed', 'bad'];
 
 /** Longer than a leader failover takes. */
 const LATE_MS = 5_000;
 
-export function statusOfFire({ outcome, state, lateness_ms: latenessMs, made_up: isBackfilled }: PastFire): Status {
+export function statusOfFire(fire: PastFire): Status {
+  const { outcome, reason, state, lateness_ms: latenessMs, made_up: isBackfilled } = fire;
   // The time was backfilled.
   if (isBackfilled === true) return 'late';
   if (outcome === 'missed') return 'missed';
-  if (outcome === 'skipped') return 'skip';
+  if (outcome === 'skipped') return reason === 'upstream-failed' ? 'blocked' : 'skip';
   const kind = state === null || state === undefined ? (outcome === 'open' ? 'run' : 'ok') : statusOfRun(state);
   return kind === 'ok' && (latenessMs ?? 0) >= LATE_MS ? 'late' : kind;
 }

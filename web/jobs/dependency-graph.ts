@@ -1,4 +1,6 @@
 /** Builds the dependency graph around a job from the jobs loaded so far. */
+import type { Job } from '../../src/api/job-schemas.ts';
+import { documentTriggers } from '../../src/jobs/dependencies.ts';
 import type { ParentOutcome } from '../../src/jobs/fields/after.ts';
 import type { JobTriggers } from '../../src/jobs/triggers.ts';
 
@@ -8,6 +10,10 @@ export const JOBS_MAX = 50;
 export interface GraphNode {
   readonly startsBy: JobTriggers;
   readonly children: readonly string[];
+}
+
+export function nodeOf(job: Job): GraphNode {
+  return { startsBy: documentTriggers(job), children: job.dependent_jobs ?? [] };
 }
 
 export interface DependencyGraph {
@@ -28,7 +34,7 @@ export function buildGraph(name: string, jobs: ReadonlyMap<string, GraphNode>): 
 }
 
 /** Breadth-first traversal, starting with the job itself. */
-function reachableFrom(name: string, nextOf: (name: string) => readonly string[]): readonly string[] {
+export function reachableFrom(name: string, nextOf: (name: string) => readonly string[]): readonly string[] {
   const found = new Set([name]);
   for (const one of found) for (const next of nextOf(one)) found.add(next);
   return [...found];

@@ -17,7 +17,6 @@ import { statusOfRun } from '../format/status.ts';
 import { capitalize, count, endOfPause, pairsOf, skippedTimes } from '../format/text.ts';
 import { duration, formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
 import { DeliveriesCard } from '../jobs/deliveries-card.tsx';
-import { DependenciesCard } from '../jobs/dependencies-card.tsx';
 import { JobActions } from '../jobs/job-actions.tsx';
 import { EXEC_JOB } from '../jobs/job-list.ts';
 import { NoSuchJob } from '../jobs/no-jobs.tsx';
@@ -27,6 +26,7 @@ import { Versions } from '../jobs/versions.tsx';
 import { backlogText, queuePath } from '../queues/queue-text.ts';
 import { useWidth } from '../timeline/timeline.tsx';
 import { spanFor, TimelineCard } from '../timeline/timeline-card.tsx';
+import { DependenciesCard } from '../workflows/dependencies-card.tsx';
 
 const HOUR_MS = 3_600_000;
 const MEANING_MAX = 160;
@@ -81,7 +81,7 @@ export function JobPage({ name }: { readonly name: string }) {
       </PageHeader>
       <TimelineCard isNamed={false} jobs={[name]} zone={zone} span={spanFor(intervalOf(preview))} />
       {job.webhook !== undefined && <DeliveriesCard job={name} zone={zone} />}
-      <DependenciesCard name={name} />
+      <DependenciesCard name={name} zone={zone} />
       <div className="cols">
         <History job={name} isExplained={!isScheduled} line={line} runs={runs} executions={executions} zone={zone} />
         <div className="side">

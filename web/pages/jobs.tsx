@@ -254,7 +254,18 @@ function Row(props: {
 }
 
 const COUNT = 30;
-const HEIGHTS: Readonly<Record<Status, number>> = { ok: 10, late: 14, run: 10, bad: 18, missed: 18, skip: 3, next: 3 };
+const HEIGHTS: Readonly<Record<Status, number>> = {
+  ok: 10,
+  late: 14,
+  run: 10,
+  bad: 18,
+  missed: 18,
+  skip: 3,
+  next: 3,
+  blocked: 7,
+  wait: 3,
+  continued: 3,
+};
 
 /** A job's recent outcomes as narrow bars, which differ in height as well as colour. */
 function Strip({ line, zone }: { readonly line: ScoreLine; readonly zone: string }) {

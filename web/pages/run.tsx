@@ -26,6 +26,7 @@ import { Output } from '../runs/output.tsx';
 import { hasOwnInput, isFailure, useRunAgain } from '../runs/run-again.ts';
 import { errorOf, fetchRun, RunData } from '../runs/run-data.tsx';
 import { stepsOf } from '../runs/run-steps.ts';
+import { workflowPath } from '../workflows/workflow-text.ts';
 
 /** Limits the per-node remarks of a run on many nodes. */
 const REMARKS_MAX = 5;
@@ -86,6 +87,15 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
           </p>
         )}
         <Parents run={run} zone={zone} />
+        {run.workflow && (
+          <p>
+            Part of the{' '}
+            <Link href={workflowPath(run.workflow)}>
+              workflow run for {formatTimeWithZone(run.logical_time ?? run.created_at, zone)}
+            </Link>
+            .
+          </p>
+        )}
         {remarksOn(run).map((remark) => (
           <p key={remark}>{remark}.</p>
         ))}

@@ -18,8 +18,11 @@ export function isFailure({ state }: Pick<Run, 'state'>): boolean {
 }
 
 /** Whether a plain run of the job would differ from this run, which therefore has to be retried. */
-export function hasOwnInput({ given, concurrency_key: concurrencyKey }: WholeRun): boolean {
-  return given !== undefined || concurrencyKey !== undefined;
+export function hasOwnInput(run: WholeRun): boolean {
+  const { given, concurrency_key: concurrencyKey, workflow, cause } = run;
+  // A plain run would have neither the workflow run's logical time and inputs nor the parents' results.
+  const isStep = Boolean(workflow) && (cause === 'parent' || isFailure(run));
+  return given !== undefined || concurrencyKey !== undefined || isStep;
 }
 
 /** Resolves to the ID of the new run. */

@@ -1,0 +1,98 @@
+/** Cancelling and retrying a workflow run, each after a confirmation. */
+import { type ReactNode, useState } from 'react';
+import type { Workflow, WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import { isWorkflowFinished } from '../../src/jobs/workflows/workflow.ts';
+import { encodeSegment, query } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { useWrites } from '../api/queries.ts';
+import { ErrorMessage } from '../components/card.tsx';
+import { Dialog } from '../components/dialog.tsx';
+import { showToast } from '../components/toast.ts';
+import { formatTimeWithZone } from '../format/time.ts';
+import { canRetryFrom, isUnsuccessful } from './workflow-text.ts';
+
+interface Action {
+  readonly verb: 'cancel' | 'retry';
+  readonly workflow: Workflow;
+  readonly from?: string;
+}
+
+export interface WorkflowActions {
+  /** "Cancel" and "Retry", as far as the state and the user's role allow. */
+  readonly buttons: (workflow: Workflow) => ReactNode;
+  readonly retryFrom: (workflow: Workflow, step: WorkflowStep | undefined) => ReactNode;
+  /** To be rendered once per page. It keeps its workflow run while live updates change the page behind it. */
+  readonly dialog: ReactNode;
+}
+
+export function useWorkflowActions(zone: string): WorkflowActions {
+  const { may } = usePermissions();
+  const [asked, setAsked] = useState<Action>();
+  return {
+    buttons: (workflow) => (
+      <>
+        {!isWorkflowFinished(workflow.state) && may('workflow-cancel') && (
+          <button type="button" onClick={() => setAsked({ verb: 'cancel', workflow })}>
+            Cancel
+          </button>
+        )}
+        {workflow.steps?.some(isUnsuccessful) && may('workflow-retry') && (
+          <button type="button" className="main" onClick={() => setAsked({ verb: 'retry', workflow })}>
+            Retry
+          </button>
+        )}
+      </>
+    ),
+    retryFrom: (workflow, step) =>
+      step !== undefined &&
+      canRetryFrom(step) &&
+      may('workflow-retry') && (
+        <button
+          type="button"
+          className="small"
+          aria-label={`Retry from here: ${step.job}`}
+          onClick={() => setAsked({ verb: 'retry', workflow, from: step.job })}
+        >
+          Retry from here
+        </button>
+      ),
+    dialog: asked && <Confirmation action={asked} zone={zone} onClose={() => setAsked(undefined)} />,
+  };
+}
+
+interface ConfirmationProps {
+  readonly action: Action;
+  readonly zone: string;
+  readonly onClose: () => void;
+}
+
+function Confirmation({ action: { verb, workflow, from }, zone, onClose }: ConfirmationProps): ReactNode {
+  const writes = useWrites();
+  const name = `${workflow.job}, ${formatTimeWithZone(workflow.logical_time, zone)}`;
+  const send = (): void =>
+    writes.mutate([{ method: 'POST', path: `/v1/workflows/${encodeSegment(workflow.id)}/${verb}${query({ from })}` }], {
+      onSuccess: () => {
+        // Closing the element restores the focus, and calls `onClose`.
+        document.querySelector('dialog')?.close();
+        showToast(`${verb === 'cancel' ? 'Cancelled' : 'Retrying'} the workflow run of ${name}.`);
+      },
+    });
+  const common = { isReady: !writes.isDisabled, onYes: send, onNo: onClose };
+  if (verb === 'cancel')
+    return (
+      <Dialog title="Cancel this workflow run?" yes="Cancel workflow run" no="Keep running" isDestructive {...common}>
+        <p>The active runs of {name} are stopped, and its remaining jobs do not start.</p>
+        <ErrorMessage error={writes.error} />
+      </Dialog>
+    );
+  return (
+    <Dialog title={from === undefined ? 'Retry this workflow run?' : `Retry from ${from}?`} yes="Retry" {...common}>
+      <p>
+        In the workflow run of {name},{' '}
+        {from === undefined ? 'the unsuccessful jobs and all jobs after them' : `${from} and all jobs after it`} run
+        again, with the same logical time, inputs and parent results.
+      </p>
+      <ErrorMessage error={writes.error} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,39 @@
+/** Combines the steps of workflow runs with the job definitions, which tell what a workflow run has yet to reach. */
+import type { WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import { type Edge, type GraphNode, reachableFrom } from '../jobs/dependency-graph.ts';
+import { type GraphLayout, layOutGraph } from '../jobs/graph-layout.ts';
+
+export type Definitions = ReadonlyMap<string, GraphNode>;
+
+export interface WorkflowGraph {
+  /** The workflow's jobs, each after its parents. */
+  readonly jobs: readonly string[];
+  /** Also places the parents that are not part of the workflow. */
+  readonly layout: GraphLayout;
+  readonly edges: readonly Edge[];
+}
+
+/** Returns the root and the jobs that its workflow runs reach. A job with a schedule starts its own instead. */
+export function membersOf(root: string, definitions: Definitions): readonly string[] {
+  const isTriggered = (job: string): boolean => definitions.get(job)?.startsBy.isScheduled === false;
+  return reachableFrom(root, (job) => definitions.get(job)?.children.filter(isTriggered) ?? []);
+}
+
+const BY_NAME = new Intl.Collator('en', { numeric: true });
+
+/** A step's own parents take precedence over the job's current ones. Of several steps of a job, the last applies. */
+export function graphOf(root: string, steps: readonly WorkflowStep[], definitions: Definitions): WorkflowGraph {
+  const recorded = new Map(steps.map(({ job, after }) => [job, after]));
+  const members = new Set([...membersOf(root, definitions), ...recorded.keys()]);
+  // Sort, so that the picture does not depend on the order in which the jobs were reached.
+  const names = [...members].sort(BY_NAME.compare);
+  const edges = names.flatMap((to): readonly Edge[] => {
+    if (to === root) return [];
+    const { parents = [], ends = [], isOneEnough = false } = definitions.get(to)?.startsBy ?? {};
+    const after = recorded.get(to) ?? parents;
+    const isAny = isOneEnough && after.length > 1;
+    return after.map((from) => ({ from, to, end: ends[parents.indexOf(from)] ?? 'succeeded', isOneEnough: isAny }));
+  });
+  const layout = layOutGraph([...new Set([...names, ...edges.map(({ from }) => from)])], edges);
+  return { jobs: layout.jobs.map(([job]) => job).filter((job) => members.has(job)), layout, edges };
+}

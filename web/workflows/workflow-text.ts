@@ -1,0 +1,126 @@
+/** The statuses, labels and sentences that describe workflow runs and their steps. */
+import type { Workflow, WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import { describeReason } from '../../src/jobs/runs/describe-outcome.ts';
+import { STEP_REASON_DESCRIPTIONS, stepKindOf, type WorkflowState } from '../../src/jobs/workflows/workflow.ts';
+import { labelOfRun, STATUS_LABELS, type Status, statusOfRun } from '../format/status.ts';
+import { count } from '../format/text.ts';
+import { formatTimeWithZone } from '../format/time.ts';
+
+export interface Outcome {
+  readonly kind: Status;
+  readonly text: string;
+}
+
+const WORKFLOW_STATUSES: Readonly<Record<WorkflowState, Status>> = {
+  running: 'run',
+  waiting: 'wait',
+  failed: 'bad',
+  cancelled: 'skip',
+  incomplete: 'late',
+  succeeded: 'ok',
+};
+
+export function outcomeOfWorkflow({ state }: Pick<Workflow, 'state'>): Outcome {
+  return { kind: WORKFLOW_STATUSES[state] ?? 'bad', text: state };
+}
+
+/** A job without a step has not been reached. */
+export function outcomeOfStep(step: WorkflowStep | undefined): Outcome {
+  switch (step?.state) {
+    case undefined:
+      return { kind: 'next', text: 'not reached' };
+    case 'waiting':
+      return { kind: 'wait', text: STATUS_LABELS.wait };
+    case 'upstream-failed':
+      return { kind: 'blocked', text: STATUS_LABELS.blocked };
+    case 'skipped':
+      return { kind: 'skip', text: STATUS_LABELS.skip };
+    case 'continued':
+      return { kind: 'continued', text: STATUS_LABELS.continued };
+    default:
+      return { kind: statusOfRun(step.state), text: labelOfRun(step.state) };
+  }
+}
+
+export function stepsByJob({ steps = [] }: Workflow): ReadonlyMap<string, WorkflowStep> {
+  return new Map(steps.map((step) => [step.job, step]));
+}
+
+/** Explains a step that has no run of its own. Empty if its state says it all. */
+export function explainStep(step: WorkflowStep, steps: ReadonlyMap<string, WorkflowStep>, zone: string): string {
+  const { state, reason, after, waiting_for: missing, expires_at: expiry } = step;
+  if (state === 'waiting') {
+    const until = expiry === null ? '' : ` until ${formatTimeWithZone(expiry, zone)}`;
+    return `waiting for ${listOf(missing ?? []) || 'its parents'}${until}`;
+  }
+  if (state === 'upstream-failed') {
+    const causes = (after ?? []).filter((job) => isUnsuccessful(steps.get(job)));
+    return `${listOf(causes) || 'a parent'} did not succeed`;
+  }
+  if (!reason) return '';
+  const described: Readonly<Record<string, string>> = STEP_REASON_DESCRIPTIONS;
+  return described[reason] ?? describeReason(reason);
+}
+
+/** Whether the step has ended and left work undone. */
+export function isUnsuccessful(step: WorkflowStep | undefined): boolean {
+  if (step === undefined || step.state === 'delayed' || step.state === 'pending' || step.state === 'running')
+    return false;
+  return ['failed', 'cancelled', 'skipped'].includes(stepKindOf({ state: step.state, reason: step.reason ?? '' }));
+}
+
+/** A step that its parents held back would only be held back again. */
+export function canRetryFrom(step: WorkflowStep | undefined): boolean {
+  return step?.state === 'succeeded' || (isUnsuccessful(step) && step?.state !== 'upstream-failed');
+}
+
+/** For example, `load failed, 2 upstream failed, 3 succeeded`. Names the jobs that failed, are running or wait. */
+export function summarizeSteps(steps: readonly WorkflowStep[]): string {
+  const groups = new Map<string, { readonly kind: Status; readonly jobs: string[] }>();
+  for (const step of steps) {
+    const { kind, text } = outcomeOfStep(step);
+    const group = groups.get(text) ?? { kind, jobs: [] };
+    group.jobs.push(step.job);
+    groups.set(text, group);
+  }
+  return [...groups]
+    .sort(([, left], [, right]) => SUMMARY_ORDER.indexOf(left.kind) - SUMMARY_ORDER.indexOf(right.kind))
+    .map(([text, { kind, jobs }]) => `${NAMED.includes(kind) ? listOf(jobs) : count(jobs.length, 'job')} ${text}`)
+    .join(', ');
+}
+
+const NAMED: readonly Status[] = ['bad', 'missed', 'run', 'wait'];
+const SUMMARY_ORDER: readonly Status[] = [...NAMED, 'blocked', 'next', 'skip', 'continued', 'ok'];
+
+/** For lists, which have no steps. A failure includes the jobs that it held back. */
+export function summarizeCounts({ counts }: Pick<Workflow, 'counts'>): string {
+  return (['failed', 'active', 'waiting', 'cancelled', 'skipped', 'succeeded'] as const)
+    .filter((kind) => counts[kind] > 0)
+    .map((kind) => `${counts[kind]} ${kind === 'failed' ? 'failed or blocked' : kind}`)
+    .join(', ');
+}
+
+const LISTED_MAX = 3;
+
+function listOf(names: readonly string[]): string {
+  const parts = names.length > LISTED_MAX ? [...names.slice(0, 2), `${names.length - 2} more`] : names;
+  return parts.length < 2 ? parts.join('') : `${parts.slice(0, -1).join(', ')} and ${parts.at(-1)}`;
+}
+
+/** Null until the workflow run has finished. */
+export function durationOf({ created_at: start, finished_at: end }: Workflow): number | null {
+  return end === null ? null : Math.max(0, Date.parse(end) - Date.parse(start));
+}
+
+export function workflowPath(id: string): string {
+  return `/workflows/${encodeURIComponent(id)}`;
+}
+
+/** `row` selects a job other than the root. */
+export function gridPath(root: string, row = root): string {
+  return `/workflows/grid/${encodeURIComponent(root)}${row === root ? '' : `?row=${encodeURIComponent(row)}`}`;
+}
+
+export function runPath(job: string, run: string): string {
+  return `/jobs/${encodeURIComponent(job)}/runs/${encodeURIComponent(run)}`;
+}
