@@ -1,24 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { documentTriggers } from '../../src/jobs/dependencies.ts';
-import { buildGraph, edgesOf, type GraphNode, JOBS_MAX } from '../../web/jobs/dependency-graph.ts';
+import { buildGraph, edgesOf, JOBS_MAX } from '../../web/jobs/dependency-graph.ts';
 import { layOutGraph } from '../../web/jobs/graph-layout.ts';
+import { definitionsOf } from './workflow-fixtures.ts';
 
-/** Jobs by name, each with what stands in its `after`. */
-function jobsOf(after: Readonly<Record<string, readonly string[]>>): ReadonlyMap<string, GraphNode> {
-  const entries = Object.entries(after).map(([name, list]) => {
-    const startsBy = documentTriggers({ after: [...list] });
-    return [name, startsBy] as const;
-  });
-  return new Map(
-    entries.map(([name, startsBy]) => {
-      const children = entries.filter(([, { parents }]) => parents.includes(name)).map(([child]) => child);
-      return [name, { startsBy, children }];
-    }),
-  );
-}
-
-const NIGHT = jobsOf({
+const NIGHT = definitionsOf({
   export: [],
   extract: ['export'],
   rates: [],
@@ -34,14 +20,14 @@ test('a chain has the jobs above and below, and the others that those below wait
   // `audit` neither starts `extract` nor follows it.
   assert.deepEqual([...names].sort(), ['alarm', 'export', 'extract', 'load', 'rates', 'report']);
   assert.equal(more, 0);
-  assert.deepEqual(buildGraph('alone', jobsOf({ alone: [] })).names, ['alone']);
+  assert.deepEqual(buildGraph('alone', definitionsOf({ alone: [] })).names, ['alone']);
 });
 
 test('a large chain keeps the nearest jobs of both sides, and counts the others', () => {
   const names = Array.from({ length: 60 }, (_, at) => `spoke-${at}`);
   const spokes = Object.fromEntries(names.map((name) => [name, ['hub']]));
 
-  const chain = buildGraph('hub', jobsOf({ first: [], second: ['first'], hub: ['second'], ...spokes }));
+  const chain = buildGraph('hub', definitionsOf({ first: [], second: ['first'], hub: ['second'], ...spokes }));
 
   assert.equal(chain.names.length, JOBS_MAX);
   assert.deepEqual(
@@ -68,7 +54,7 @@ test('each job stands right of all that it waits for, and arrows pass between th
 });
 
 test('answers of different ages that make a ring are drawn all the same', () => {
-  const ring = jobsOf({ a: ['b'], b: ['a'] });
+  const ring = definitionsOf({ a: ['b'], b: ['a'] });
 
   assert.equal(layOutGraph(['a', 'b'], edgesOf(['a', 'b'], ring)).jobs.length, 2);
 });

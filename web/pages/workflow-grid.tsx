@@ -1,7 +1,7 @@
-/** The grid page: the recent workflow runs of one root job side by side, and the details of the selected cell. */
+/** The grid page: the recent workflow runs that started at or reached one job, side by side, and the details of the selected cell. */
 import { type ReactNode, useMemo, useState } from 'react';
 import { Link, useLocation } from 'wouter';
-import type { Workflow } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { FAST_POLL_MS, type Page, pagedLoader, useApi } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
@@ -31,7 +31,7 @@ const JOB_FILTERS = [
 ] as const;
 /** The server cuts a page of large workflow runs short. */
 const REQUESTS_MAX = 20;
-const NONE: readonly Workflow[] = [];
+const NONE: readonly WorkflowRun[] = [];
 const KINDS: readonly Status[] = ['ok', 'run', 'wait', 'bad', 'blocked', 'missed', 'skip', 'late', 'continued', 'next'];
 const LABELS = { skip: 'skipped or cancelled', late: 'incomplete', next: 'not reached' } as const;
 
@@ -41,7 +41,7 @@ export function WorkflowGridPage({ root }: { readonly root: string }): ReactNode
   const limitText = LIMITS.find(([value]) => value === read('limit'))?.[0] ?? '';
   const limit = Number(limitText) || 25;
   const path = `/v1/workflows${query({ job: root, steps: 'true', limit })}`;
-  const found = useApi<Page<Workflow>>(path, FAST_POLL_MS, pagedLoader(limit, REQUESTS_MAX));
+  const found = useApi<Page<WorkflowRun>>(path, FAST_POLL_MS, pagedLoader(limit, REQUESTS_MAX));
   const fresh = found.data?.body.items ?? NONE;
   // Under the pointer, states still change, but columns do not move.
   const [held, hold] = useFrozenOnHover(fresh, found.data?.path);
@@ -53,8 +53,8 @@ export function WorkflowGridPage({ root }: { readonly root: string }): ReactNode
   const zone = useZone(ownZone);
   const actions = useWorkflowActions(zone);
   const jobs = useMemo(() => {
-    const steps = columns.flatMap(({ workflow }) => workflow.steps ?? []);
-    return graphOf(root, steps, definitions).jobs;
+    const workflows = columns.map(({ workflow }) => workflow);
+    return graphOf(root, workflows, definitions).jobs;
   }, [root, columns, definitions]);
   const [filter, text] = [read('jobs'), read('q').trim().toLowerCase()];
   const isListed = (job: string): boolean =>
@@ -152,7 +152,7 @@ function Selection({ column, row, zone, actions }: SelectionProps): ReactNode {
         </StatusLabel>
       </p>
       <p className="soft">
-        {row === WHOLE ? summarizeSteps(workflow.steps ?? []) : <StepDetails step={step} steps={steps} zone={zone} />}
+        {row === WHOLE ? summarizeSteps(workflow.steps ?? []) : <StepDetails step={step} zone={zone} />}
       </p>
       <div className="act">
         {step?.run && (

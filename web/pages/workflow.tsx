@@ -1,14 +1,14 @@
 /** The page of one workflow run: its graph, and what became of each job. */
 import { type ReactNode, useMemo } from 'react';
 import { Link } from 'wouter';
-import type { Workflow, WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
 import { ApiError, encodeSegment } from '../api/client.ts';
 import { FAST_POLL_MS, useApi } from '../api/queries.ts';
 import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
 import { useUrlState } from '../components/url-state.ts';
-import { capitalize, times } from '../format/text.ts';
+import { capitalize, count, times } from '../format/text.ts';
 import { duration, formatTime, formatTimeWithZone, timeColumnLabel, useZone } from '../format/time.ts';
 import { GraphView } from '../jobs/graph-view.tsx';
 import { StepDetails } from '../workflows/step-details.tsx';
@@ -28,14 +28,14 @@ import {
 } from '../workflows/workflow-text.ts';
 
 export function WorkflowPage({ id }: { readonly id: string }): ReactNode {
-  const { data, error } = useApi<Workflow>(`/v1/workflows/${encodeSegment(id)}`, FAST_POLL_MS);
+  const { data, error } = useApi<WorkflowRun>(`/v1/workflows/${encodeSegment(id)}`, FAST_POLL_MS);
   if (error instanceof ApiError && (error.status === 404 || error.status === 400))
     return (
       <EmptyState title="Workflow run not found">
         Only the most recent workflow runs are retained. <Link href="/workflows">Go to all workflow runs</Link>
       </EmptyState>
     );
-  if (data !== undefined) return <WorkflowRun workflow={data.body} />;
+  if (data !== undefined) return <Loaded workflow={data.body} />;
   return (
     <PageHeader title="Workflow run">
       <ErrorMessage error={error} />
@@ -43,12 +43,12 @@ export function WorkflowPage({ id }: { readonly id: string }): ReactNode {
   );
 }
 
-function WorkflowRun({ workflow }: { readonly workflow: Workflow }): ReactNode {
+function Loaded({ workflow }: { readonly workflow: WorkflowRun }): ReactNode {
   const { job: root, steps: list = [] } = workflow;
   const { definitions, zone: ownZone } = useDefinitions(root);
   const zone = useZone(ownZone);
   const actions = useWorkflowActions(zone);
-  const graph = useMemo(() => graphOf(root, list, definitions), [root, list, definitions]);
+  const graph = useMemo(() => graphOf(root, [workflow], definitions), [root, workflow, definitions]);
   const steps = stepsByJob(workflow);
   const members = new Set(graph.jobs);
   const { kind, text } = outcomeOfWorkflow(workflow);
@@ -72,6 +72,7 @@ function WorkflowRun({ workflow }: { readonly workflow: Workflow }): ReactNode {
             It continued in <Link href={workflowPath(other)}>another workflow run</Link>, whose state is included.
           </p>
         ))}
+        {workflow.next_steps && <p>Only {count(list.length, 'job')} of this workflow run are shown.</p>}
         <Facts workflow={workflow} zone={zone} />
       </PageHeader>
       <div className="wide-only">
@@ -88,7 +89,7 @@ function WorkflowRun({ workflow }: { readonly workflow: Workflow }): ReactNode {
   );
 }
 
-function Facts({ workflow, zone }: { readonly workflow: Workflow; readonly zone: string }): ReactNode {
+function Facts({ workflow, zone }: { readonly workflow: WorkflowRun; readonly zone: string }): ReactNode {
   const { logical_date: date, created_at: start, backfill, retries, by, cancelled_by: canceller } = workflow;
   return (
     <p className="pills">
@@ -145,7 +146,7 @@ const FILTERS = [
 const UNFILTERED_MAX = 15;
 
 interface JobsProps {
-  readonly workflow: Workflow;
+  readonly workflow: WorkflowRun;
   readonly graph: WorkflowGraph;
   readonly zone: string;
   readonly actions: WorkflowActions;
@@ -195,7 +196,7 @@ function Jobs({ workflow, graph, zone, actions }: JobsProps): ReactNode {
                     <StatusLabel kind={kind}>{text}</StatusLabel>
                   </td>
                   <td className="soft why">
-                    <StepDetails step={step} steps={steps} zone={zone} />
+                    <StepDetails step={step} zone={zone} />
                   </td>
                   <td className="num soft took-time">
                     {typeof step?.duration_ms === 'number' && duration(step.duration_ms)}
@@ -214,7 +215,7 @@ function Jobs({ workflow, graph, zone, actions }: JobsProps): ReactNode {
   );
 }
 
-function Inputs({ workflow: { inputs } }: { readonly workflow: Workflow }): ReactNode {
+function Inputs({ workflow: { inputs } }: { readonly workflow: WorkflowRun }): ReactNode {
   const entries = Object.entries(inputs ?? {});
   if (entries.length === 0) return null;
   return (

@@ -1,7 +1,7 @@
 /** The list of workflow runs, newest first. */
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import type { Workflow } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { query } from '../api/client.ts';
 import { FAST_POLL_MS, type Page, pagedLoader, useApi } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
@@ -31,7 +31,7 @@ export function WorkflowsPage(): ReactNode {
   const pages = Math.min(PAGES_MAX, Number(read('page')) || 1);
   const [job, state, limit] = [read('job'), read('state'), pages * PER_PAGE];
   const path = `/v1/workflows${query({ job, state, limit })}`;
-  const found = useApi<Page<Workflow>>(path, FAST_POLL_MS, pagedLoader(limit, pages));
+  const found = useApi<Page<WorkflowRun>>(path, FAST_POLL_MS, pagedLoader(limit, pages));
   const { items = [], next = null } = found.data?.body ?? {};
   const [workflows, hold] = useFrozenOnHover(items, found.data?.path);
   const precision = precisionOf(workflows.map(({ logical_time: time }) => time));
@@ -88,7 +88,7 @@ export function WorkflowsPage(): ReactNode {
 }
 
 interface RowProps {
-  readonly workflow: Workflow;
+  readonly workflow: WorkflowRun;
   readonly zone: string;
   readonly precision: Precision;
 }

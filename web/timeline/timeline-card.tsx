@@ -63,7 +63,7 @@ interface TimelineCardProps {
 }
 
 const MARKERS_MAX = 100;
-const KINDS: readonly Status[] = ['ok', 'run', 'late', 'bad', 'missed', 'skip', 'next'];
+const KINDS: readonly Status[] = ['ok', 'run', 'late', 'bad', 'missed', 'blocked', 'skip', 'next'];
 const CHOICES = SPANS.map(({ name, text }) => [name, text] as const);
 
 /** Loads one timeline row per job. Callers with the same jobs and range share the query. */

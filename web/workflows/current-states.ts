@@ -1,5 +1,5 @@
 /** Chooses the state that a dependency graph shows for each job, so that it never mixes two passes through it. */
-import type { Workflow } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { reachableFrom } from '../jobs/dependency-graph.ts';
 import type { Marker } from '../timeline/markers.ts';
 import { type Definitions, membersOf } from './workflow-graph.ts';
@@ -7,13 +7,13 @@ import { type Outcome, outcomeOfStep, stepsByJob } from './workflow-text.ts';
 
 export interface CurrentState extends Outcome {
   /** The workflow run that the state is from. */
-  readonly workflow?: Workflow;
+  readonly workflow?: WorkflowRun;
 }
 
-/** Returns the jobs whose workflow runs cover the graph: those with children that no parent triggers, and `own`. */
+/** Returns the jobs whose latest workflow runs cover the graph: `own`, and the parents that no other job triggers. */
 export function rootsOf(own: string, definitions: Definitions): readonly string[] {
   return [...definitions]
-    .filter(([job, { startsBy, children }]) => children.length > 0 && (startsBy.isScheduled || job === own))
+    .filter(([job, { startsBy, children }]) => job === own || (children.length > 0 && startsBy.isScheduled))
     .map(([job]) => job);
 }
 
@@ -23,7 +23,7 @@ export function rootsOf(own: string, definitions: Definitions): readonly string[
  */
 export function currentStates(
   definitions: Definitions,
-  workflows: readonly Workflow[],
+  workflows: readonly WorkflowRun[],
   lastRuns: ReadonlyMap<string, Marker | undefined>,
 ): ReadonlyMap<string, CurrentState> {
   const passes = workflows
@@ -31,7 +31,7 @@ export function currentStates(
       workflow,
       createdMs: Date.parse(workflow.created_at),
       steps: stepsByJob(workflow),
-      members: new Set(membersOf(workflow.job, definitions)),
+      members: new Set([...membersOf(workflow.job, definitions), ...stepsByJob(workflow).keys()]),
       downstream: new Set(reachableFrom(workflow.job, (job) => definitions.get(job)?.children ?? [])),
     }))
     .sort((left, right) => right.createdMs - left.createdMs);

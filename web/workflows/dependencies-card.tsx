@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Job, ScoreLine } from '../../src/api/job-schemas.ts';
-import type { Workflow } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { describeDependencies } from '../../src/jobs/dependencies.ts';
 import { isPaused } from '../api/api-types.ts';
 import { ApiError, encodeSegment, query } from '../api/client.ts';
@@ -17,7 +17,6 @@ import { layOutGraph } from '../jobs/graph-layout.ts';
 import { GraphView } from '../jobs/graph-view.tsx';
 import { markersOf } from '../timeline/markers.ts';
 import { type CurrentState, currentStates, rootsOf } from './current-states.ts';
-import { membersOf } from './workflow-graph.ts';
 import { gridPath, workflowPath } from './workflow-text.ts';
 
 /** Loads the jobs around `name`, one level at a time. A job that cannot be loaded maps to null. */
@@ -42,8 +41,10 @@ export function DependenciesCard({ name, zone }: { readonly name: string; readon
   const lines = useApi<readonly ScoreLine[]>(
     names.length < 2 ? null : `/v1/score${query({ jobs: names.join(','), from: 0, limit: 1 })}`,
   ).data?.body;
-  const answers = useApiEach<Page<Workflow>>(
-    rootsOf(name, linked).map((job) => `/v1/workflows${query({ job, steps: 'true', limit: 1 })}`),
+  const answers = useApiEach<Page<WorkflowRun>>(
+    (names.length < 2 ? [] : rootsOf(name, linked)).map(
+      (job) => `/v1/workflows${query({ job, steps: 'true', limit: 1 })}`,
+    ),
   );
   if (names.length < 2) return null;
   const latest = answers.flatMap(({ data }) => data?.body.items ?? []);
@@ -51,9 +52,7 @@ export function DependenciesCard({ name, zone }: { readonly name: string; readon
   // A job's last run may be from another night, so do not show it while a workflow run may still replace it.
   const isLoading = lines === undefined || answers.some(({ isPending }) => isPending);
   const states = currentStates(linked, latest, lastRuns);
-  const shown = new Set([...states.values()].map(({ workflow }) => workflow));
-  // The grids that this job is part of are linked even if a newer workflow run provides its state.
-  const listed = latest.filter((one) => shown.has(one) || membersOf(one.job, linked).includes(name));
+  const sources = new Map([...states.values()].flatMap(({ workflow }) => (workflow ? [[workflow.id, workflow]] : [])));
   return (
     <Card
       title="Dependencies"
@@ -62,9 +61,13 @@ export function DependenciesCard({ name, zone }: { readonly name: string; readon
       <GraphView layout={layOutGraph(names, arrows)} focus={name} current={name}>
         {(one) => <GraphJob name={one} job={jobs.get(one) ?? null} state={isLoading ? undefined : states.get(one)} />}
       </GraphView>
-      {listed.map(({ id, job, logical_time: time }) => (
+      {[...sources.values()].map(({ id, job, logical_time: time }) => (
         <p key={id} className="soft source">
-          Latest workflow run of {job}: <Link href={workflowPath(id)}>{formatTimeWithZone(time, zone)}</Link> ·{' '}
+          States from the{' '}
+          <Link href={workflowPath(id)}>
+            workflow run of {job}, {formatTimeWithZone(time, zone)}
+          </Link>{' '}
+          ·{' '}
           <Link href={gridPath(job, name)} aria-label={`View the grid of ${job}`}>
             View the grid
           </Link>

@@ -1,5 +1,5 @@
 /** The columns of the workflow grid, its duration bars and its keyboard navigation. */
-import type { Workflow, WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
 import { durationOf, type Outcome, outcomeOfStep, outcomeOfWorkflow, stepsByJob } from './workflow-text.ts';
 
 /** A job's name, or `WHOLE`. */
@@ -8,7 +8,7 @@ export type Row = string;
 export const WHOLE: Row = '';
 
 export interface Column {
-  readonly workflow: Workflow;
+  readonly workflow: WorkflowRun;
   readonly steps: ReadonlyMap<string, WorkflowStep>;
 }
 
@@ -17,7 +17,7 @@ export interface Cell extends Outcome {
 }
 
 /** Sorts by logical time, oldest first, so that a backfill is among the dates that it fills. */
-export function columnsOf(workflows: readonly Workflow[]): readonly Column[] {
+export function columnsOf(workflows: readonly WorkflowRun[]): readonly Column[] {
   return workflows
     .toSorted(
       (left, right) => Date.parse(left.logical_time) - Date.parse(right.logical_time) || (left.id < right.id ? -1 : 1),

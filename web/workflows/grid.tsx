@@ -1,4 +1,6 @@
 /** A grid with a column per workflow run and a row per job. Only the rows in view are rendered. */
+// biome-ignore-all lint/a11y/useSemanticElements: the rows are positioned one by one, which a table does not allow.
+// biome-ignore-all lint/a11y/useFocusableInteractive: the grid keeps the focus, and points to its active cell.
 import { defaultRangeExtractor, useVirtualizer } from '@tanstack/react-virtual';
 import { type KeyboardEvent, type MouseEvent, memo, type ReactNode, useEffect, useRef } from 'react';
 import { StatusIcon } from '../components/status-icon.tsx';
@@ -60,7 +62,6 @@ export function Grid({ columns, rows, selected, zone, onSelect, onOpen }: GridPr
     else onSelect(place);
   };
   return (
-    // biome-ignore lint/a11y/useSemanticElements: the rows are positioned one by one, which a table does not allow.
     <div
       ref={box}
       className="run-grid"

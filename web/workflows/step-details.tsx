@@ -6,13 +6,12 @@ import { explainStep, workflowPath } from './workflow-text.ts';
 
 interface StepDetailsProps {
   readonly step: WorkflowStep | undefined;
-  readonly steps: ReadonlyMap<string, WorkflowStep>;
   readonly zone: string;
 }
 
-export function StepDetails({ step, steps, zone }: StepDetailsProps): ReactNode {
+export function StepDetails({ step, zone }: StepDetailsProps): ReactNode {
   if (step === undefined) return null;
-  if (step.continued_in === null) return explainStep(step, steps, zone);
+  if (step.continued_in === null) return explainStep(step, zone);
   return (
     <>
       continued in <Link href={workflowPath(step.continued_in)}>the workflow run of another parent</Link>

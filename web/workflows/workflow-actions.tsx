@@ -1,6 +1,6 @@
 /** Cancelling and retrying a workflow run, each after a confirmation. */
 import { type ReactNode, useState } from 'react';
-import type { Workflow, WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
 import { isWorkflowFinished } from '../../src/jobs/workflows/workflow.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
@@ -13,14 +13,14 @@ import { canRetryFrom, isUnsuccessful } from './workflow-text.ts';
 
 interface Action {
   readonly verb: 'cancel' | 'retry';
-  readonly workflow: Workflow;
+  readonly workflow: WorkflowRun;
   readonly from?: string;
 }
 
 export interface WorkflowActions {
   /** "Cancel" and "Retry", as far as the state and the user's role allow. */
-  readonly buttons: (workflow: Workflow) => ReactNode;
-  readonly retryFrom: (workflow: Workflow, step: WorkflowStep | undefined) => ReactNode;
+  readonly buttons: (workflow: WorkflowRun) => ReactNode;
+  readonly retryFrom: (workflow: WorkflowRun, step: WorkflowStep | undefined) => ReactNode;
   /** To be rendered once per page. It keeps its workflow run while live updates change the page behind it. */
   readonly dialog: ReactNode;
 }

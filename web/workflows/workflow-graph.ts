@@ -1,5 +1,5 @@
 /** Combines the steps of workflow runs with the job definitions, which tell what a workflow run has yet to reach. */
-import type { WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { type Edge, type GraphNode, reachableFrom } from '../jobs/dependency-graph.ts';
 import { type GraphLayout, layOutGraph } from '../jobs/graph-layout.ts';
 
@@ -22,15 +22,17 @@ export function membersOf(root: string, definitions: Definitions): readonly stri
 const BY_NAME = new Intl.Collator('en', { numeric: true });
 
 /** A step's own parents take precedence over the job's current ones. Of several steps of a job, the last applies. */
-export function graphOf(root: string, steps: readonly WorkflowStep[], definitions: Definitions): WorkflowGraph {
-  const recorded = new Map(steps.map(({ job, after }) => [job, after]));
-  const members = new Set([...membersOf(root, definitions), ...recorded.keys()]);
+export function graphOf(root: string, workflows: readonly WorkflowRun[], definitions: Definitions): WorkflowGraph {
+  const recorded = new Map(workflows.flatMap(({ steps = [] }) => steps.map(({ job, after }) => [job, after])));
+  // If the server has cut the steps short, a job without one may have been reached after all.
+  const isCut = workflows.some(({ next_steps: more }) => Boolean(more));
+  const members = new Set([...(isCut ? [] : membersOf(root, definitions)), ...recorded.keys()]);
   // Sort, so that the picture does not depend on the order in which the jobs were reached.
   const names = [...members].sort(BY_NAME.compare);
   const edges = names.flatMap((to): readonly Edge[] => {
-    if (to === root) return [];
     const { parents = [], ends = [], isOneEnough = false } = definitions.get(to)?.startsBy ?? {};
-    const after = recorded.get(to) ?? parents;
+    // The root starts a workflow run without its own parents.
+    const after = (recorded.get(to) ?? parents).filter((from) => to !== root || members.has(from));
     const isAny = isOneEnough && after.length > 1;
     return after.map((from) => ({ from, to, end: ends[parents.indexOf(from)] ?? 'succeeded', isOneEnough: isAny }));
   });

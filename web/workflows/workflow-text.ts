@@ -1,7 +1,6 @@
 /** The statuses, labels and sentences that describe workflow runs and their steps. */
-import type { Workflow, WorkflowStep } from '../../src/api/workflows/schemas.ts';
-import { describeReason } from '../../src/jobs/runs/describe-outcome.ts';
-import { STEP_REASON_DESCRIPTIONS, stepKindOf, type WorkflowState } from '../../src/jobs/workflows/workflow.ts';
+import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import { stepKindOf, type WorkflowState } from '../../src/jobs/workflows/workflow.ts';
 import { labelOfRun, STATUS_LABELS, type Status, statusOfRun } from '../format/status.ts';
 import { count } from '../format/text.ts';
 import { formatTimeWithZone } from '../format/time.ts';
@@ -20,15 +19,14 @@ const WORKFLOW_STATUSES: Readonly<Record<WorkflowState, Status>> = {
   succeeded: 'ok',
 };
 
-export function outcomeOfWorkflow({ state }: Pick<Workflow, 'state'>): Outcome {
+export function outcomeOfWorkflow({ state }: Pick<WorkflowRun, 'state'>): Outcome {
   return { kind: WORKFLOW_STATUSES[state] ?? 'bad', text: state };
 }
 
 /** A job without a step has not been reached. */
 export function outcomeOfStep(step: WorkflowStep | undefined): Outcome {
-  switch (step?.state) {
-    case undefined:
-      return { kind: 'next', text: 'not reached' };
+  if (step === undefined) return { kind: 'next', text: 'not reached' };
+  switch (step.state) {
     case 'waiting':
       return { kind: 'wait', text: STATUS_LABELS.wait };
     case 'upstream-failed':
@@ -42,24 +40,18 @@ export function outcomeOfStep(step: WorkflowStep | undefined): Outcome {
   }
 }
 
-export function stepsByJob({ steps = [] }: Workflow): ReadonlyMap<string, WorkflowStep> {
+export function stepsByJob({ steps = [] }: WorkflowRun): ReadonlyMap<string, WorkflowStep> {
   return new Map(steps.map((step) => [step.job, step]));
 }
 
 /** Explains a step that has no run of its own. Empty if its state says it all. */
-export function explainStep(step: WorkflowStep, steps: ReadonlyMap<string, WorkflowStep>, zone: string): string {
-  const { state, reason, after, waiting_for: missing, expires_at: expiry } = step;
-  if (state === 'waiting') {
-    const until = expiry === null ? '' : ` until ${formatTimeWithZone(expiry, zone)}`;
-    return `waiting for ${listOf(missing ?? []) || 'its parents'}${until}`;
-  }
-  if (state === 'upstream-failed') {
-    const causes = (after ?? []).filter((job) => isUnsuccessful(steps.get(job)));
-    return `${listOf(causes) || 'a parent'} did not succeed`;
-  }
-  if (!reason) return '';
-  const described: Readonly<Record<string, string>> = STEP_REASON_DESCRIPTIONS;
-  return described[reason] ?? describeReason(reason);
+export function explainStep(
+  { state, why, waiting_for: missing, expires_at: expiry }: WorkflowStep,
+  zone: string,
+): string {
+  if (state !== 'waiting') return why ?? '';
+  const until = expiry === null ? '' : ` until ${formatTimeWithZone(expiry, zone)}`;
+  return `waiting for ${listOf(missing ?? []) || 'its parents'}${until}`;
 }
 
 /** Whether the step has ended and left work undone. */
@@ -93,7 +85,7 @@ const NAMED: readonly Status[] = ['bad', 'missed', 'run', 'wait'];
 const SUMMARY_ORDER: readonly Status[] = [...NAMED, 'blocked', 'next', 'skip', 'continued', 'ok'];
 
 /** For lists, which have no steps. A failure includes the jobs that it held back. */
-export function summarizeCounts({ counts }: Pick<Workflow, 'counts'>): string {
+export function summarizeCounts({ counts }: Pick<WorkflowRun, 'counts'>): string {
   return (['failed', 'active', 'waiting', 'cancelled', 'skipped', 'succeeded'] as const)
     .filter((kind) => counts[kind] > 0)
     .map((kind) => `${counts[kind]} ${kind === 'failed' ? 'failed or blocked' : kind}`)
@@ -108,7 +100,7 @@ function listOf(names: readonly string[]): string {
 }
 
 /** Null until the workflow run has finished. */
-export function durationOf({ created_at: start, finished_at: end }: Workflow): number | null {
+export function durationOf({ created_at: start, finished_at: end }: WorkflowRun): number | null {
   return end === null ? null : Math.max(0, Date.parse(end) - Date.parse(start));
 }
 
@@ -116,7 +108,7 @@ export function workflowPath(id: string): string {
   return `/workflows/${encodeURIComponent(id)}`;
 }
 
-/** `row` selects a job other than the root. */
+/** `row` is the job to select. */
 export function gridPath(root: string, row = root): string {
   return `/workflows/grid/${encodeURIComponent(root)}${row === root ? '' : `?row=${encodeURIComponent(row)}`}`;
 }

@@ -1,0 +1,204 @@
+/** The list, graph and grid of workflow runs, in a real browser on a node with tokens. */
+import assert from 'node:assert/strict';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import type { WholeWorkflowRun } from '../../src/api/workflows/schemas.ts';
+import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { accessibilityFaults } from './accessibility.ts';
+import { type Browser, type Place, startBrowser, type Tab } from './browser.ts';
+
+const ADMIN = 'a-token-that-nobody-guesses';
+const MARKUP = '<img src=x onerror=alert(1)>';
+const PHONE = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true, colorScheme: 'dark' } as const;
+let browser: Browser;
+let node: DevNode;
+/** `load` fails while this file exists. */
+let broken: string;
+let failed: WholeWorkflowRun;
+
+before(async () => {
+  const folder = await temporaryDirectory();
+  broken = join(folder, 'broken');
+  await writeFile(join(folder, 'token'), ADMIN, { mode: 0o600 });
+  [browser, node] = await Promise.all([
+    startBrowser(),
+    startDevNode({ args: ['--api-token-file', join(folder, 'token')] }),
+  ]);
+  await put('extract', { schedule: '@manually', inputs: { region: { default: MARKUP } } });
+  await put('load', { after: ['extract'], command: `test ! -e ${broken}` });
+  await put('index', { after: ['extract'] });
+  await put('report', { after: ['load', 'index'] });
+  await put('send', { after: ['report'] });
+  await finished(await start('extract'));
+  await writeFile(broken, '');
+  failed = await finished(await start('extract'));
+});
+
+after(async () => {
+  await browser?.close();
+  await node?.stop();
+});
+
+async function call<Body>(method: string, path: string, body?: unknown): Promise<Body> {
+  const headers = { authorization: `Bearer ${ADMIN}` };
+  const reply = await node.call(method, path, { headers, ...(body === undefined ? {} : { body }) });
+  assert.ok(reply.status < 300, reply.text);
+  return JSON.parse(reply.text) as Body;
+}
+
+async function put(name: string, fields: object): Promise<void> {
+  await call('POST', '/v1/jobs', { name, schedule: '', command: 'true', targets: 1, ...fields });
+}
+
+/** Returns the ID of the run, which also stands for its workflow run. */
+async function start(job: string): Promise<string> {
+  return (await call<{ run: { id: string } }>('POST', `/v1/jobs/${job}/run?wait=false`)).run.id;
+}
+
+function finished(id: string): Promise<WholeWorkflowRun> {
+  return until('the workflow run has finished', async () => {
+    const workflow = await call<WholeWorkflowRun>('GET', `/v1/workflows/${id}?wait=5s`);
+    return workflow.finished_at === null ? undefined : workflow;
+  });
+}
+
+async function openTab(path: string, token = ADMIN, options = {}): Promise<Tab> {
+  const tab = await (await browser.newContext(options)).newPage();
+  await tab.goto(`${node.url}/ui/${path}`);
+  await tab.getByLabel('Token').fill(token);
+  await tab.getByRole('button', { name: 'Sign in' }).click();
+  return tab;
+}
+
+function shows(tab: Tab, selector: string, text: string | RegExp): Promise<void> {
+  return tab.locator(selector).filter({ hasText: text }).first().waitFor();
+}
+
+function dialogButton(tab: Tab, name: string): Place {
+  return tab.getByRole('dialog').getByRole('button', { name, exact: true });
+}
+
+test('the dependency graph shows the jobs behind a failure as blocked, not as they were the night before', async () => {
+  const tab = await openTab('jobs/send');
+
+  await shows(tab, '.chain li', /^loadfailed/);
+  await shows(tab, '.chain li', /^reportupstream failed/);
+  await shows(tab, '.chain li', /^sendupstream failed/);
+  await tab.getByRole('link', { name: 'View the grid of extract' }).click();
+
+  await shows(tab, '.selection', /^send.*Upstream failed/);
+});
+
+test('the list leads to the graph of a workflow run, which leads to a run and back', async () => {
+  const tab = await openTab('workflows');
+  await tab.locator('tbody tr').filter({ hasText: 'failed' }).getByRole('link').first().click();
+
+  await shows(tab, '.head p', /Failed after .*: load failed, 2 jobs upstream failed, 2 jobs succeeded/);
+  await shows(tab, '.workflow-steps tr', /^report.*upstream failedload did not succeed/);
+  await shows(tab, '.workflow-inputs dd', MARKUP);
+  assert.deepEqual(await accessibilityFaults(tab), []);
+  await tab.locator('.chain').getByRole('link', { name: 'load' }).click();
+  await tab.getByRole('link', { name: /^workflow run for / }).click();
+
+  await tab.getByRole('heading', { name: /^Workflow run of extract/ }).waitFor();
+  assert.ok(tab.url().endsWith(failed.id));
+});
+
+test('a viewer on a dark phone sees the grid and the jobs, but no actions', async () => {
+  const { token } = await call<{ token: string }>('POST', '/v1/tokens/reader', { role: 'viewer' });
+  const tab = await openTab('workflows/grid/extract', token, PHONE);
+  const fits = () => tab.evaluate('document.documentElement.scrollWidth <= 390');
+
+  await tab
+    .getByRole('row', { name: /^load/ })
+    .getByRole('gridcell', { name: /^failed/ })
+    .click();
+  await shows(tab, '.selection', /^load.*Failed/);
+
+  assert.equal(await tab.getByRole('button', { name: /Retry/ }).first().isVisible(), false);
+  assert.deepEqual([await accessibilityFaults(tab), await fits()], [[], true]);
+  await tab.getByRole('link', { name: 'View graph' }).click();
+  await shows(tab, '.workflow-steps tr', /^reportafter (load, index|index, load)/);
+  assert.equal(await tab.getByRole('button', { name: /Retry/ }).first().isVisible(), false);
+  assert.equal(await fits(), true);
+});
+
+test('the keyboard selects a failure in the grid and retries from there, and the grid follows', async () => {
+  await rm(broken);
+  const tab = await openTab('workflows/grid/extract');
+  const grid = tab.getByRole('grid');
+  await tab.getByRole('rowheader', { name: 'send' }).waitFor();
+
+  for (const key of ['Home', 'PageDown', 'ArrowUp', 'ArrowUp']) await grid.press(key);
+  await shows(tab, '.selection', /^load.*Succeeded/);
+  await grid.press('ArrowRight');
+  await shows(tab, '.selection', /^load.*Failed/);
+  await tab.getByRole('button', { name: 'Retry from here: load' }).press('Enter');
+  await dialogButton(tab, 'Retry').press('Enter');
+
+  await shows(tab, '.head p', '2 workflow runs: 2 succeeded.');
+  const { steps, retries } = await finished(failed.id);
+  const runOf = (list: typeof steps, job: string) => list.find((step) => step.job === job)?.run;
+  assert.deepEqual([retries, runOf(steps, 'index')], [1, runOf(failed.steps, 'index')]);
+  await grid.press('Enter');
+  await tab.getByRole('heading', { name: /^load, / }).waitFor();
+  assert.ok(tab.url().endsWith(String(runOf(steps, 'load'))));
+});
+
+test('"Run again" on a failed step continues its workflow run', async () => {
+  await writeFile(broken, '');
+  const { id, steps } = await finished(await start('extract'));
+  await rm(broken);
+  const tab = await openTab(`jobs/load/runs/${steps.find(({ job }) => job === 'load')?.run}`);
+
+  await tab.getByRole('button', { name: 'Run again' }).click();
+  await shows(tab, '.head p', /^Succeeded/);
+
+  assert.equal((await finished(id)).state, 'succeeded');
+});
+
+test('a waiting join names its missing parent, and then links to the workflow run in which it ran', async () => {
+  for (const name of ['orders', 'rates']) await put(name, { schedule: '@manually' });
+  await put('invoices', { after: ['orders', 'rates'] });
+  await put('mail', { after: ['invoices'] });
+  const tab = await openTab(`workflows/${await start('orders')}`);
+  await shows(tab, '.workflow-steps tr', /^invoices.*waiting for rates/);
+  await shows(tab, '.chain li', /^mailnot reached/);
+  await shows(tab, '.chain li', /^ratesnot in this workflow run/);
+
+  await start('rates');
+
+  await tab.getByRole('link', { name: 'the workflow run of another parent' }).first().click();
+  await tab.getByRole('heading', { name: /^Workflow run of rates/ }).waitFor();
+  await shows(tab, '.chain li', /^mailsucceeded/);
+});
+
+test('a running workflow run refuses a retry with the reason, and can be cancelled', async () => {
+  await put('prepare', { schedule: '@manually' });
+  await put('slow', { after: ['prepare'], command: 'sleep 600' });
+  const tab = await openTab(`workflows/${await start('prepare')}`);
+  await shows(tab, '.chain li', /^slowrunning/);
+  await tab.getByRole('button', { name: 'Retry from here: prepare' }).click();
+  await dialogButton(tab, 'Retry').click();
+  await shows(tab, 'dialog .fault', 'slow');
+  await dialogButton(tab, 'Cancel').click();
+
+  await tab.getByRole('button', { name: 'Cancel', exact: true }).click();
+  await dialogButton(tab, 'Cancel workflow run').click();
+
+  await shows(tab, '.head p', /^Cancelled after/);
+});
+
+test('a grid of 300 jobs by 100 workflow runs renders only the rows in view', async () => {
+  const tab = await openTab('workflows');
+  const [root] = failed.steps;
+  const shards = Array.from({ length: 299 }, (_, at) => ({ ...root, job: `shard-${at}`, after: ['index'] }));
+  const items = Array.from({ length: 100 }, (_, at) => ({ ...failed, id: `w${at}`, steps: shards }));
+  await tab.route(/\/v1\/workflows\?/, (route) => route.fulfill({ json: { items, next: null } }));
+  await tab.goto(`${node.url}/ui/workflows/grid/index?limit=100&row=shard-298`);
+
+  await tab.getByRole('rowheader', { name: 'shard-290' }).waitFor();
+
+  assert.ok(Number(await tab.evaluate(`document.querySelectorAll('[role=gridcell]').length`)) <= 40 * 100);
+});
