@@ -26,6 +26,7 @@ const PAGES: Readonly<Record<string, string>> = {
   job: 'jobs/invoice-export',
   edit: 'jobs/invoice-export/edit',
   new: 'new',
+  workflows: 'workflows',
   queues: 'queues',
   queue: 'queues/charge-card',
   runs: 'runs',

@@ -94,7 +94,7 @@ test('the list leads to the graph of a workflow run, which leads to a run and ba
   const tab = await openTab('workflows');
   await tab.locator('tbody tr').filter({ hasText: 'failed' }).getByRole('link').first().click();
 
-  await shows(tab, '.head p', /Failed after .*: load failed, 2 jobs upstream failed, 2 jobs succeeded/);
+  await shows(tab, '.head p', /Failed after .*: load failed, 2 jobs blocked, 2 jobs succeeded/);
   await shows(tab, '.workflow-steps tr', /^report.*upstream failedload did not succeed/);
   await shows(tab, '.workflow-inputs dd', MARKUP);
   assert.deepEqual(await accessibilityFaults(tab), []);

@@ -69,5 +69,5 @@ test('a summary names a few failed jobs first, and counts the others', () => {
 
   const text = summarizeSteps([step('root', 'succeeded'), ...failed, step('join', 'upstream-failed')]);
 
-  assert.equal(text, 'a, b and 2 more failed, 1 job upstream failed, 1 job succeeded');
+  assert.equal(text, 'a, b and 2 more failed, 1 job blocked, 1 job succeeded');
 });

@@ -9,10 +9,12 @@ import { encodeSegment, query } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { useDebounced } from '../format/time.ts';
 import { EXEC_JOB } from '../jobs/job-list.ts';
+import { workflowPath } from '../workflows/workflow-text.ts';
 
 const JOBS_MAX = 6;
 const NODES_MAX = 3;
 const RUN_ID = new RegExp(`^[0-9a-z]+-[0-9a-z]+-[${Object.values(CAUSE).join('')}][0-9a-z]+`);
+const WORKFLOW_ID = /^[0-9a-z]+-[0-9a-z]+-w[a-z2-7]{26}$/;
 
 interface Hit {
   readonly href: string;
@@ -115,6 +117,7 @@ function useHits(text: string): readonly Hit[] {
   const named = isAnswer ? jobs.body.filter(({ name }) => name !== EXEC_JOB) : [];
   const nodes = (members?.body ?? []).filter(({ Name: name }) => name.includes(text)).slice(0, NODES_MAX);
   return [
+    ...(WORKFLOW_ID.test(text) ? [{ href: workflowPath(text), text, what: 'workflow run' }] : []),
     ...(isRun && run?.body.id === text
       ? [
           {

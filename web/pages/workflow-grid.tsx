@@ -31,6 +31,8 @@ const JOB_FILTERS = [
 ] as const;
 /** The server cuts a page of large workflow runs short. */
 const REQUESTS_MAX = 20;
+/** Fewer jobs need no search. */
+const UNFILTERED_MAX = 15;
 const NONE: readonly WorkflowRun[] = [];
 const KINDS: readonly Status[] = ['ok', 'run', 'wait', 'bad', 'blocked', 'missed', 'skip', 'late', 'continued', 'next'];
 const LABELS = { skip: 'skipped or cancelled', late: 'incomplete', next: 'not reached' } as const;
@@ -85,16 +87,18 @@ export function WorkflowGridPage({ root }: { readonly root: string }): ReactNode
       )}
       {column !== undefined && (
         <>
-          <div className="filters">
+          <div className="filters grid-filters">
             <Choice label="Workflow runs" values={LIMITS} value={limitText} onChange={(to) => write('limit', to)} />
             <Choice label="Jobs" values={JOB_FILTERS} value={filter} onChange={(to) => write('jobs', to)} />
-            <input
-              type="search"
-              aria-label="Job name"
-              placeholder="Job name"
-              value={read('q')}
-              onChange={({ target }) => write('q', target.value)}
-            />
+            {(jobs.length > UNFILTERED_MAX || text !== '') && (
+              <input
+                type="search"
+                aria-label="Job name"
+                placeholder="Job name"
+                value={read('q')}
+                onChange={({ target }) => write('q', target.value)}
+              />
+            )}
           </div>
           <div className="cols grid-cols">
             <section className="card" {...hold}>

@@ -82,8 +82,8 @@ function Loaded({ workflow }: { readonly workflow: WorkflowRun }): ReactNode {
           </GraphView>
         </Card>
       </div>
-      <Jobs workflow={workflow} graph={graph} zone={zone} actions={actions} />
       <Inputs workflow={workflow} />
+      <Jobs workflow={workflow} graph={graph} zone={zone} actions={actions} />
       {actions.dialog}
     </>
   );

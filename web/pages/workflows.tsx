@@ -39,7 +39,7 @@ export function WorkflowsPage(): ReactNode {
     <>
       <PageHeader title={job === '' ? 'Workflow runs' : `Workflow runs of ${job}`}>
         {job === '' ? (
-          <p>Each is one pass through a graph of dependent jobs. Choose a first job to see its grid.</p>
+          <p>Each is one pass through a graph of dependent jobs. Choose a root job to see its grid.</p>
         ) : (
           <p>
             <Link href={gridPath(job)}>View as a grid</Link> · <Link href="/workflows">All workflow runs</Link>
@@ -56,7 +56,7 @@ export function WorkflowsPage(): ReactNode {
             <thead>
               <tr>
                 <th>{timeColumnLabel('Logical time', zone)}</th>
-                <th>First job</th>
+                <th>Root job</th>
                 <th>State</th>
                 <th className="wide">Jobs</th>
                 <th className="num">Duration</th>

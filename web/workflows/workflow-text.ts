@@ -66,7 +66,7 @@ export function canRetryFrom(step: WorkflowStep | undefined): boolean {
   return step?.state === 'succeeded' || (isUnsuccessful(step) && step?.state !== 'upstream-failed');
 }
 
-/** For example, `load failed, 2 upstream failed, 3 succeeded`. Names the jobs that failed, are running or wait. */
+/** For example, `load failed, 2 jobs blocked, 3 jobs succeeded`. Names the jobs that failed, are running or wait. */
 export function summarizeSteps(steps: readonly WorkflowStep[]): string {
   const groups = new Map<string, { readonly kind: Status; readonly jobs: string[] }>();
   for (const step of steps) {
@@ -77,7 +77,10 @@ export function summarizeSteps(steps: readonly WorkflowStep[]): string {
   }
   return [...groups]
     .sort(([, left], [, right]) => SUMMARY_ORDER.indexOf(left.kind) - SUMMARY_ORDER.indexOf(right.kind))
-    .map(([text, { kind, jobs }]) => `${NAMED.includes(kind) ? listOf(jobs) : count(jobs.length, 'job')} ${text}`)
+    .map(
+      ([text, { kind, jobs }]) =>
+        `${NAMED.includes(kind) ? listOf(jobs) : count(jobs.length, 'job')} ${kind === 'blocked' ? 'blocked' : text}`,
+    )
     .join(', ');
 }
 
