@@ -2,16 +2,17 @@
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, afterEach, before, test } from 'node:test';
 import type { WholeWorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { accessibilityFaults } from './accessibility.ts';
-import { type Browser, type Place, startBrowser, type Tab } from './browser.ts';
+import { type Browser, type Context, type Place, startBrowser, type Tab } from './browser.ts';
 
 const ADMIN = 'a-token-that-nobody-guesses';
 const MARKUP = '<img src=x onerror=alert(1)>';
 const PHONE = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true, colorScheme: 'dark' } as const;
 let browser: Browser;
+let context: Context | undefined;
 let node: DevNode;
 /** `load` fails while this file exists. */
 let broken: string;
@@ -34,6 +35,8 @@ before(async () => {
   await writeFile(broken, '');
   failed = await finished(await start('extract'));
 });
+
+afterEach(() => context?.close());
 
 after(async () => {
   await browser?.close();
@@ -64,7 +67,8 @@ function finished(id: string): Promise<WholeWorkflowRun> {
 }
 
 async function openTab(path: string, token = ADMIN, options = {}): Promise<Tab> {
-  const tab = await (await browser.newContext(options)).newPage();
+  context = await browser.newContext(options);
+  const tab = await context.newPage();
   await tab.goto(`${node.url}/ui/${path}`);
   await tab.getByLabel('Token').fill(token);
   await tab.getByRole('button', { name: 'Sign in' }).click();
