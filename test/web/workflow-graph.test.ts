@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import type { Marker } from '../../web/timeline/markers.ts';
 import { currentStates, rootsOf } from '../../web/workflows/current-states.ts';
-import { graphOf } from '../../web/workflows/workflow-graph.ts';
+import { collapse, graphOf } from '../../web/workflows/workflow-graph.ts';
 import { definitionsOf, step, timeOf, workflow } from './workflow-fixtures.ts';
 
 const NIGHT = definitionsOf(
@@ -65,6 +65,27 @@ test('300 jobs are ordered by number, whatever the order in which they were reac
   const { jobs } = graphOf('split', [workflow(1, [step('split', 'succeeded'), ...steps])], new Map());
 
   assert.deepEqual(jobs, ['split', ...names]);
+});
+
+test('a long column shows its few failures, and one box for the jobs that succeeded', () => {
+  const names = Array.from({ length: 300 }, (_, at) => `shard-${at}`);
+  const shards = names.map((job) => step(job, 'succeeded', { after: ['split'] }));
+  const steps = [step('split', 'succeeded'), ...shards, step('merge', 'waiting', { after: names })];
+  const graph = graphOf('split', [workflow(1, steps)], new Map());
+
+  const { layout, groups } = collapse(graph, (job) => (job === 'shard-7' ? 'failed' : 'succeeded'));
+
+  assert.deepEqual(
+    layout.jobs.map(([box, { column }]) => [column, groups.get(box)?.length ?? box]),
+    [
+      [0, 'split'],
+      [1, 299],
+      [1, 'shard-7'],
+      [2, 'merge'],
+    ],
+  );
+  assert.equal(layout.arrows.length, 4);
+  assert.equal(collapse(graphOf('extract', [], NIGHT), () => 'succeeded').groups.size, 0);
 });
 
 function succeededOn(day: number): Marker {

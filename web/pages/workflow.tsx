@@ -1,7 +1,7 @@
 /** The page of one workflow run: its graph, and what became of each job. */
 import { type ReactNode, useMemo } from 'react';
 import { Link } from 'wouter';
-import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { ApiError, encodeSegment } from '../api/client.ts';
 import { FAST_POLL_MS, useApi } from '../api/queries.ts';
 import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.tsx';
@@ -10,7 +10,7 @@ import { StatusLabel } from '../components/status-icon.tsx';
 import { useUrlState } from '../components/url-state.ts';
 import { capitalize, count, times } from '../format/text.ts';
 import { duration, formatTime, formatTimeWithZone, timeColumnLabel, useZone } from '../format/time.ts';
-import { GraphView } from '../jobs/graph-view.tsx';
+import { RunGraph } from '../workflows/run-graph.tsx';
 import { StepDetails } from '../workflows/step-details.tsx';
 import { useDefinitions } from '../workflows/use-definitions.ts';
 import { useWorkflowActions, type WorkflowActions } from '../workflows/workflow-actions.tsx';
@@ -21,7 +21,7 @@ import {
   isUnsuccessful,
   outcomeOfStep,
   outcomeOfWorkflow,
-  runPath,
+  stepPath,
   stepsByJob,
   summarizeSteps,
   workflowPath,
@@ -49,11 +49,8 @@ function Loaded({ workflow }: { readonly workflow: WorkflowRun }): ReactNode {
   const zone = useZone(ownZone);
   const actions = useWorkflowActions(zone);
   const graph = useMemo(() => graphOf(root, [workflow], definitions), [root, workflow, definitions]);
-  const steps = stepsByJob(workflow);
-  const members = new Set(graph.jobs);
   const { kind, text } = outcomeOfWorkflow(workflow);
   const tookMs = durationOf(workflow);
-  const focus = graph.jobs.find((job) => isUnsuccessful(steps.get(job))) ?? root;
   return (
     <>
       <PageHeader
@@ -75,13 +72,7 @@ function Loaded({ workflow }: { readonly workflow: WorkflowRun }): ReactNode {
         {workflow.next_steps && <p>Only {count(list.length, 'job')} of this workflow run are shown.</p>}
         <Facts workflow={workflow} zone={zone} />
       </PageHeader>
-      <div className="wide-only">
-        <Card title="Graph">
-          <GraphView layout={graph.layout} focus={focus}>
-            {(job) => <GraphStep job={job} step={steps.get(job)} isMember={members.has(job)} />}
-          </GraphView>
-        </Card>
-      </div>
+      <RunGraph workflow={workflow} graph={graph} />
       <Inputs workflow={workflow} />
       <Jobs workflow={workflow} graph={graph} zone={zone} actions={actions} />
       {actions.dialog}
@@ -102,38 +93,6 @@ function Facts({ workflow, zone }: { readonly workflow: WorkflowRun; readonly zo
       {retries > 0 && <span>retried {times(retries)}</span>}
       {canceller && <span>cancelled by {canceller}</span>}
     </p>
-  );
-}
-
-/** A job's run in this workflow run, or else the job. */
-function pathOf(job: string, step: WorkflowStep | undefined): string {
-  if (step?.continued_in) return workflowPath(step.continued_in);
-  return step?.run ? runPath(job, step.run) : `/jobs/${encodeSegment(job)}`;
-}
-
-interface GraphStepProps {
-  readonly job: string;
-  readonly step: WorkflowStep | undefined;
-  readonly isMember: boolean;
-}
-
-function GraphStep({ job, step, isMember }: GraphStepProps): ReactNode {
-  const { kind, text } = outcomeOfStep(step);
-  return (
-    <>
-      {/* The table has the same links, so the keyboard need not pass through them twice. */}
-      <Link href={pathOf(job, step)} title={job} data-kind={isMember ? kind : 'outside'} tabIndex={isMember ? -1 : 0}>
-        {job}
-      </Link>
-      {isMember ? (
-        <StatusLabel kind={kind}>
-          {text}
-          {typeof step?.duration_ms === 'number' && `, ${duration(step.duration_ms)}`}
-        </StatusLabel>
-      ) : (
-        <small>not in this workflow run</small>
-      )}
-    </>
   );
 }
 
@@ -189,7 +148,7 @@ function Jobs({ workflow, graph, zone, actions }: JobsProps): ReactNode {
               return (
                 <tr key={job}>
                   <td className="key">
-                    <Link href={pathOf(job, step)}>{job}</Link>
+                    <Link href={stepPath(job, step)}>{job}</Link>
                     {parents.length > 0 && <small>after {parents.join(', ')}</small>}
                   </td>
                   <td className="outcome">

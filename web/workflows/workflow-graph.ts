@@ -39,3 +39,33 @@ export function graphOf(root: string, workflows: readonly WorkflowRun[], definit
   const layout = layOutGraph([...new Set([...names, ...edges.map(({ from }) => from)])], edges);
   return { jobs: layout.jobs.map(([job]) => job).filter((job) => members.has(job)), layout, edges };
 }
+
+/** A column with more jobs does not fit on a screen. */
+const COLUMN_JOBS_MAX = 12;
+/** Fewer jobs with the same state keep their own boxes. */
+const GROUP_JOBS_MIN = 6;
+
+export interface CollapsedGraph {
+  readonly layout: GraphLayout;
+  /** The boxes of the layout that stand for several jobs. */
+  readonly groups: ReadonlyMap<string, readonly string[]>;
+}
+
+/** In each column that is too long, merges the jobs that have the same state into one box. */
+export function collapse({ layout, edges }: WorkflowGraph, stateOf: (job: string) => string): CollapsedGraph {
+  const alike = new Map<string, string[]>();
+  const sizes = new Map<number, number>();
+  for (const [, { column }] of layout.jobs) sizes.set(column, (sizes.get(column) ?? 0) + 1);
+  for (const [job, { column }] of layout.jobs) {
+    // No job name contains a space.
+    const group = `${column} ${stateOf(job)}`;
+    if ((sizes.get(column) ?? 0) > COLUMN_JOBS_MAX) alike.set(group, [...(alike.get(group) ?? []), job]);
+  }
+  const groups = new Map([...alike].filter(([, jobs]) => jobs.length >= GROUP_JOBS_MIN));
+  if (groups.size === 0) return { layout, groups };
+  const groupOf = new Map([...groups].flatMap(([group, jobs]) => jobs.map((job) => [job, group])));
+  const boxOf = (job: string): string => groupOf.get(job) ?? job;
+  const merged = edges.map((edge) => ({ ...edge, from: boxOf(edge.from), to: boxOf(edge.to) }));
+  const distinct = new Map(merged.map((edge) => [`${edge.from} ${edge.to}`, edge]));
+  return { layout: layOutGraph([...new Set(layout.jobs.map(([job]) => boxOf(job)))], [...distinct.values()]), groups };
+}

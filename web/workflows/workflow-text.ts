@@ -119,3 +119,9 @@ export function gridPath(root: string, row = root): string {
 export function runPath(job: string, run: string): string {
   return `/jobs/${encodeURIComponent(job)}/runs/${encodeURIComponent(run)}`;
 }
+
+/** Leads to where the job ran, or else to the job. */
+export function stepPath(job: string, step: WorkflowStep | undefined): string {
+  if (step?.continued_in) return workflowPath(step.continued_in);
+  return step?.run ? runPath(job, step.run) : `/jobs/${encodeURIComponent(job)}`;
+}
