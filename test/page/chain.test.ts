@@ -45,7 +45,7 @@ test('the page of a job shows the jobs around it with their states, and an arrow
 
   const jobs = tab.locator('.chain li');
   await jobs.filter({ hasText: /^load.*failed/ }).waitFor();
-  await jobs.filter({ hasText: /^report.*never ran/ }).waitFor();
+  await jobs.filter({ hasText: /^reportwaiting/ }).waitFor();
   await jobs.filter({ hasText: /^rates/ }).waitFor();
   await tab.locator('.chain .failed text').first().waitFor();
   await jobs.getByRole('link', { name: 'alarm', exact: true }).press('Enter');

@@ -2,7 +2,7 @@
 import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
 import { stepKindOf, type WorkflowState } from '../../src/jobs/workflows/workflow.ts';
 import { labelOfRun, STATUS_LABELS, type Status, statusOfRun } from '../format/status.ts';
-import { count } from '../format/text.ts';
+import { count, withLocalTimes } from '../format/text.ts';
 import { formatTimeWithZone } from '../format/time.ts';
 
 export interface Outcome {
@@ -44,12 +44,12 @@ export function stepsByJob({ steps = [] }: WorkflowRun): ReadonlyMap<string, Wor
   return new Map(steps.map((step) => [step.job, step]));
 }
 
-/** Explains a step that has no run of its own. Empty if its state says it all. */
+/** Says why a step failed, waits or did not run. Empty if its state says it all. */
 export function explainStep(
   { state, why, waiting_for: missing, expires_at: expiry }: WorkflowStep,
   zone: string,
 ): string {
-  if (state !== 'waiting') return why ?? '';
+  if (state !== 'waiting') return withLocalTimes(why ?? '', zone);
   const until = expiry === null ? '' : ` until ${formatTimeWithZone(expiry, zone)}`;
   return `waiting for ${listOf(missing ?? []) || 'its parents'}${until}`;
 }
