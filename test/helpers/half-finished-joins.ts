@@ -89,8 +89,8 @@ export class HalfFinishedJoins {
     for (const id of await this.#untilRuns(job, states)) {
       const { body } = await this.#cluster.call('GET', `/v1/runs/${id}`);
       const [{ output }] = body['executions'] as readonly [{ readonly output: string }];
-      const parents = Object.entries<{ readonly result: unknown }>(JSON.parse(output));
-      found.push(Object.fromEntries(parents.map(([name, { result }]) => [name, Number(result)])));
+      const parents: readonly { readonly job: string; readonly result: unknown }[] = JSON.parse(output);
+      found.push(Object.fromEntries(parents.map((parent) => [parent.job, Number(parent.result)])));
     }
     assert.deepEqual(found, expected, job);
   }

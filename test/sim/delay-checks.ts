@@ -45,7 +45,10 @@ export class DelayChecks {
       if (other === event.id) this.#delayed.delete(key);
       return;
     }
-    const isDelayed = other !== undefined && state.get<RunRow>(keys.run(...partsOfRun(other)))?.state === 'delayed';
+    const earlier = other === undefined ? undefined : state.get<RunRow>(keys.run(...partsOfRun(other)));
+    // After an edit of `gather_payloads`, events no longer fit the waiting run.
+    const isList = (one: RunRow | undefined): boolean => one?.change?.storedPayload?.count !== undefined;
+    const isDelayed = earlier?.state === 'delayed' && (run.key !== '' || isList(earlier) === isList(run));
     check(other === event.id || !isDelayed, () => `${event.id} is delayed beside ${other}, which has the same key`);
     this.#delayed.set(key, event.id);
   }

@@ -391,7 +391,7 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a child that is disabled leaves no trace of its triggers',
-    file: 'scheduler/state/runs/apply-ends.js',
+    file: 'scheduler/state/dependencies/children.js',
     find: 'if (child === undefined)',
     replace: 'if (child === undefined || child.job.disabled)',
     seedsMax: 20,
@@ -471,7 +471,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'one entry starts all children of its successes',
     file: 'scheduler/state/dependencies/children.js',
-    find: 'return work.children < STARTED_PER_ENTRY || !isAtLevel(state, 9);',
+    find: 'return work.children < STARTED_PER_ENTRY && work.steps < STEPS_PER_ENTRY;',
     replace: 'return true;',
     seedsMax: 120,
   },
