@@ -84,6 +84,8 @@ type EndedBatch struct {
 	Failed    int    `json:"failed"`
 	Cancelled int    `json:"cancelled"`
 	Missed    int    `json:"missed"`
+	// Refused counts the runs of the request that were refused. They are not among Runs.
+	Refused int `json:"refused"`
 }
 
 // Logf appends a line to the run's output.

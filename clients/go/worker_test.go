@@ -207,13 +207,13 @@ func TestATaskHasItsWorkflowRunAndBatch(t *testing.T) {
 		p.answer(object{"start": []object{{
 			"execution": "e0",
 			"workflow":  object{"id": "w", "logical_time": "2026-11-30T23:30:00Z", "logical_date": "2026-12-01", "inputs": inputs},
-			"batch":     object{"id": "m1", "job": "b", "runs": 10, "succeeded": 4, "failed": 3, "cancelled": 2, "missed": 1},
+			"batch":     object{"id": "m1", "job": "b", "runs": 10, "succeeded": 4, "failed": 3, "cancelled": 2, "missed": 1, "refused": 5},
 		}}})
 		p.ends(1)
 
 		task := <-got
 		equal(t, task.Workflow, &Workflow{"w", time.Date(2026, 11, 30, 23, 30, 0, 0, time.UTC), "2026-12-01", inputs})
-		equal(t, task.Batch, &EndedBatch{"m1", "b", 10, 4, 3, 2, 1})
+		equal(t, task.Batch, &EndedBatch{"m1", "b", 10, 4, 3, 2, 1, 5})
 	})
 }
 

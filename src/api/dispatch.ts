@@ -48,6 +48,7 @@ import {
   wallClockIn,
   withWarnings,
 } from './request.ts';
+import { BATCH_HANDLERS } from './runs/batch-handlers.ts';
 import { BULK_RUN_HANDLERS } from './runs/bulk-handlers.ts';
 import { getLogs } from './runs/follow-run.ts';
 import { RUN_READ_HANDLERS } from './runs/read-handlers.ts';
@@ -90,6 +91,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...JOB_HANDLERS,
   ...RUN_START_HANDLERS,
   ...BULK_RUN_HANDLERS,
+  ...BATCH_HANDLERS,
   ...FAILURE_HANDLERS,
   ...WEBHOOK_HANDLERS,
   ...MEMBERSHIP_HANDLERS,

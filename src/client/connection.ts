@@ -5,11 +5,13 @@ import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/fa
 import type { Job } from '../api/job-schemas.ts';
 import { BATCH_RUN_PARAMS, type OperationDefinition } from '../api/operation-definition.ts';
 import { OPERATIONS } from '../api/operation-table.ts';
+import type { BatchResult } from '../api/runs/batch-schemas.ts';
 import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
 import type { WholeWorkflowRun } from '../api/workflows/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
 import { isWorkflowFinished } from '../jobs/workflows/workflow.ts';
+import { type BatchOptions, type StartedBatch, startBatch } from './batches.ts';
 import {
   type Client,
   type ClientCall,
@@ -26,7 +28,6 @@ import { Gatherer } from './gatherer.ts';
 import { type JobOptions, type QueueOptions, type RequestOptions, serializeJob, serializeRun } from './options.ts';
 import { everyItem, fetchList } from './pagination.ts';
 import { Queue } from './queue.ts';
-import { RefusedRunsError } from './refused-runs-error.ts';
 import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
 import {
   type AnswerOf,
@@ -141,12 +142,13 @@ export class Connection {
   }
 
   /** Enqueues up to 10,000 runs as one batch. If any is refused, throws a `RefusedRunsError`; the others still run. */
-  async startMany(job: string, runs: readonly BatchRun[]): Promise<{ batch: string; ids: readonly string[] }> {
-    if (runs.length === 0) return { batch: '', ids: [] };
-    const answer = await this.call('run-many', { name: job, body: { runs: runs.map(serializeRun) } });
-    const ids = answer.runs.flatMap(({ id }) => id ?? []);
-    if (ids.length < runs.length) throw new RefusedRunsError(answer);
-    return { batch: answer.batch, ids };
+  async startMany(job: string, runs: readonly BatchRun[], options: BatchOptions = {}): Promise<StartedBatch> {
+    return startBatch(this, job, runs.map(serializeRun), options);
+  }
+
+  /** Iterates over the runs of a batch that has `then`, in request order, with their states and results. */
+  batchResults(batch: string): AsyncGenerator<BatchResult> {
+    return this.each('batch-results', { id: batch });
   }
 
   /** Waits for a run to finish. Throws `deadline` after `timeoutMs` (default: no limit); the run continues. */

@@ -1,6 +1,8 @@
 /** An in-memory stand-in for a cluster. It replaces the transport, so an application uses the real `Connection`. */
 import { CodedError, noSuch } from '../base/errors.ts';
 import { RUN_OVERRIDES_BYTES_MAX } from '../jobs/run.ts';
+import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
+import type { FollowUp } from './batches.ts';
 import type { Client, ClientCall } from './client.ts';
 import { Connection } from './connection.ts';
 import type { EnqueueOptions } from './options.ts';
@@ -24,6 +26,15 @@ interface StoredRun extends FakeRun {
   readonly abort: AbortController;
   /** Its latest attempt. */
   attempt?: Promise<unknown>;
+  batch?: EndedBatch;
+}
+
+interface FakeBatch {
+  readonly job: string;
+  readonly runs: readonly StoredRun[];
+  readonly refused: number;
+  /** Null once it has been enqueued. */
+  followUp: FollowUp | null;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -32,6 +43,8 @@ type Fields = Readonly<Record<string, unknown>>;
 export class FakeCluster {
   readonly #runs = new Map<string, StoredRun>();
   readonly #workers = new Set<{ readonly job: string; readonly work: Work }>();
+  /** Only those with `then`. */
+  readonly #batches = new Map<string, FakeBatch>();
   readonly #requests = new Map<string, StoredRun>();
 
   /** Its workers process a run only in `drain`, or when a caller waits for that run. */
@@ -62,7 +75,8 @@ export class FakeCluster {
     return [...this.#runs.values()]
       .filter((run) => queue === undefined || run.queue === queue)
       .map(
-        ({ abort: _abort, attempt: _attempt, ...run }) => ({ ...run, outcomes: [...run.outcomes] }) as FakeRun<Payload>,
+        ({ abort: _abort, attempt: _attempt, batch: _batch, ...run }) =>
+          ({ ...run, outcomes: [...run.outcomes] }) as FakeRun<Payload>,
       );
   }
 
@@ -99,9 +113,11 @@ export class FakeCluster {
     if (worker === undefined || run.state !== 'pending') return undefined;
     run.state = 'running';
     const facts = { job: run.queue, run: run.id, attempt: run.outcomes.length + 1, signal: run.abort.signal };
-    const attempt = runHandler(worker.work, run.payload, facts).then((outcome) => {
+    const batch = run.batch && { batch: run.batch };
+    const attempt = runHandler(worker.work, run.payload, { ...facts, ...batch }).then((outcome) => {
       run.outcomes.push(outcome);
       if (run.state === 'running') run.state = outcome.state === 'snoozed' ? 'pending' : outcome.state;
+      this.#startFollowUps();
       return outcome;
     });
     run.attempt = attempt;
@@ -123,7 +139,9 @@ export class FakeCluster {
         return fields;
       case 'enqueue':
       case 'run-many':
-        return { batch: 'batch', runs: (fields['runs'] as readonly Fields[]).map((one) => this.#tryAdd(name, one)) };
+        return this.#addMany(name, fields);
+      case 'batch-results':
+        return { items: this.#findBatch(id).runs.map(describeResult), next: null };
       case 'run': {
         const run = this.#requests.get(`${name} ${requestId}`) ?? this.#add(name, fields);
         this.#requests.set(`${name} ${requestId}`, run);
@@ -135,11 +153,42 @@ export class FakeCluster {
         const run = this.#find(id);
         if (run.state === 'pending' || run.state === 'running') run.state = 'cancelled';
         run.abort.abort();
+        this.#startFollowUps();
         return { run: describe(run) };
       }
       default:
         throw new Error(`FakeCluster does not support the operation ${operation}: test it against carillon dev`);
     }
+  }
+
+  #addMany(job: string, fields: Fields): Fields {
+    const outcomes = (fields['runs'] as readonly Fields[]).map((one) => this.#tryAdd(job, one));
+    const given = fields['then'] as string | FollowUp | undefined;
+    if (given === undefined) return { batch: 'batch', runs: outcomes };
+    const followUp = typeof given === 'string' ? { job: given } : given;
+    const runs = outcomes.flatMap(({ id }) => this.#runs.get(id as string) ?? []);
+    const batch = `batch-${this.#batches.size + 1}`;
+    this.#batches.set(batch, { job, runs, refused: outcomes.length - runs.length, followUp });
+    this.#startFollowUps();
+    return { batch, follow_up: followUp.job, runs: outcomes };
+  }
+
+  #startFollowUps(): void {
+    for (const [id, batch] of this.#batches) {
+      const { job, runs, refused, followUp } = batch;
+      if (followUp === null || runs.some(({ state }) => state === 'pending' || state === 'running')) continue;
+      const count = (end: FakeRun['state']): number => runs.filter(({ state }) => state === end).length;
+      const counts = { succeeded: count('succeeded'), failed: count('failed'), cancelled: count('cancelled') };
+      const { job: next, ...fields } = followUp;
+      this.#add(next, fields).batch = { id, job, runs: runs.length, ...counts, missed: 0, refused };
+      batch.followUp = null;
+    }
+  }
+
+  #findBatch(id: string): FakeBatch {
+    const batch = this.#batches.get(id);
+    if (batch === undefined) throw new CodedError('not-found', noSuch('batch', id));
+    return batch;
   }
 
   #tryAdd(queue: string, fields: Fields): Fields {
@@ -192,4 +241,9 @@ function describe({ id, queue, payload, state, outcomes }: StoredRun): Fields {
     output,
   }));
   return { id, job: queue, payload, state, reason: '', executions };
+}
+
+function describeResult({ id, state, outcomes }: StoredRun): Fields {
+  const { result = null, error } = outcomes.at(-1) ?? {};
+  return { run: id, state, result, error };
 }

@@ -6,6 +6,7 @@ import { CodedError } from '../base/errors.ts';
 import { withNearestName } from '../base/text/nearest-name.ts';
 import type { RunProblem } from '../jobs/runs/describe-refusals.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
+import { type BatchOptions, startBatch } from './batches.ts';
 import type { BatchRun, Connection } from './connection.ts';
 import type { FailureFilter } from './failures.ts';
 import { type Duration, type EnqueueOptions, type RunOptions, serializeRun } from './options.ts';
@@ -61,9 +62,15 @@ export class Queue<Payload = unknown, Result = unknown> {
 
   /**
    * Enqueues any number of runs, in as many requests as needed, and returns their IDs. If only some are accepted, stops
-   * and throws a `RefusedRunsError`, which says which.
+   * and throws a `RefusedRunsError`, which says which. With `then`, the runs must fit into one request.
    */
-  async enqueueMany(runs: readonly QueueRun<Payload>[]): Promise<readonly string[]> {
+  async enqueueMany(runs: readonly QueueRun<Payload>[], options: BatchOptions = {}): Promise<readonly string[]> {
+    checkOptions('enqueueMany(runs, options)', options, ['then']);
+    if (options.then !== undefined) {
+      const [part = [], other] = partsOf(runs.map(serializeRun));
+      if (other === undefined) return (await startBatch(this.#connection, this.name, part, options)).ids;
+      throw new CodedError('too-large', `a batch with then is limited to ${RUNS_MAX} runs and ${BYTES_MAX} bytes`);
+    }
     const outcomes: Outcome[] = [];
     let batch = '';
     const refused = (problem: RunProblem): RefusedRunsError =>

@@ -190,7 +190,7 @@ export class RequestDraws {
       `/v1/runs?key=${encodeURIComponent(this.#id())}`,
       `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
       `/v1/runs/${this.#runId()}`,
-      `/v1/batches/${pick(this.#random, this.#batches)}`,
+      `/v1/batches/${pick(this.#random, this.#batches)}${this.#one('', '/results', '/results?limit=1&cursor=1')}`,
     );
     return { method: 'GET', url };
   }
@@ -280,7 +280,9 @@ export class RequestDraws {
   }
 
   #runMany(name: string, count: number): ApiRequest {
-    return post(`/v1/${this.#one('jobs', 'queues')}/${name}/runs`, { runs: this.#many(count, () => this.#terms()) });
+    const next = chance(this.#random, 0.3) ? [['then', this.#one(this.#name(), { job: name, payload: 'a' })]] : [];
+    const body = { runs: this.#many(count, () => this.#terms()), ...Object.fromEntries(next) };
+    return post(`/v1/${this.#one('jobs', 'queues')}/${name}/runs`, body);
   }
 
   #run(): object {

@@ -67,3 +67,40 @@ test('a wait that is given up says how to wait again', async () => {
   assert.match(many.error, /\nthe runs of batch m1 may still be running; .*: carillon run wait --batch m1\n$/);
   assert.match(again.error, /the run has ended: 1 succeeded/);
 });
+
+const FOLLOWED = { ...MADE, follow_up: 'report' };
+
+for (const [state, status] of [
+  ['succeeded', 0],
+  ['failed', 1],
+] as const)
+  test(`run-many --wait exits with status ${status} if the job in --then has ${state}`, async () => {
+    const waiting = { ...ENDED, follow_up: { job: 'report', state: 'waiting', run: null } };
+    const started = { ...ENDED, follow_up: { job: 'report', state: 'started', run: 'r2' } };
+    const { cli } = await answering(FOLLOWED, waiting, started, { id: 'r2', state });
+
+    const { code, out, error } = await cli('job', 'run-many', 'a', '--then', 'report', '--wait');
+
+    assert.deepEqual([code, out], [status, 'r1\n']);
+    assert.match(error, new RegExp(`run r2 of job report has ended: ${state}`));
+  });
+
+test('run wait --batch exits with status 1 and says why if the job in --then was refused', async () => {
+  const problem = { code: 'conflict', detail: "job 'report' is disabled" };
+  const batch = { ...ENDED, follow_up: { job: 'report', state: 'refused', run: null, problem } };
+  const { cli } = await answering(batch, batch);
+
+  const { code, error } = await cli('run', 'wait', '--batch', 'm1');
+
+  assert.equal(code, 1);
+  assert.match(error, /job report did not start: job 'report' is disabled/);
+});
+
+test('run-many fails if an older server ignores --then', async () => {
+  const { cli } = await answering(MADE);
+
+  const { code, error } = await cli('job', 'run-many', 'a', '--then', 'report');
+
+  assert.notEqual(code, 0);
+  assert.match(error, /enqueued as batch m1, but no job will follow them/);
+});

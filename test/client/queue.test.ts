@@ -139,3 +139,20 @@ test('milliseconds, dates and request IDs reach the server in its format', async
   );
   assert.deepEqual([calls[1]?.requestId, calls[2]?.requestId], ['own', 'other']);
 });
+
+// biome-ignore lint/suspicious/noThenProperty: its value is not a function
+const THEN_REPORT = { then: 'report' };
+
+test('enqueueMany with then sends nothing if the runs need several requests', async () => {
+  const { queue, bodies } = await world();
+
+  await assert.rejects(queue.enqueueMany(Array(10_001).fill({ payload: 1 }), THEN_REPORT), { code: 'too-large' });
+
+  assert.deepEqual(bodies, []);
+});
+
+test('enqueueMany throws if an older server ignores then', async () => {
+  const { queue } = await world();
+
+  await assert.rejects(queue.enqueueMany([{ payload: 1 }], THEN_REPORT), /no job will follow them/);
+});

@@ -127,3 +127,26 @@ test('an inline attempt shows how the handler ended', async () => {
   );
   assert.match(outcomes[4].output, /the result is left out/);
 });
+
+test('a fake cluster enqueues the follow-up of a batch after its last run, with the counts and results', async () => {
+  const { cluster, carillon, queue } = await world();
+  queue.work((number, { fail }) => (number === 2 ? fail('no address') : number));
+  carillon.work('report', async (payload, { batch }) => {
+    const results = [];
+    for await (const { result, error } of carillon.batchResults(batch?.id ?? '')) results.push(error ?? result);
+    return [payload, batch?.succeeded, batch?.failed, results];
+  });
+  await queue.enqueueMany([{ payload: 1 }, { payload: 2 }, { payload: 3 }], {
+    // biome-ignore lint/suspicious/noThenProperty: its value is not a function
+    then: { job: 'report', payload: 'May' },
+  });
+  assert.deepEqual(cluster.enqueued('report'), []);
+
+  await cluster.drain();
+  const outcomes = await cluster.drain();
+
+  assert.deepEqual(
+    outcomes.map(({ result }) => result),
+    [['May', 2, 1, [1, 'no address', 3]]],
+  );
+});

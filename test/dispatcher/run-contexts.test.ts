@@ -17,7 +17,7 @@ import { Machine } from '../scheduler/machine.ts';
 
 const inputs = { version: '1.10', city: '$(date) "Rome"\n', dry: false };
 const workflow = { id: '0-7-wa', logicalMs: Date.UTC(2026, 10, 30, 23, 30), offsetMs: 3_600_000, inputs };
-const batch = { id: 'm1', job: 'resize', runs: 10, succeeded: 4, failed: 3, cancelled: 2, missed: 1 };
+const batch = { id: 'm1', job: 'resize', runs: 10, succeeded: 4, failed: 3, cancelled: 2, missed: 1, refused: 5 };
 
 function orderOf(fields: Partial<RunRow>, prepare = (_machine: Machine) => {}) {
   const machine = new Machine();
@@ -70,6 +70,7 @@ test('a command that follows a batch gets its ID and counts', () => {
     CARILLON_BATCH_FAILED: '3',
     CARILLON_BATCH_CANCELLED: '2',
     CARILLON_BATCH_MISSED: '1',
+    CARILLON_BATCH_REFUSED: '5',
   });
 });
 

@@ -62,7 +62,7 @@ test('a function gets its workflow run, and the batch that it follows', async ()
     logicalDate: '2026-12-01',
     inputs: { a: '1.10' },
   };
-  const batch = { id: 'm1', job: 'resize', runs: 10, succeeded: 4, failed: 3, cancelled: 2, missed: 1 };
+  const batch = { id: 'm1', job: 'resize', runs: 10, succeeded: 4, failed: 3, cancelled: 2, missed: 1, refused: 5 };
 
   const ending = await run(functions, { ...callOf('origin'), workflow, batch });
 

@@ -171,3 +171,25 @@ test('a queue is created, filled, counted and worked off through its handle and 
   assert.match(run, /^payload \{"to":"ann"\}$/m);
   assert.deepEqual([executions[0]?.result, after.waiting, after.workers], [{ to: 'bob' }, 0, 1]);
 });
+
+test("the follow-up of a batch in parts reads all results, although the queue's history is short", async () => {
+  const squares = await carillon.queue<number, number>('squares', { keep_runs: 1 });
+  const total = await carillon.queue('total');
+  const workers = [
+    squares.work((number) => number * number, { slots: 50 }),
+    total.work(async (_payload, { batch }) => {
+      let sum = 0;
+      for await (const { result } of carillon.batchResults(batch?.id ?? '')) sum += result as number;
+      return [batch?.succeeded, sum];
+    }),
+  ];
+  const runs = Array.from({ length: 450 }, (_, payload) => ({ payload }));
+
+  // biome-ignore lint/suspicious/noThenProperty: its value is not a function
+  const { batch: id } = await carillon.startMany('squares', runs, { then: 'total' });
+  let run: string | null | undefined = null;
+  while (run === null) run = (await carillon.call('batch', { id, query: { wait: '20s' } })).follow_up?.run;
+
+  assert.deepEqual(await total.result(run ?? ''), [450, runs.reduce((sum, { payload }) => sum + payload ** 2, 0)]);
+  await Promise.all(workers.map((worker) => worker.close()));
+});

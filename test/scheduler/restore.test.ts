@@ -136,6 +136,7 @@ test('a new cluster takes over rows of every kind, but for nodes, answers to req
       'line',
       'behind',
       'batch',
+      'batch-part',
       'member',
       'held',
       'wait',

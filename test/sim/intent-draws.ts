@@ -131,7 +131,10 @@ const INTENTS: IntentDraws = {
       const runs = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({ terms: drawTerms(drawing) }));
       const name = drawName(random);
       const kind = isAtLevel(state, 10) && chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
-      return { type: 'run-jobs', name, runs, isLast: chance(random, 0.9), ...kind, ...drawVersion(drawing, name) };
+      const isFollowed = isAtLevel(state, 10) && !('isUnbatched' in kind) && chance(random, 0.7);
+      const next = isFollowed ? { followUp: { name: drawName(random), invalidRuns: 0 } } : {};
+      const isLast = chance(random, 0.9);
+      return { type: 'run-jobs', name, runs, isLast, ...kind, ...next, ...drawVersion(drawing, name) };
     },
   },
   /** The newest run of some job, as a server sees it: it may have ended by then, or not have begun. */

@@ -26,6 +26,7 @@ import { AfterChecks } from './after-checks.ts';
 import { checkNoted } from './audit-checks.ts';
 import { CounterChecks } from './counter-checks.ts';
 import { DelayChecks } from './delay-checks.ts';
+import { FollowUpChecks } from './follow-up-checks.ts';
 import { commandsOf } from './entry-commands.ts';
 import { EventChecks } from './event-checks.ts';
 import { Ledger } from './ledger.ts';
@@ -107,6 +108,7 @@ export class Invariants {
   readonly #counters = new CounterChecks();
   readonly #policies: PolicyChecks;
   readonly #delays = new DelayChecks();
+  readonly followUps = new FollowUpChecks();
   readonly #orders = new OrderChecks();
   readonly #runs: RunChecks;
   readonly #triggers = new TriggerChecks();
@@ -361,6 +363,7 @@ export class Invariants {
   #record(state: State, event: StateEvent): void {
     const { appliedIndex: index } = state.meta;
     if (event.type === 'restored') {
+      this.followUps.restored();
       this.ledger.restored(state, this.lost?.uids ?? []);
       this.#after.restored(state, this.lost?.uids ?? []);
       return this.#counters.restored(state, this.lost?.uids ?? []);
@@ -372,6 +375,7 @@ export class Invariants {
     this.#after.record(state, event);
     this.#runs.record(state, event);
     this.#delays.record(state, event);
+    this.followUps.record(state, event);
     switch (event.type) {
       case 'fired':
         return this.ledger.fired(event, state.meta.loggedMs);

@@ -58,7 +58,9 @@ export function drawEnqueue(random: Random, level: number): Intent {
   if (chance(random, 0.7)) return { type: 'run-job', name, ...drawRun(random) };
   const runs = Array.from({ length: randomInteger(random, 1, 8) }, () => drawRun(random));
   const kind = level >= 10 && chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
-  return { type: 'run-jobs', name, runs, isLast: true, ...kind };
+  const isFollowed = level >= 10 && !('isUnbatched' in kind) && chance(random, 0.7);
+  const next = isFollowed ? { followUp: { name: pick(random, QUEUES), invalidRuns: 0 } } : {};
+  return { type: 'run-jobs', name, runs, isLast: true, ...kind, ...next };
 }
 
 function drawRun(random: Random): ManyRuns['runs'][number] {

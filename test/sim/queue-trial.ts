@@ -72,6 +72,7 @@ class QueueTrial {
     this.#random = random;
     this.#workload = new Workload(world);
     this.#starts = new StartChecks(world);
+    world.invariants.followUps.keepsAllResults = true;
     world.onCommitted = (state, command, events) => {
       for (const [one, own] of command === undefined ? [] : commandsOf(command, events))
         if (one.type === 'run-job' || one.type === 'run-jobs') checkBacklogCap(state, one.uid, outcomesIn(own));
@@ -105,6 +106,8 @@ class QueueTrial {
     // The rows on disk lag by a flush, and may be from the moment after a leap in time.
     await world.runFor(CALM_MS);
     await checkAllRows(world);
+    const { undecided } = world.invariants.followUps;
+    check(undecided.length === 0, () => `the follow-ups of ${undecided} have neither started nor been refused`);
   }
 
   #record(state: State, event: StateEvent): void {

@@ -47,11 +47,11 @@ class HandlerTest(unittest.TestCase):
     def test_a_context_has_the_workflow_run_and_the_batch(self):
         task = {"run": "r", "execution": "e", "job": "a", "attempt": 1, "fence": 1}
         times = {"logical_time": "2026-11-30T23:30:00Z", "logical_date": "2026-12-01"}
-        counts = {"runs": 10, "succeeded": 4, "failed": 3, "cancelled": 2, "missed": 1, "added_later": 0}
+        counts = {"runs": 10, "succeeded": 4, "failed": 3, "cancelled": 2, "missed": 1, "refused": 5, "newer": 0}
         sent = {"workflow": {"id": "w", **times, "inputs": {"a": "1.10"}}, "batch": {"id": "m1", "job": "b", **counts}}
         at = datetime(2026, 11, 30, 23, 30, tzinfo=timezone.utc)
         workflow = carillon.Workflow("w", at, date(2026, 12, 1), {"a": "1.10"})
-        batch = carillon.EndedBatch("m1", "b", runs=10, succeeded=4, failed=3, cancelled=2, missed=1)
+        batch = carillon.EndedBatch("m1", "b", runs=10, succeeded=4, failed=3, cancelled=2, missed=1, refused=5)
 
         contexts = [carillon.Context(task), carillon.Context({**task, **sent})]
         run_handler(lambda _payload, context: contexts.append(context), None, workflow=workflow, batch=batch)

@@ -145,10 +145,13 @@ export function scopedBackend(
     recordsIndex: () => 0,
     subjectsIndex: () => 0,
     subjects: async () => new Map(),
-    async batch(id) {
-      const found = await unscoped.batch(id);
+    async batch(id, range) {
+      const found = await unscoped.batch(id, range);
       if (found !== undefined) mustBelong(await lastVersion(unscoped, found.job), `batch ${id}`);
-      return found;
+      if (found?.followUp === undefined || own.fits(await lastVersion(unscoped, found.followUp.job))) return found;
+      const { refusal } = found.followUp;
+      const hidden = refusal && { refusal: { ...refusal, message: 'job *** did not start' } };
+      return { ...found, followUp: { ...found.followUp, job: '***', ...hidden } };
     },
     async untilEnded(run, waitMs) {
       const found = await unscoped.untilEnded(run, waitMs);

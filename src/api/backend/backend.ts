@@ -15,7 +15,6 @@ import type { Staleness } from '../../jobs/staleness.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { ClusterLevel } from '../../scheduler/state/model/feature-level.ts';
 import type { FinishedRun, Result, Submission } from '../../scheduler/state/model/intent.ts';
-import type { BatchRow } from '../../scheduler/state/model/queue-rows.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../scheduler/state/model/views.ts';
@@ -34,6 +33,7 @@ import type { RunFilter, RunsPage } from '../reads/list-runs.ts';
 import type { MissedRange, MissedTimes } from '../reads/missed-times.ts';
 import type { FireRange } from '../reads/read-fires.ts';
 import type { ScheduledTime } from '../reads/scheduled-time.ts';
+import type { BatchRange, FoundBatch } from '../reads/batch-results.ts';
 import type { WorkflowReads } from '../reads/workflow-runs.ts';
 
 export type Failed = {
@@ -113,7 +113,7 @@ export interface Backend {
   /** Any job, seen as a queue. */
   queue(name: string): Promise<(WholeQueueView & Indexed) | undefined>;
   run(run: string): Promise<FoundRun | undefined>;
-  batch(id: string): Promise<BatchRow | undefined>;
+  batch(id: string, range?: BatchRange): Promise<FoundBatch | undefined>;
   /** Waits for the run to finish, even if it is pruned at once. Undefined if it is unknown or the wait times out. */
   untilEnded(run: string, waitMs: number): Promise<(FoundRun & { readonly job: JobView }) | undefined>;
   /** Undefined for an unknown job. */

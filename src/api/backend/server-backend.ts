@@ -12,7 +12,6 @@ import { parseRunId } from '../../jobs/ids.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import type { Submission } from '../../scheduler/state/model/intent.ts';
-import type { BatchRow } from '../../scheduler/state/model/queue-rows.ts';
 import { finishedRun, jobView, runView, type StateSource } from '../../scheduler/state/model/reader.ts';
 import type { RecordKind, RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -37,6 +36,7 @@ import { type FireRange, readFires, unplannedRuns } from '../reads/read-fires.ts
 import { readBlocker } from '../reads/run-blocker.ts';
 import { readScheduledTime } from '../reads/scheduled-time.ts';
 import { WaitingRuns } from '../reads/waiting-runs.ts';
+import { type BatchRange, readBatch } from '../reads/batch-results.ts';
 import { WorkflowReader } from '../reads/workflow-runs.ts';
 import { readJob } from './await-stored.ts';
 import type {
@@ -367,9 +367,9 @@ export class ServerBackend implements Backend {
     return this.#reader.get(keys.record('secret', name)) !== undefined;
   }
 
-  async batch(id: string): ReturnType<Backend['batch']> {
+  async batch(id: string, range?: BatchRange): ReturnType<Backend['batch']> {
     await this.#stored();
-    return this.#reader.get<BatchRow>(keys.batch(id));
+    return readBatch(this.#reader, id, range);
   }
 
   blocker(run: string): ReturnType<Backend['blocker']> {

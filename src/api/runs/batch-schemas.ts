@@ -1,7 +1,8 @@
 /** The response shapes of batches. */
-import { integer, text } from '../../base/json/shape.ts';
+import { anything, integer, object, optional, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import { RUN_STATE_NAMES } from '../../jobs/run.ts';
 
-export const BATCH_COUNTS = {
+const COUNTS = {
   id: text('the batch ID'),
   job: text('the name of the job'),
   runs: integer('how many runs it has'),
@@ -10,3 +11,42 @@ export const BATCH_COUNTS = {
   cancelled: integer('how many were cancelled'),
   missed: integer('how many were missed'),
 };
+
+const REFUSED = integer('how many runs of the request were refused, and are not in the batch; only with `then`');
+
+export const ENDED_BATCH = object({ ...COUNTS, refused: REFUSED }, 'EndedBatch');
+
+const FOLLOW_UP = object(
+  {
+    job: text('the job that starts when all runs of the batch have ended'),
+    state: word(['waiting', 'started', 'refused'], 'whether its run has been created'),
+    run: orNull(text('the ID of its run')),
+    problem: optional(anything('why it was refused')),
+  },
+  'FollowUp',
+);
+
+export const BATCH = object(
+  {
+    ...COUNTS,
+    refused: optional(REFUSED),
+    created_at: time('creation time'),
+    ended_at: orNull(time('when the last run finished; null while any is active')),
+    follow_up: optional(FOLLOW_UP),
+  },
+  'Batch',
+);
+export type Batch = ValueOf<typeof BATCH>;
+
+export const BATCH_RESULT = object(
+  {
+    run: text('the run ID'),
+    state: word([...RUN_STATE_NAMES, 'expired'], '`expired`: retention removed the run, or its job was deleted'),
+    result: anything('the result of its last successful attempt, or null'),
+    error: optional(text('why it failed or was missed')),
+    key: optional(text('its deduplication key')),
+    retried_as: optional(text('the run that retries it')),
+  },
+  'BatchResult',
+);
+export type BatchResult = ValueOf<typeof BATCH_RESULT>;

@@ -1,12 +1,12 @@
-/** Handlers that enqueue a list of runs and report the progress of a batch. */
+/** Handlers that enqueue a list of runs. */
 
-import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { pause } from '../../base/system-clock.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, type Json } from '../../jobs/job.ts';
+import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
 import type { ManyRuns, RunOutcome } from '../../scheduler/state/model/intent.ts';
@@ -16,29 +16,32 @@ import { LEADER_HEADER } from '../http-constants.ts';
 import { checkJson, type JsonOut, parseBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
 import { invalid, problem } from '../problem.ts';
-import { readFields } from '../query.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
-import { writeInstantOrNull } from '../view-json.ts';
-import { RUN_OPERATIONS } from './definitions.ts';
+import { readFollowUp, type WantedFollowUp } from './follow-up.ts';
 import { mayBeOutdated, withJobToRun } from './job-to-run.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
 import { countRefusedRuns, listResponse } from './refused-runs.ts';
 import { forbidSecretReferences } from './start-handlers.ts';
 
-export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue, batch: getBatch };
+export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue };
 
 const RUNS_MAX = 10_000;
 /** Maximum size of a part: the runs of a request that go into one Raft log entry. It leaves some headroom. */
 const PART_BYTES_MAX = 300_000;
 /** Runs parsed before yielding to other requests. */
 const RUNS_PER_YIELD = 200;
-const POLL_MS = 250;
 
 type Run = ManyRuns['runs'][number];
 
 type ListKind = Pick<ManyRuns, 'isUnbatched'>;
+
+interface WrittenFollowUp {
+  readonly wanted: WantedFollowUp;
+  /** The original JSON text of `then`. */
+  readonly text: string;
+}
 
 interface WrittenList {
   readonly given: readonly Json[];
@@ -46,9 +49,10 @@ interface WrittenList {
   readonly written: readonly string[];
   readonly kind: ListKind;
   readonly found: JobToRun;
+  readonly followUp?: WrittenFollowUp | undefined;
 }
 
-interface RunList extends Pick<WrittenList, 'given' | 'kind'> {
+interface RunList extends Pick<WrittenList, 'given' | 'kind' | 'followUp'> {
   readonly requestId: string;
   /** By position in the request; null until the run's part has been submitted. */
   readonly answers: JsonOut[];
@@ -58,6 +62,9 @@ interface RunList extends Pick<WrittenList, 'given' | 'kind'> {
 interface SubmittedList {
   readonly batch: string;
   readonly runs: readonly JsonOut[];
+  readonly followUp: string | undefined;
+  /** How many ended runs the job retains at most. */
+  readonly retainedMax: number;
 }
 
 export interface Part {
@@ -68,8 +75,11 @@ export interface Part {
 }
 
 async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { batch, runs } = await submitList(context, request, {});
-  return listResponse(context.metrics, runs, { batch });
+  const { batch, runs, followUp, retainedMax } = await submitList(context, request, {});
+  if (followUp === undefined) return listResponse(context.metrics, runs, { batch });
+  const tooMany = `job '${request.name}' retains only ${retainedMax} results, so '${followUp}' will not find all of them: raise keep_results`;
+  const fields = { batch, follow_up: followUp };
+  return listResponse(context.metrics, runs, fields, runs.length > retainedMax ? [tooMany] : []);
 }
 
 async function enqueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -79,27 +89,32 @@ async function enqueue(context: ApiContext, request: ApiRequest): Promise<ApiRes
 }
 
 async function submitList(context: ApiContext, request: ApiRequest, kind: ListKind): Promise<SubmittedList> {
-  const given = readRuns(request);
-  const written = textsOfRuns(request);
+  const { given, next } = readRuns(request, kind);
+  const written = partsOf(textOf(request, 'runs'));
+  const text = next === null ? '' : textOf(request, 'then');
+  const followUp =
+    next === null ? undefined : { text, wanted: await readFollowUp(context, request, { given: next, text }) };
   const requestId = requestIdOf(context, request);
   // The first part confirms the job's version for the whole request. Once it is stored, nothing may be repeated.
-  const { list, batch } = await withJobToRun(context, request.name, async (found, version) => {
-    const list = { given, kind, requestId, ...(await readList(context, request, { given, written, kind, found })) };
-    return { list, batch: await submitPart(context, request, list, 0, version) };
+  const { list, batch, job } = await withJobToRun(context, request.name, async (found, version) => {
+    const read = await readList(context, request, { given, written, kind, found, followUp });
+    const list = { given, kind, requestId, followUp, ...read };
+    return { list, job: found.job, batch: await submitPart(context, request, list, 0, version) };
   });
   for (let number = 1; number < list.parts.length; number += 1)
     await submitPart(context, request, list, number, batch === '' ? {} : { batch });
-  return { batch, runs: list.answers };
+  const { keepRuns = JOB_DEFAULTS.keepRuns, keepResults = JOB_DEFAULTS.keepResults } = job;
+  return { batch, runs: list.answers, followUp: followUp?.wanted.name, retainedMax: Math.max(keepRuns, keepResults) };
 }
 
 async function readList(
   context: ApiContext,
   request: ApiRequest,
-  { given, written, kind, found }: WrittenList,
+  { given, written, kind, found, followUp }: WrittenList,
 ): Promise<Pick<RunList, 'answers' | 'parts'>> {
   const view = { zone: found.zone, job: fullJob(found.job) };
   const answers: JsonOut[] = given.map(() => null);
-  const parts: Part[] = [{ runs: [], places: [], bytes: 0 }];
+  const parts: Part[] = [{ runs: [], places: [], bytes: JSON.stringify(followUp?.wanted ?? '').length }];
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
@@ -118,16 +133,18 @@ async function readList(
 async function submitPart(
   context: ApiContext,
   request: ApiRequest,
-  { given, kind, requestId, answers, parts }: RunList,
+  { given, kind, requestId, answers, parts, followUp }: RunList,
   number: number,
   position: Pick<ManyRuns, 'batch' | 'checkedIndex'>,
 ): Promise<string> {
   const { runs, places } = parts[number] as Part;
   const isLast = number === parts.length - 1;
-  const intent = { type: 'run-jobs', name: request.name, runs, isLast, ...kind, ...position } as const;
+  const first = number === 0 ? followUp : undefined;
+  const next = first && { followUp: { ...first.wanted, invalidRuns: answers.filter((one) => one !== null).length } };
+  const intent = { type: 'run-jobs', name: request.name, runs, isLast, ...kind, ...position, ...next } as const;
   const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
   // Hash the runs as written: a time of day would resolve differently on a retry.
-  const body = JSON.stringify(places.map((index) => given[index]));
+  const body = JSON.stringify(places.map((index) => given[index])) + (first?.text ?? '');
   try {
     const result = expectResult(await submit(context, own, intent, { body }), 'runs');
     for (const [order, outcome] of result.runs.entries()) {
@@ -149,18 +166,23 @@ async function submitPart(
   }
 }
 
-function readRuns({ body }: ApiRequest): readonly Json[] {
+/** `next` is the field `then`, or null. */
+function readRuns({ body }: ApiRequest, kind: ListKind): { readonly given: readonly Json[]; readonly next: Json } {
   const sent = body.byteLength === 0 ? {} : parseBody(body);
   const runs = isJsonMap(sent) ? sent['runs'] : sent;
-  if (Array.isArray(runs) && runs.length > 0 && runs.length <= RUNS_MAX) return runs;
+  const next = isJsonMap(sent) ? (sent['then'] ?? null) : null;
+  if (next !== null && kind.isUnbatched === true)
+    throw new CodedError('invalid', 'then needs a batch: send the runs to POST /v1/jobs/<name>/runs');
+  if (Array.isArray(runs) && (runs.length > 0 || next !== null) && runs.length <= RUNS_MAX)
+    return { given: runs, next };
   const allowed = `a list of 1 to ${RUNS_MAX} runs, such as [{"payload": "a"}]`;
   throw invalid('the body', [{ field: 'runs', value: null, allowed, message: 'is not allowed' }]);
 }
 
-/** The original JSON text of each run, since parsing may round numbers in a payload. */
-function textsOfRuns({ body }: ApiRequest): readonly string[] {
+/** The original JSON text of a field, since parsing may round numbers in a payload. A bare list is `runs`. */
+function textOf({ body }: ApiRequest, field: string): string {
   const text = decodeText(body, 'the body');
-  return partsOf(text.trimStart().startsWith('[') ? text : (membersOf(text).get('runs') ?? ''));
+  return text.trimStart().startsWith('[') ? text : (membersOf(text).get(field) ?? '');
 }
 
 function readRun(
@@ -213,28 +235,4 @@ export function writeOutcome(outcome: RunOutcome) {
 export function refusal(error: unknown) {
   if (!(error instanceof CodedError)) throw error;
   return { problem: problem(error.code, error.message, { faults: error.faults }).body };
-}
-
-async function getBatch(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { backend, clock } = context;
-  const { wait: waitMs = 0 } = readFields(RUN_OPERATIONS.batch.query, request.query);
-  const untilMs = clock.monotonic() + waitMs;
-  const poll = async () => {
-    for (;;) {
-      const found = await backend.batch(request.id);
-      if (found === undefined)
-        throw new CodedError('not-found', 'there is no such batch, or it finished more than a week ago');
-      if (found.endedMs !== null || clock.monotonic() >= untilMs) return found;
-      await pauseOn(clock, POLL_MS);
-    }
-  };
-  const { job, runs, succeeded, failed, cancelled, missed, createdMs, endedMs } = await (waitMs === 0
-    ? poll()
-    : whileWaiting(context, poll));
-  const body = {
-    ...{ id: request.id, job, runs, succeeded, failed, cancelled, missed },
-    created_at: writeInstantOrNull(createdMs),
-    ended_at: writeInstantOrNull(endedMs),
-  };
-  return { status: 200, headers: {}, body };
 }

@@ -24,8 +24,8 @@ import {
   wholeNumber,
   yesOrNo,
 } from '../query-parsers.ts';
+import { BATCH, BATCH_RESULT } from './batch-schemas.ts';
 import {
-  BATCH,
   EXECUTION,
   FAILURES,
   LISTED_RUN,
@@ -145,7 +145,14 @@ export const RUN_OPERATIONS = {
     role: 'runner',
     http: ['POST /v1/jobs/:job/runs'],
     nats: 'job.run-many',
-    fields: RUN_LIST_FIELDS,
+    fields: {
+      ...RUN_LIST_FIELDS,
+      // biome-ignore lint/suspicious/noThenProperty: its value is not a function
+      then: param(
+        plain,
+        'a job to start once when all runs have ended: its name, or an object with `job`, `payload` and `inputs`. `runs` may then be empty',
+      ),
+    },
     answer: MANY_RUNS,
     status: 202,
     changes: 'runs',
@@ -167,10 +174,22 @@ export const RUN_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/batches/:id'],
     nats: 'job.batch',
-    query: { wait: param(shortWait, 'wait up to this long for all runs to finish') },
+    query: {
+      wait: param(shortWait, 'wait up to this long for all runs to finish, and for the job in `then` to be enqueued'),
+    },
     answer: BATCH,
     isRead: true,
     level: 9,
+  },
+  'batch-results': {
+    does: 'lists the runs of a batch that has `then`, with their results, in request order',
+    role: 'viewer',
+    http: ['GET /v1/batches/:id/results'],
+    nats: 'job.batch-results',
+    query: { limit: RUN_FILTERS.limit, cursor: param(wholeNumber, 'the `next` of the previous page') },
+    answer: pageOf(BATCH_RESULT),
+    isRead: true,
+    level: 10,
   },
   exec: {
     does: 'runs an ad hoc command and waits for the result',

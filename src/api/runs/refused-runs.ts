@@ -21,10 +21,11 @@ export function countRefusedRuns(metrics: Metrics, code: string | undefined, run
 export function listResponse(
   metrics: Metrics,
   runs: readonly JsonOut[],
-  fields: { readonly batch?: string },
+  fields: { readonly batch?: string; readonly follow_up?: string },
+  otherWarnings: readonly string[] = [],
 ): ApiResponse {
   const problems = runs.flatMap((run) => (run as { readonly problem?: RunProblem }).problem ?? []);
   for (const { code } of problems) countRefusedRuns(metrics, code, 1);
-  const warnings = problems.length === 0 ? [] : [describeRefusals(problems, runs.length)];
+  const warnings = problems.length === 0 ? otherWarnings : [describeRefusals(problems, runs.length), ...otherWarnings];
   return withWarnings({ status: 202, headers: {}, body: { ...fields, runs, refused: problems.length } }, warnings);
 }

@@ -178,7 +178,14 @@ const OUTCOMES = {
 
 export const ENQUEUED_RUNS = object(OUTCOMES, 'EnqueuedRuns');
 
-export const MANY_RUNS = object({ batch: text('the batch ID of the new runs'), ...OUTCOMES }, 'ManyRuns');
+export const MANY_RUNS = object(
+  {
+    batch: text('the batch ID of the new runs'),
+    follow_up: optional(text('the job in `then`. A server that predates `then` omits this, and starts no such job')),
+    ...OUTCOMES,
+  },
+  'ManyRuns',
+);
 
 const REPEATED_RUN = object(
   { of: text('the original run'), job: text('the name of its job'), ...ENQUEUED_RUN },
@@ -200,21 +207,6 @@ export const REPEATED_RUNS = object({
   ),
 });
 export type RepeatedRuns = ValueOf<typeof REPEATED_RUNS>;
-
-export const BATCH = object(
-  {
-    id: text('the batch ID'),
-    job: text('the name of the job'),
-    runs: integer('how many runs it has'),
-    succeeded: integer('how many of them succeeded'),
-    failed: integer('how many failed on at least one node'),
-    cancelled: integer('how many were cancelled'),
-    missed: integer('how many were missed'),
-    created_at: time('creation time'),
-    ended_at: orNull(time('when the last run finished; null while any is active')),
-  },
-  'Batch',
-);
 
 export const FAILURES = object(
   {

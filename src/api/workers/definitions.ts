@@ -18,7 +18,7 @@ import {
 } from '../../base/json/shape.ts';
 import { PROBLEM } from '../common-schemas.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
-import { BATCH_COUNTS } from '../runs/batch-schemas.ts';
+import { ENDED_BATCH } from '../runs/batch-schemas.ts';
 import { PROGRESS } from '../runs/schemas.ts';
 
 const HAND_BACK = word(
@@ -92,7 +92,7 @@ const WORK = object(
         'WorkWorkflow',
       ),
     ),
-    batch: optional(object(BATCH_COUNTS, 'EndedBatch')),
+    batch: optional(ENDED_BATCH),
     event: optional(text('the name of the webhook event that triggered the run')),
     timeout_ms: orNull(integer('the time limit of the attempt')),
     again: bool(

@@ -99,6 +99,7 @@ function batchVariables(batch: EndedBatch): Readonly<Record<string, string>> {
     CARILLON_BATCH_FAILED: String(batch.failed),
     CARILLON_BATCH_CANCELLED: String(batch.cancelled),
     CARILLON_BATCH_MISSED: String(batch.missed),
+    CARILLON_BATCH_REFUSED: String(batch.refused),
   };
 }
 

@@ -54,6 +54,8 @@ export class Report {
         return this.#logFire(event);
       case 'run-ended':
         return this.#logEnd(event);
+      case 'follow-up-refused':
+        return this.#losses.warn(`follow-up refused: ${event.message}`, { job: event.job, batch: event.batch });
       case 'late-finish':
         return metrics.count('carillon_late_finishes_total');
       default:

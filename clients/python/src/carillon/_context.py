@@ -49,6 +49,8 @@ class EndedBatch:
     failed: int = 0
     cancelled: int = 0
     missed: int = 0
+    refused: int = 0
+    """Runs of the request that were refused. They are not among `runs`."""
 
 
 def _read_workflow(sent: Mapping[str, Any]) -> Workflow:

@@ -1,13 +1,27 @@
 import type { Command } from 'commander';
-import { parseReply } from '../../../client/client.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { parseReply, warningOf } from '../../../client/client.ts';
+import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import { describeRefusals, type RunProblem } from '../../../jobs/runs/describe-refusals.ts';
+import { ignoredFollowUp } from '../../../jobs/runs/ended-batch.ts';
 import { splitRuns } from '../../formats/run-list.ts';
-import { type ClientFlags, readText, type Session, sessionAction, withoutWarnings } from '../common/session.ts';
+import {
+  type ClientFlags,
+  collect,
+  readText,
+  type Session,
+  sessionAction,
+  withoutWarnings,
+} from '../common/session.ts';
 import { waitForBatch } from '../run/wait.ts';
+import { overridesOf } from './run.ts';
 
 interface ManyFlags extends ClientFlags {
   readonly wait?: boolean;
   readonly requestId?: string;
+  readonly then?: string;
+  readonly thenPayload?: string;
+  readonly thenInput?: readonly string[];
 }
 
 export function addRunMany(job: Command): void {
@@ -21,28 +35,43 @@ export function addRunMany(job: Command): void {
       '[file]',
       'JSON objects such as {"payload": "a", "delay": "10m"}, one per line or as an array (default: standard input)',
     )
-    .option('--wait', 'wait for all runs to finish; exit with status 1 unless all succeed')
+    .option('--then <job>', 'start this job once when all runs have ended; it gets the batch ID and the counts')
+    .option('--then-payload <text>', 'payload for the job in --then')
+    .option('--then-input <name=value>', 'set an input of the job in --then (repeatable)', collect)
+    .option('--wait', 'wait for all runs, and the job in --then, to finish; exit with status 1 unless all succeed')
     .option(
       '--request-id <id>',
       'idempotency key: repeating the command with this ID starts no new runs; the ID is kept for at least ten minutes',
     )
-    .addHelpText('after', '\nExample:\n  carillon job run-many remind customers.jsonl --wait');
+    .addHelpText(
+      'after',
+      '\nExamples:\n  carillon job run-many remind customers.jsonl --wait\n  carillon job run-many resize images.jsonl --then publish',
+    );
   sessionAction<ManyFlags>(many, (session, flags, name, file = '-') => runMany(session, flags, { name, file }));
 }
 
 async function runMany(
   session: Session,
-  { wait = false, requestId = crypto.randomUUID() }: ManyFlags,
+  flags: ManyFlags,
   { name, file }: { readonly name: string; readonly file: string },
 ): Promise<number> {
+  const { wait = false, requestId = crypto.randomUUID() } = flags;
+  const followUp = await followUpField(session, flags);
   const source = file === '-' ? 'standard input' : file;
-  const given = splitRuns(readText(file, 'the list of runs in'), source);
+  const written = readText(file, 'the list of runs in');
+  const given = followUp !== '' && written.trim() === '' ? [] : splitRuns(written, source);
   const runs = `[${given.map(({ text }) => text).join(',')}]`;
   // `session.ask` would print the server's summary of the refusals first, where a long list hides it.
-  const reply = await withoutWarnings(session)({ operation: 'run-many', name, body: `{"runs":${runs}}`, requestId });
+  const body = `{"runs":${runs}${followUp}}`;
+  const reply = await withoutWarnings(session)({ operation: 'run-many', name, body, requestId });
   if (session.isJson && !wait) session.print(`${reply.text}\n`);
-  const { batch, runs: made } = parseReply(reply) as unknown as {
+  const {
+    batch,
+    runs: made,
+    follow_up: next,
+  } = parseReply(reply) as unknown as {
     readonly batch: string;
+    readonly follow_up?: string;
     readonly runs: readonly { readonly id?: string; readonly problem?: RunProblem }[];
   };
   const refused: RunProblem[] = [];
@@ -51,7 +80,22 @@ async function runMany(
     if (id === undefined) session.note(`${source}:${given[place]?.line}: ${problem?.detail ?? 'refused'}`);
     else if (!session.isJson) session.print(`${id}\n`);
   }
-  if (refused.length > 0) session.warn(describeRefusals(refused, made.length));
+  if (followUp !== '' && next === undefined) throw new CodedError('conflict', ignoredFollowUp(batch));
+  const warning = next === undefined ? undefined : warningOf(reply);
+  if (warning !== undefined || refused.length > 0) session.warn(warning ?? describeRefusals(refused, made.length));
+  if (next !== undefined) session.note(`job ${next} starts when batch ${batch} has ended`);
   const hasFailed = wait && (await waitForBatch(session, batch)) !== 0;
   return refused.length > 0 || hasFailed ? 1 : 0;
+}
+
+/** Returns the request's member `then` with a leading comma, or '' if there is none. */
+async function followUpField(session: Session, flags: ManyFlags): Promise<string> {
+  const { then: name, thenPayload: payload, thenInput: input } = flags;
+  if (name === undefined) {
+    if (payload === undefined && input === undefined) return '';
+    throw new CodedError('invalid', '--then-payload and --then-input need --then');
+  }
+  const job = payload === undefined ? {} : parseReply(await session.ask({ operation: 'get', name }));
+  const given = { ...(payload === undefined ? {} : { payload }), ...(input === undefined ? {} : { input }) };
+  return `,"then":${overridesOf(given, takesJson(String(job['executor'])), { job: name }).body}`;
 }

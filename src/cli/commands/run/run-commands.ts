@@ -14,6 +14,7 @@ const LOADERS: CommandLoaders = {
   show: async () => (await import('./list.ts')).addRunShow,
   failures: async () => (await import('./failures.ts')).addRunFailures,
   wait: async () => (await import('./wait.ts')).addRunWait,
+  results: async () => (await import('./results.ts')).addRunResults,
   again,
   retry: again,
   stop,

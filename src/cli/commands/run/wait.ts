@@ -1,10 +1,12 @@
 /** `carillon run wait`, and helpers with which other commands wait for a run or cancel it on Ctrl-C. */
 import type { Command } from 'commander';
+import type { Batch } from '../../../api/runs/batch-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { isRequestError, LONG_POLL_MS, parseReply, pollUntilFinished, RUN_TIMEOUT } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { isFinished } from '../../../jobs/run.ts';
+import type { RunProblem } from '../../../jobs/runs/describe-refusals.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
 import { exitCodeOfRun, INTERRUPTED, TERMINATED } from '../../exit-codes.ts';
 import { requireUnit } from '../common/output.ts';
@@ -20,7 +22,7 @@ export function addRunWait(run: Command): void {
     .command('wait')
     .description('wait for a run to finish, print its output and exit with its exit code')
     .argument('<run>', 'run ID, as shown by carillon run list')
-    .option('--batch', 'treat the ID as a batch ID from job run-many, and wait for all its runs')
+    .option('--batch', 'treat the ID as a batch ID from job run-many, and wait for all its runs and the job in --then')
     .option('--timeout <duration>', 'how long to wait; the run continues after the timeout', RUN_TIMEOUT);
   type Flags = ClientFlags & { readonly timeout: string; readonly batch?: boolean };
   sessionAction<Flags>(wait, async (session, { timeout, batch = false }, id) => {
@@ -42,14 +44,33 @@ export async function waitForBatch(session: Session, id: string, timeout?: strin
     const waitMs = Math.max(1, Math.min(LONG_POLL_MS, Math.ceil(untilMs - performance.now())));
     const reply = await ask({ operation: 'batch', id, query: { wait: `${waitMs}ms` } });
     const found = parseReply(reply);
-    if (found['ended_at'] === null) continue;
+    const followUp = found['follow_up'] as Batch['follow_up'];
+    if (found['ended_at'] === null || followUp?.state === 'waiting') continue;
     if (session.isJson) session.print(`${reply.text}\n`);
     const counts = ['succeeded', 'failed', 'cancelled', 'missed'].map((field) => `${cellText(found[field])} ${field}`);
     const ended = found['runs'] === 1 ? 'the run has ended' : `all ${cellText(found['runs'])} runs have ended`;
     session.note(`${ended}: ${counts.join(', ')}`);
-    return found['succeeded'] === found['runs'] ? 0 : 1;
+    const isFollowed = followUp === undefined || (await hasSucceeded({ ...session, ask }, followUp, untilMs));
+    return isFollowed && found['succeeded'] === found['runs'] ? 0 : 1;
   } while (performance.now() < untilMs);
   throw new CodedError('deadline', `batch ${id} has not finished within ${timeout}: its runs continue`);
+}
+
+/** Waits for the follow-up of a batch that has ended, and reports its outcome. */
+async function hasSucceeded(
+  session: Session,
+  { job, run: id, problem }: NonNullable<Batch['follow_up']>,
+  untilMs: number,
+): Promise<boolean> {
+  if (id === null) {
+    session.warn(`job ${job} did not start: ${(problem as RunProblem).detail}`);
+    return false;
+  }
+  const { run } = await pollUntilFinished(session, id, Math.max(1, Math.ceil(untilMs - performance.now())));
+  const text = `run ${id} of job ${job}`;
+  if (!isFinished(run.state)) throw new CodedError('deadline', `${text} has not finished in time: it continues`);
+  session.note(`${text} has ended: ${run.state}`);
+  return run.state === 'succeeded';
 }
 
 /** Retries requests across restarts of a server that has already responded. `advice` is appended to the final error. */

@@ -45,6 +45,7 @@ const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   line: true,
   behind: true,
   batch: true,
+  'batch-part': true,
   member: true,
   held: true,
   wait: true,

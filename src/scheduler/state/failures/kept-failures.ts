@@ -24,7 +24,7 @@ export function isSubmitted({ cause, change }: RunRow): boolean {
 /** Whether the run has failed, and holds something that running the job again would not bring back. */
 export function isWorthKeeping(run: RunRow): boolean {
   if (!isProblem(run.state) || run.isStopped === true || !isSubmitted(run)) return false;
-  const hasInput = Object.keys(run.change?.executorConfig ?? {}).length > 0;
+  const hasInput = Object.keys(run.change?.executorConfig ?? {}).length > 0 || run.afterBatch !== undefined;
   return hasInput || Object.keys(keysOfRun(run)).length > 0 || (run.batch !== undefined && run.scheduledAtMs === null);
 }
 

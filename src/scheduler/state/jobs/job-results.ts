@@ -20,7 +20,7 @@ import { keys } from '../model/row-keys.ts';
 import type { PurgeRow } from '../model/rows.ts';
 import { scheduleRemoval } from '../runs/ephemeral-jobs.ts';
 import { purge } from '../runs/purge.ts';
-import { setRetentionTimer } from '../runs/retention-timer.ts';
+import { setRetentionTimer } from '../core/retention-timer.ts';
 
 /** Keeps the higher count and the later time, so that the import is idempotent. */
 export function importResults(applying: ApplyContext, results: readonly ImportedResults[]): Applied {

@@ -70,6 +70,7 @@ export type StateEvent =
   /** The node was drained or undrained, or its executors changed. */
   | { readonly type: 'node-changed'; readonly node: string }
   | { readonly type: 'node-forgotten'; readonly node: string; readonly name: string }
+  | { readonly type: 'follow-up-refused'; readonly batch: string; readonly job: string; readonly message: string }
   | { readonly type: 'purge-left'; readonly uid: string }
   /** A `start-children` was applied; more may be left (`children.ts`). */
   | { readonly type: 'children-started' }

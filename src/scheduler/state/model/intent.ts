@@ -103,10 +103,21 @@ export interface ManyRuns extends CheckedVersion {
   /** The batch id returned for the first part. */
   readonly batch?: string;
   readonly isLast: boolean;
+  /** In the first part: the job to start when all runs have ended. Since feature level 10. */
+  readonly followUp?: FollowUpRequest;
   /** The runs are independent calls that a client has gathered, and form no batch. Since feature level 10. */
   readonly isUnbatched?: true;
   /** Runs triggered by webhooks or NATS messages. They replace `runs` and form no batch. Since feature level 10. */
   readonly events?: readonly EventRun[];
+}
+
+export interface FollowUpRequest {
+  readonly name: string;
+  readonly change?: RunOverrides;
+  /** Runs of the request that failed validation, and are in no part. */
+  readonly invalidRuns: number;
+  /** The UTC offset of the job's time zone, for the logical date of a workflow run that it starts. Default: 0. */
+  readonly offsetMs?: number;
 }
 
 /** An event that shares a log entry with others. It is deduplicated as if it had been submitted alone, as `run-job`. */

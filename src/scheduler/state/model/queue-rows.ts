@@ -1,7 +1,9 @@
 /** Row types for queued work: batches, timers, lanes, run keys, serial queues and deferred children. */
 
+import type { ErrorCode } from '../../../base/errors.ts';
+import type { Attributed } from '../../../jobs/caller.ts';
 import type { StartCounts } from '../../../jobs/placement/rate-limit.ts';
-import type { RunState } from '../../../jobs/run.ts';
+import type { RunOverrides, RunState } from '../../../jobs/run.ts';
 import type { ParentRunEnd } from './status-row.ts';
 import type { RunView } from './views.ts';
 
@@ -21,6 +23,47 @@ export interface BatchRow {
   readonly isWhole: boolean;
   /** Null while runs are outstanding. */
   readonly endedMs: number | null;
+  /** Since feature level 10, like the next field. */
+  readonly followUp?: FollowUp;
+  /** Present while the results of its runs are kept for the follow-up (`batch-holds.ts`). */
+  readonly hold?: BatchHold;
+}
+
+/** The job to start when the batch has ended, and what became of it. */
+export interface FollowUp {
+  readonly job: string;
+  readonly uid: string;
+  /** The UTC offset of the job's time zone when the batch was created. */
+  readonly offsetMs: number;
+  /** The number of the batch's `batch-part/` rows. */
+  readonly parts: number;
+  /** Runs of the request that were refused, and so are not in the batch. */
+  readonly refusedRuns: number;
+  /** The batch stopped waiting for further parts. */
+  readonly isIncomplete?: true;
+  /** The batch's last run was missed because of a restore. */
+  readonly isRestored?: true;
+  readonly run?: string;
+  readonly refusal?: { readonly code: ErrorCode; readonly message: string };
+  /** When it was refused, or when its run ended. */
+  readonly endedMs?: number;
+}
+
+export interface BatchHold {
+  /** The job of the batch's runs. */
+  readonly uid: string;
+  readonly older: string | null;
+  readonly newer: string | null;
+}
+
+/**
+ * `batch-part/<id>/<n>`: the runs that one part of the request added to a batch with a follow-up. The first also has the
+ * caller and the follow-up's overrides, which are too large for a row that changes with each run. Since feature level 10.
+ */
+export interface BatchPartRow extends Attributed {
+  readonly type: 'batch-part';
+  readonly runs: readonly string[];
+  readonly change?: RunOverrides;
 }
 
 /** `member/<id>`: a batch that counts a run which it did not create. Since feature level 10. */

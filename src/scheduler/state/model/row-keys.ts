@@ -17,6 +17,7 @@ export const keys = {
   /** `id` is that of a run, a batch or a run key (`run-keys.ts`). */
   later: (atMs: number, id: string) => `later/${padded(atMs, 15)}/${id}`,
   batch: (id: string) => `batch/${id}`,
+  batchPart: (id: string, number: number) => `batch-part/${id}/${padded(number, 4)}`,
   member: (id: string) => `member/${id}`,
   behind: (run: string) => `behind/${run}`,
   line: (uid: string, hash: string) => `line/${uidKey(uid)}/${hash}`,

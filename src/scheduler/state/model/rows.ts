@@ -27,6 +27,7 @@ import type { CheckRow, MessageCounts, MessageRow } from './notification-rows.ts
 import type { PayloadPartRow, PayloadsRow } from './payload-rows.ts';
 import type {
   BatchMemberRow,
+  BatchPartRow,
   BatchRow,
   BehindRow,
   DeadlineRow,
@@ -399,6 +400,7 @@ export type StateRow =
   | BehindRow
   | BatchRow
   | BatchMemberRow
+  | BatchPartRow
   | HeldRow
   | WaitRow
   | FireRow

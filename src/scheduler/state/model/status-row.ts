@@ -64,6 +64,8 @@ export interface StatusRow {
   readonly droppedResults: number;
   /** The time of the job's retention timer in `later/…`. */
   readonly retentionMs: number | null;
+  /** The batches that keep their results (`batch-holds.ts`), and when the oldest was created. Since feature level 10. */
+  readonly batchHolds: { readonly newest: string; readonly sinceMs: number } | null;
   /** `firstMs` of the newest and the oldest row in the history of the job's scheduled times. */
   readonly fireHead: number | null;
   readonly fireTail: number | null;
@@ -170,6 +172,7 @@ export const NEW_STATUS: StatusRow = {
   droppedResults: 0,
   refusedDeliveries: [],
   retentionMs: null,
+  batchHolds: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

@@ -1,10 +1,18 @@
-/** Batches: tracks the runs that one request enqueued or matched by key, and how many of them have ended. */
+/**
+ * Batches: tracks the runs that one request enqueued or matched by key, how many of them have ended, and what became of
+ * the job that follows them (`follow-ups.ts`).
+ */
+import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import type { RunState } from '../../../jobs/run.ts';
-import { type ApplyContext, addTimer, patchRun, removeTimer } from '../core/apply-context.ts';
-import type { BatchMemberRow, BatchRow } from '../model/queue-rows.ts';
+import { isProblem, type RunOverrides, type RunState } from '../../../jobs/run.ts';
+import { type ApplyContext, addTimer, jobNamed, patchRun, removeTimer } from '../core/apply-context.ts';
+import type { FollowUpRequest, Refusal, RunOutcome } from '../model/intent.ts';
+import { RESTORED } from '../model/meta-fields.ts';
+import type { BatchMemberRow, BatchRow, FollowUp } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
+import { holdResults, releaseResults } from './batch-holds.ts';
+import { followUpRefusal } from './follow-up-refusal.ts';
 
 const RETENTION_MS = 7 * 86_400_000;
 /** A large request is applied in parts. After this long, the missing ones are assumed never to arrive. */
@@ -20,13 +28,26 @@ const COUNTERS: Readonly<Record<RunState, 'succeeded' | 'failed' | 'cancelled' |
 };
 
 /** Creates a batch. Its id comes from the entry's index, so an entry can create only one. */
-export function newBatch({ state, index, loggedMs }: ApplyContext, { job }: JobRow): string {
+export function newBatch(applying: ApplyContext, { uid, job }: JobRow, wanted?: FollowUpRequest): string | Refusal {
+  const { state, index, loggedMs } = applying;
   const id = `${ID_PREFIX}${index.toString(36)}`;
+  const followUp = wanted && newFollowUp(applying, wanted);
+  if (followUp !== undefined && 'type' in followUp) return followUp;
   state.create(keys.batch(id), {
     ...{ type: 'batch', job: job.name, createdMs: loggedMs, runs: 0, succeeded: 0, failed: 0, cancelled: 0, missed: 0 },
     ...{ isWhole: false, endedMs: null },
+    ...(followUp === undefined ? {} : { followUp, hold: holdResults(applying, uid, id) }),
   });
   return id;
+}
+
+function newFollowUp(
+  { state }: ApplyContext,
+  { name, invalidRuns, offsetMs = 0 }: FollowUpRequest,
+): FollowUp | Refusal {
+  const row = jobNamed(state, name);
+  if (row === undefined) return { type: 'refused', code: 'not-found', message: noSuch('job', name) };
+  return followUpRefusal(state, row) ?? { job: name, uid: row.uid, offsetMs, parts: 0, refusedRuns: invalidRuns };
 }
 
 /** Whether a timer's id is that of a batch or a `member/` row. All other timer ids start with a job uid and a hyphen. */
@@ -34,20 +55,34 @@ export function isBatch(id: string): boolean {
   return !id.includes('-');
 }
 
-/** Adds the runs created by one part of the request. */
-export function addToBatch(
-  applying: ApplyContext,
-  id: string,
-  { made, isLast }: { readonly made: number; readonly isLast: boolean },
-): void {
+export interface BatchPart {
+  /** The runs that the batch now waits for, in addition to those of earlier parts. */
+  readonly added: readonly string[];
+  readonly refusedRuns: number;
+  readonly isLast: boolean;
+  /** The overrides of the follow-up run, in the first part. */
+  readonly change?: RunOverrides | undefined;
+}
+
+/** Adds one part of the request. */
+export function addToBatch(applying: ApplyContext, id: string, part: BatchPart): void {
   const { state, loggedMs } = applying;
+  const { added, isLast } = part;
   const row = state.get<BatchRow>(keys.batch(id));
   if (row === undefined) return;
   const untilMs = row.createdMs + PARTS_TIMEOUT_MS;
   const isAwaited = state.has(keys.later(untilMs, id));
   if (isLast && isAwaited) removeTimer(applying, id, untilMs);
   if (!isLast && !isAwaited && untilMs > loggedMs) addTimer(applying, id, untilMs);
-  storeBatch(applying, id, { ...row, runs: row.runs + made, isWhole: row.isWhole || isLast });
+  const listed = row.followUp && { followUp: listPart(applying, id, row.followUp, part) };
+  storeBatch(applying, id, { ...row, runs: row.runs + added.length, isWhole: row.isWhole || isLast, ...listed });
+}
+
+function listPart({ state, signature }: ApplyContext, id: string, followUp: FollowUp, part: BatchPart): FollowUp {
+  const { added: runs, change } = part;
+  const first = followUp.parts === 0 ? { ...signature, ...(change === undefined ? {} : { change }) } : {};
+  state.create(keys.batchPart(id, followUp.parts), { type: 'batch-part', runs, ...first });
+  return { ...followUp, parts: followUp.parts + 1, refusedRuns: followUp.refusedRuns + part.refusedRuns };
 }
 
 /** Makes the batch wait for an active run that the request at `place` matched. False if it does so already. */
@@ -62,9 +97,11 @@ export function joinBatch({ state, index }: ApplyContext, batch: string, run: Ru
 }
 
 /** Counts a run that has ended or is deleted with its job. */
-export function countInBatch(applying: ApplyContext, { batch, member, state: end }: RunRow): void {
-  if (batch !== undefined) countEnd(applying, batch, end);
+export function countInBatch(applying: ApplyContext, run: RunRow): void {
+  const { batch, member, afterBatch, state: end } = run;
+  if (batch !== undefined) countEnd(applying, batch, end, run.reason === RESTORED);
   if (member !== undefined) countForMembers(applying, member, end);
+  if (afterBatch !== undefined) endFollowUp(applying, afterBatch.id, end);
 }
 
 function countForMembers(applying: ApplyContext, newest: string, end: RunState): void {
@@ -88,36 +125,83 @@ function onMemberTimer(applying: ApplyContext, id: string): void {
   countForMembers(applying, id, ended.state);
 }
 
-function countEnd(applying: ApplyContext, batch: string, end: RunState): void {
+function countEnd(applying: ApplyContext, batch: string, end: RunState, isRestored = false): void {
   const row = applying.state.get<BatchRow>(keys.batch(batch));
   if (row === undefined) return;
-  const counted = COUNTERS[end];
-  storeBatch(applying, batch, { ...row, [counted]: row[counted] + 1 });
+  const counted = { ...row, [COUNTERS[end]]: row[COUNTERS[end]] + 1 };
+  storeBatch(applying, batch, isRestored && isComplete(counted) ? withFollowUp(counted, { isRestored }) : counted);
+}
+
+export function isFollowUpDue({ endedMs, followUp }: BatchRow): boolean {
+  return endedMs !== null && followUp !== undefined && followUp.run === undefined && followUp.refusal === undefined;
+}
+
+/** Records the outcome of starting a due follow-up. After a refusal, the results stay for as long as the batch. */
+export function recordFollowUp(applying: ApplyContext, id: string, outcome: RunOutcome): void {
+  const { state, loggedMs, events } = applying;
+  const row = state.get<BatchRow>(keys.batch(id)) as BatchRow;
+  const { job } = row.followUp as FollowUp;
+  removeTimer(applying, id, row.endedMs as number);
+  if (outcome.type === 'run') {
+    state.put(keys.batch(id), withFollowUp(row, { run: outcome.run.id }));
+    return;
+  }
+  const { code, message } = outcome;
+  state.put(keys.batch(id), withFollowUp(row, { refusal: { code, message }, endedMs: loggedMs }));
+  addTimer(applying, id, loggedMs + RETENTION_MS);
+  events.push({ type: 'follow-up-refused', batch: id, job, message });
+}
+
+/** Called for the follow-up run and its retries. After a failure, the results stay so that it can be retried. */
+function endFollowUp(applying: ApplyContext, id: string, end: RunState): void {
+  const { state, loggedMs } = applying;
+  const row = state.get<BatchRow>(keys.batch(id));
+  if (row?.followUp === undefined) return;
+  if (row.followUp.endedMs === undefined) {
+    state.put(keys.batch(id), withFollowUp(row, { endedMs: loggedMs }));
+    addTimer(applying, id, loggedMs + RETENTION_MS);
+  }
+  if (!isProblem(end)) releaseResults(applying, id);
+}
+
+function withFollowUp(row: BatchRow, change: Partial<FollowUp>): BatchRow {
+  return row.followUp === undefined ? row : { ...row, followUp: { ...row.followUp, ...change } };
 }
 
 /** Handles a batch's timer: deletes an ended batch, or stops waiting for further parts. */
 export function onBatchTimer(applying: ApplyContext, id: string): void {
   if (id.startsWith(MEMBER_PREFIX)) return onMemberTimer(applying, id);
-  const { state, loggedMs, events } = applying;
+  const { state, loggedMs, events, work } = applying;
   const row = state.get<BatchRow>(keys.batch(id));
   const untilMs = row === undefined ? null : timerOf(row);
-  if (row === undefined || untilMs === null || untilMs > loggedMs)
+  const parts = row?.followUp?.parts ?? 0;
+  // If the entry's budget is spent, the timer fires again.
+  if (row === undefined || untilMs === null || untilMs > loggedMs || (parts > 0 && work.linedUp >= MEMBERS_MAX))
     return void events.push({ type: 'later', id, atMs: untilMs });
   removeTimer(applying, id, untilMs);
-  if (row.isWhole) state.delete(keys.batch(id));
-  else storeBatch(applying, id, { ...row, isWhole: true });
+  if (!row.isWhole) return storeBatch(applying, id, withFollowUp({ ...row, isWhole: true }, { isIncomplete: true }));
+  releaseResults(applying, id);
+  for (let number = 0; number < parts; number += 1) state.delete(keys.batchPart(id, number));
+  work.linedUp += parts;
+  state.delete(keys.batch(id));
 }
 
 /** Returns the time of the batch's row in `later/…`, or null if it has none. */
-function timerOf({ isWhole, createdMs, endedMs }: BatchRow): number | null {
+function timerOf(row: BatchRow): number | null {
+  const { isWhole, createdMs, endedMs, followUp } = row;
   if (!isWhole) return createdMs + PARTS_TIMEOUT_MS;
-  return endedMs === null ? null : endedMs + RETENTION_MS;
+  if (isFollowUpDue(row)) return endedMs;
+  const sinceMs = followUp === undefined ? endedMs : (followUp.endedMs ?? null);
+  return sinceMs === null ? null : sinceMs + RETENTION_MS;
+}
+
+function isComplete({ runs, succeeded, failed, cancelled, missed, isWhole }: BatchRow): boolean {
+  return isWhole && succeeded + failed + cancelled + missed === runs;
 }
 
 function storeBatch(applying: ApplyContext, id: string, row: BatchRow): void {
   const { state, loggedMs } = applying;
-  const { runs, succeeded, failed, cancelled, missed, isWhole, endedMs } = row;
-  const hasEnded = endedMs === null && isWhole && succeeded + failed + cancelled + missed === runs;
-  state.put(keys.batch(id), hasEnded ? { ...row, endedMs: loggedMs } : row);
-  if (hasEnded) addTimer(applying, id, loggedMs + RETENTION_MS);
+  const ended = row.endedMs === null && isComplete(row) ? { ...row, endedMs: loggedMs } : undefined;
+  state.put(keys.batch(id), ended ?? row);
+  if (ended !== undefined) addTimer(applying, id, timerOf(ended) as number);
 }

@@ -60,6 +60,7 @@ interface RunRequest
   /** For a retry: what it keeps of the earlier run. */
   readonly lineage?: Lineage;
   readonly parents?: readonly ParentRunEnd[];
+  readonly afterBatch?: RunRow['afterBatch'];
 }
 
 export function runJob(applying: ApplyContext, command: RunJob): Applied {
@@ -98,20 +99,23 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
     );
     return appliedRuns('', outcomes);
   }
-  const { batch = newBatch(applying, found), isLast } = command;
+  const { followUp, batch = newBatch(applying, found, followUp), isLast } = command;
+  if (typeof batch !== 'string') return { result: batch, answer: batch };
   // A retried part would have got its stored response, so this part is from a longer list with the same request id.
   if (isAtLevel(applying.state, 10) && applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
     return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
-  let made = 0;
+  const added: string[] = [];
   const runs = command.runs.map((run, place) => {
     const outcome = submit(run, place, batch);
     if (outcome.type !== 'run') return outcome;
     const isAwaited = !isFinished(outcome.run.state) && isAtLevel(applying.state, 10);
-    if (outcome.isRepeated !== true) made += 1;
-    else if (isAwaited && joinBatch(applying, batch, runRow(applying.state, outcome.run.id), place)) made += 1;
+    const { id } = outcome.run;
+    if (outcome.isRepeated !== true || (isAwaited && joinBatch(applying, batch, runRow(applying.state, id), place)))
+      added.push(id);
     return outcome;
   });
-  addToBatch(applying, batch, { made, isLast });
+  const refusedRuns = runs.filter(({ type }) => type === 'refused').length;
+  addToBatch(applying, batch, { added, refusedRuns, isLast, change: followUp?.change });
   return appliedRuns(batch, runs);
 }
 
@@ -271,6 +275,7 @@ function createRequestedRun(
     ...(priority === undefined ? {} : { priority }),
     fields: {
       ...(change === undefined ? {} : { change, ...secretsFlag(state, change) }),
+      ...(requested.afterBatch === undefined ? {} : { afterBatch: requested.afterBatch }),
       ...(requested.parents === undefined ? {} : { parents: requested.parents }),
     },
     lineage: requested.lineage ?? rootOf(requested, Math.max(beginsMs, applying.loggedMs)),

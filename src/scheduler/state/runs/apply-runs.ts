@@ -35,7 +35,7 @@ import { behindKeyFields, insertRun, markRunning } from './transitions.ts';
 /** What caused a run. `key` is the scheduled time, the request id or the parent's run id. */
 export type Origin = (ScheduledOrigin | UnscheduledOrigin) & {
   /** Further fields of the run that decide where and when it may start. */
-  readonly fields?: Pick<RunRow, 'change' | 'readsSecrets' | 'leftOut' | 'parents' | 'needsSinceMs'>;
+  readonly fields?: Pick<RunRow, 'change' | 'readsSecrets' | 'leftOut' | 'parents' | 'needsSinceMs' | 'afterBatch'>;
   /** Default: the root of a workflow run for the current time, if the job has children. */
   readonly lineage?: Lineage;
 };

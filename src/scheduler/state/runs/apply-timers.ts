@@ -16,8 +16,9 @@ import { isWorkflowRetentionTimer, onWorkflowRetentionTimer } from '../workflows
 import { endRun, isForbidden, prepareExclusiveRun, startNextInQueue } from './apply-ends.ts';
 import { settleWithPurge } from './apply-queue-purge.ts';
 import { startWaiting } from './apply-runs.ts';
+import { startFollowUp } from './follow-ups.ts';
 import { onRetentionTimer } from './retention.ts';
-import { isRetentionTimer } from './retention-timer.ts';
+import { isRetentionTimer } from '../core/retention-timer.ts';
 import { onWorkflowTimer } from './review-workflow.ts';
 import { endDelay, holdBehindKey, postponeRun } from './transitions.ts';
 
@@ -27,7 +28,7 @@ const RECHECK_SHARE = 0.1;
 
 export function endDelays(applying: ApplyContext, ids: readonly string[]): void {
   for (const id of ids) {
-    if (isBatch(id)) contain(applying, undefined, () => onBatchTimer(applying, id));
+    if (isBatch(id)) contain(applying, undefined, () => startFollowUp(applying, id) || onBatchTimer(applying, id));
     else if (parseWorkflowId(id) !== undefined) contain(applying, undefined, () => onWorkflowTimer(applying, id));
     else if (isJoinTimer(id)) contain(applying, undefined, () => onJoinTimer(applying, id));
     else if (isWorkflowRetentionTimer(id)) contain(applying, undefined, () => onWorkflowRetentionTimer(applying, id));

@@ -38,7 +38,9 @@ function isDone(state: State, uid: string): boolean {
 }
 
 function hasAcceptedRuns(state: State, uid: string): boolean {
-  const { openHead, delayedHead } = statusRow(state, uid);
+  const { openHead, delayedHead, batchHolds } = statusRow(state, uid);
+  // A follow-up run may still need the results.
+  if (batchHolds !== null) return true;
   return [delayedHead, openHead].some((head) => {
     for (let [key, visited] = [head, 0]; key !== null; visited += 1) {
       const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));

@@ -26,7 +26,7 @@ import { releaseKey } from '../queue/run-keys.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';
 import { trimWorkflows } from '../workflows/workflow-retention.ts';
-import { setRetentionTimer } from './retention-timer.ts';
+import { setRetentionTimer } from '../core/retention-timer.ts';
 import { removeRun } from './transitions.ts';
 
 /** Approximate number of rows that one entry removes. */

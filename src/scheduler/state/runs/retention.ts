@@ -26,7 +26,7 @@ import { type FinishedRow, type JobRow, NEVER_MS, type RunRow } from '../model/r
 import type { StatusRow } from '../model/status-row.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
 import { deferToPurge, dropListedRun, dropRun } from './purge.ts';
-import { setRetentionTimer } from './retention-timer.ts';
+import { setRetentionTimer } from '../core/retention-timer.ts';
 
 /** Maximum runs dropped from each list per ended run, to bound an entry's work. */
 const TRIMMED_PER_RUN = 3;
@@ -67,7 +67,7 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   const key = keys.finished(uid, number);
   const run = listedRun(state, uid, key);
   const isOld = isOlderThan(job.keepRunsForMs, run, loggedMs);
-  const isResult = resultUntilMs(job, run) > loggedMs;
+  const isResult = resultUntilMs(job, status, run) > loggedMs;
   if ((count <= job.keepRuns && !isOld) || (isResult && count <= job.keepResults)) return null;
   const hasFailed = run !== undefined && isProblem(run.state);
   // Runs dropped below feature level 7 may have been failures.
@@ -185,8 +185,10 @@ function isOlderThan(ageMs: number | null, run: RunRow | undefined, nowMs: numbe
 }
 
 /** Until when the run stays in the history beyond `keep_runs`, along with the runs that ended after it. */
-function resultUntilMs(job: Job, run: RunRow | undefined): number {
-  return run !== undefined && isSubmitted(run) ? (run.finishedMs ?? 0) + retentionPolicy(job).resultsForMs : 0;
+function resultUntilMs(job: Job, { batchHolds }: StatusRow, run: RunRow | undefined): number {
+  if (run === undefined || !isSubmitted(run)) return 0;
+  const finishedMs = run.finishedMs ?? 0;
+  return finishedMs >= (batchHolds?.sinceMs ?? NEVER_MS) ? NEVER_MS : finishedMs + retentionPolicy(job).resultsForMs;
 }
 
 /** Sets the job's timer, unless it fires early enough already. Call after a change to the job or to what it retains. */
@@ -212,11 +214,11 @@ function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): nu
   const slackMs = (forMs: number): number => Math.min(SLACK_MS, Math.floor(SLACK_SHARE * forMs));
   const failure = keptFailure(state, uid, status, oldestFailure);
   const result = () => listedRun(state, uid, keys.finished(uid, finishedFirst));
-  return Math.min(
+  const dueMs = Math.min(
     failure === undefined ? NEVER_MS : failure.atMs + failuresForMs + slackMs(failuresForMs),
-    finished <= job.keepRuns ? NEVER_MS : resultUntilMs(job, result()) + slackMs(resultsForMs),
-    NEVER_MS,
+    finished <= job.keepRuns ? NEVER_MS : resultUntilMs(job, status, result()) + slackMs(resultsForMs),
   );
+  return dueMs < NEVER_MS ? dueMs : null;
 }
 
 /** Drops what has expired. If the entry's budget runs out first, the timer fires again at once. */

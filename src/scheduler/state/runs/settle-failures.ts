@@ -133,6 +133,7 @@ export function submitRetry(
       targets: [],
       terms: run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run) : { delayMs: 0 },
       ...(change === undefined ? {} : { change }),
+      afterBatch: run.type === 'run' ? run.afterBatch : undefined,
       ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
       ...(parents === undefined ? {} : { parents }),
       ...(lineage === undefined ? {} : { lineage }),

@@ -18,7 +18,7 @@ export type Lineage =
   | { readonly type: 'copy'; readonly context: WorkflowContext }
   | ({ readonly type: 'root' } & LogicalTime);
 
-type NewRun = Pick<RunRow, 'id' | 'change' | 'parents'>;
+type NewRun = Pick<RunRow, 'id' | 'change' | 'parents' | 'afterBatch'>;
 
 /** Returns the run's `workflow` field, or undefined if it is not part of a workflow run. */
 export function enterWorkflow(
@@ -47,7 +47,7 @@ export function enterWorkflow(
     run: run.id,
     ...afterOf(job),
     ...(parents === undefined ? {} : { parents }),
-    ...(change === undefined ? {} : { hasOverrides: true }),
+    ...(change === undefined && run.afterBatch === undefined ? {} : { hasOverrides: true }),
   });
   return context;
 }

@@ -1,6 +1,6 @@
 /** A job's one timer in `later/…` for the next expiry among its retained runs (`retention.ts`). */
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { type ApplyContext, addTimer, patchStatus, removeTimer, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, addTimer, patchStatus, removeTimer, statusRow } from './apply-context.ts';
 
 /** The id of a job's timer is `<uid>-r`: like a run id, with this letter in place of the cause. */
 const TIMER_SUFFIX = 'r';

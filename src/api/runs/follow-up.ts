@@ -1,0 +1,43 @@
+/** Reads and checks the field `then` of a batch: the job that starts when all its runs have ended. */
+import { CodedError } from '../../base/errors.ts';
+import { membersOf } from '../../base/json/json-parts.ts';
+import { fullJob, type Json } from '../../jobs/job.ts';
+import { offsetAt } from '../../jobs/schedule/time/zone.ts';
+import { isJsonMap } from '../../jobs/values/field-types.ts';
+import type { FollowUpRequest } from '../../scheduler/state/model/intent.ts';
+import { checkJson } from '../json.ts';
+import { invalid, quotedName } from '../problem.ts';
+import { withSuppliedTexts } from '../raw-inputs.ts';
+import { type ApiContext, type ApiRequest, requireFeatureLevel, wallClockIn } from '../request.ts';
+import { parseOverrides } from './overrides.ts';
+import { forbidSecretReferences } from './start-handlers.ts';
+
+export type WantedFollowUp = Omit<FollowUpRequest, 'invalidRuns'>;
+
+const ALLOWED = 'the name of a job, or an object with job, payload and inputs';
+
+/** `text` is the original JSON text of `given`, since parsing may round numbers. */
+export async function readFollowUp(
+  context: ApiContext,
+  request: ApiRequest,
+  { given, text }: { readonly given: Json; readonly text: string },
+): Promise<WantedFollowUp> {
+  checkJson(given);
+  const fields = isJsonMap(given) ? given : { job: given };
+  const { job: name, payload: _payload, inputs: _inputs, ...others } = fields;
+  const [unknown] = Object.keys(others);
+  if (typeof name !== 'string' || name === '' || unknown !== undefined) {
+    const field = unknown === undefined ? 'then' : `then.${unknown}`;
+    throw invalid('the body', [{ field, value: null, allowed: ALLOWED, message: 'is not allowed' }]);
+  }
+  await requireFeatureLevel(context, 'then', 10);
+  const found = await context.backend.jobToRun(name, true);
+  if (found === undefined) throw new CodedError('not-found', `then: there is no job ${quotedName(name)}`);
+  const job = fullJob(found.job);
+  const { payload, inputs = null } = withSuppliedTexts(job.inputs, fields, () => text);
+  const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
+  const change = parseOverrides(job, wanted, payload === undefined ? undefined : membersOf(text).get('payload'));
+  forbidSecretReferences(request, change);
+  const { zone, nowMs } = wallClockIn(context, found.zone);
+  return { name, offsetMs: offsetAt(zone, nowMs), ...(Object.keys(change).length === 0 ? {} : { change }) };
+}
