@@ -136,6 +136,8 @@ export class RequestDraws {
       [2, () => ({ method: 'GET', url: this.#failures('') })],
       [4, () => post(this.#failures(this.#one('/retry', '/discard')))],
       [2, () => post(`${this.#job()}/run?wait=false&again=${this.#runId()}`)],
+      [2, () => post(`/v1/workflows/${this.#runId()}/cancel`)],
+      [4, () => post(`/v1/workflows/${this.#runId()}/retry${this.#one('', `?from=${this.#name()}`)}`)],
       [8, () => this.#backfill(this.#name())],
       [6, () => post(`/v1/hooks/${this.#name()}?key=${SECRET}`, this.#one(undefined, 'a', { b: 1 }))],
       [1, () => post(`/v1/exec?${this.#waiting()}`, { command: 'true' })],
@@ -191,6 +193,8 @@ export class RequestDraws {
       `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
       `/v1/runs/${this.#runId()}`,
       `/v1/batches/${pick(this.#random, this.#batches)}${this.#one('', '/results', '/results?limit=1&cursor=1')}`,
+      `/v1/workflows?steps=true${this.#one('', `&job=${this.#name()}`, '&state=waiting,failed&since=1m')}`,
+      `/v1/workflows/${this.#runId()}${this.#one('', '?wait=100ms', `?limit=1&cursor=${this.#name()}`)}`,
     );
     return { method: 'GET', url };
   }
@@ -231,11 +235,14 @@ export class RequestDraws {
       key: () => this.#id(),
       priority: () => 3,
       timeout: duration,
+      after_match: () => 'date',
+      after_window: duration,
+      after_timeout: duration,
     };
   }
 
   #parentFields(): Choices {
-    const parent = (name: string) => `${name} ${this.#one('succeeded', 'failed', 'ended')}`;
+    const parent = (name: string) => `${name} ${this.#one('succeeded', 'failed', 'ended', 'missed')}`;
     return {
       parent_job: (job) => this.#otherName(job),
       after: (job) => [...new Set([this.#otherName(job), this.#otherName(job)])].map(parent),
