@@ -59,8 +59,8 @@ export async function submitFor(target: Target, submissions: Submissions, millis
   let finished = 0;
   const connections = connectTo(target, CLIENTS);
   const submit = async (connection: HttpConnection) => {
-    // One at least: costs are told for each.
-    while (performance.now() < endMs || submitted === 0) {
+    // However slow the machine, submit as many as may be in flight.
+    while (performance.now() < endMs || submitted < submissions.inFlightMax) {
       if (submitted - finished >= submissions.inFlightMax) {
         await pause(POLL_MS / 4);
         continue;
