@@ -3,7 +3,7 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
-import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
+import { COMMAND_ITEMS_MAX, EXPIRIES_MAX } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { WaitRow } from '../state/model/rows.ts';
@@ -65,7 +65,8 @@ export class WaitDeadlines {
     const waits = due
       .filter(({ phase }) => phase !== 'backoff')
       .map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? shortageOf(run) : {}) }));
-    leader.propose({ type: 'expire', nowMs, waits });
+    for (let from = 0; from < waits.length; from += EXPIRIES_MAX)
+      leader.propose({ type: 'expire', nowMs, waits: waits.slice(from, from + EXPIRIES_MAX) });
   }
 
   #takeDue(nowMs: number): WaitRow[] {

@@ -250,6 +250,8 @@ type InternalChange =
 export const COMMAND_ITEMS_MAX = 200;
 export const COMMAND_TARGETS_MAX = 1_000;
 export const FINISHES_MAX = 100;
+/** An expiry ends a run and also takes it out of its queue. */
+export const EXPIRIES_MAX = 75;
 
 /** Version 2 omits job fields that have their default value. */
 const COMMAND_VERSION = 2;
