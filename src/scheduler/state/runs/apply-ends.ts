@@ -200,7 +200,9 @@ export function triggerChild(applying: ApplyContext, child: JobRow, trigger: Tri
   if (isAtLevel(state, 9) && !isQuarantined) overtakeLongWaits(applying, child);
   const overlaps = !isQuarantined && isBlockedByOverlap(state, child, statusRow(state, uid));
   const skipsBusyNodes = overlaps && canWaitForFreeNodes(state, child);
-  const decision = isRestored ? MISSED_BY_RESTORE : decideTrigger(applying, child, overlaps && !skipsBusyNodes);
+  // A disabled job has missed nothing.
+  const isMissed = isRestored && !(child.job.disabled && isAtLevel(state, 10));
+  const decision = isMissed ? MISSED_BY_RESTORE : decideTrigger(applying, child, overlaps && !skipsBusyNodes);
   const origin = { cause: CAUSE.parent, key: (parents.at(-1) as ParentRunEnd).run, scheduledAtMs: null } as const;
   if (!isAtLevel(state, 7)) {
     if (decision.outcome === 'open')
