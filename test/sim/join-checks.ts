@@ -57,8 +57,30 @@ export class JoinChecks {
     const inherited = parents.flatMap(({ run }) => [...(this.#runs.get(run)?.origins ?? [])]);
     for (const [root, origin] of inherited) if (!origins.has(root)) origins.set(root, origin);
     if (isTriggered && inherited.some(([root, origin]) => origins.get(root) !== origin))
-      this.#counts['joins with mixed ancestors behind another join'] += 1;
+      this.#checkMixed(id, job, parents);
     return origins;
+  }
+
+  /** Parents that all descend from one root must share a workflow run, unless an operator has intervened. */
+  #checkMixed(id: string, job: string, parents: readonly ParentRunEnd[]): void {
+    const all = parents.map(({ run }) => this.#runs.get(run)?.origins ?? new Map<string, string>());
+    const isUndisturbed = all
+      .flatMap((origins) => [...origins])
+      .every(([root, origin]) => this.#graph.get(root)?.isStep === false && !this.#find(origin)?.row.retries);
+    const root = [...(all[0]?.keys() ?? [])].find((name) => all.every((origins) => origins.has(name)));
+    check(
+      root === undefined || !isUndisturbed || this.#shareOrigin(parents),
+      () => `${id} of ${job} mixes the workflow runs ${all.map((origins) => origins.get(root ?? ''))} of ${root}`,
+    );
+    this.#counts['joins with mixed ancestors behind another join'] += 1;
+  }
+
+  #shareOrigin(parents: readonly ParentRunEnd[]): boolean {
+    const all = parents.map((parent) => [
+      ...(this.#runs.get(parent.run)?.origins.values() ?? []),
+      ...(parent.run === '' ? [parent.workflow] : []),
+    ]);
+    return all[0]?.some((origin) => all.every((origins) => origins.includes(origin))) === true;
   }
 
   #workflowOf({ run, workflow = '' }: ParentRunEnd): WorkflowRecord | undefined {
@@ -109,7 +131,8 @@ export class JoinChecks {
       this.#counts['joins within a workflow run'] += 1;
       if (workflow.index < (this.#newest.get(key) ?? 0)) this.#counts['joins that overtook another'] += 1;
       else this.#newest.set(key, workflow.index);
-    } else if (job.afterMatch === 'date') {
+    } else if (this.#shareOrigin(parents)) this.#counts['joins by a shared ancestor'] += 1;
+    else if (job.afterMatch === 'date') {
       const dates = known.map((row) => dateOf(row, job.afterWindowMs ?? 0));
       check(new Set(dates).size <= 1, () => `${id} of ${job.name} joins the dates ${dates}`);
       this.#counts['joins by date'] += 1;

@@ -37,6 +37,7 @@ export const NO_WORKFLOW_COUNTS = {
   'active at a failover': 0,
   'joins within a workflow run': 0,
   'joins that overtook another': 0,
+  'joins by a shared ancestor': 0,
   'joins by newest run': 0,
   'joins by date': 0,
   'joins with mixed ancestors behind another join': 0,
