@@ -24,6 +24,9 @@ export class DelayChecks {
   /** By job and key. */
   readonly #delayed = new Map<string, string>();
 
+  /** Gathering runs that lost their key to a newer run after an edit of `gather_payloads`. They keep their events. */
+  readonly #superseded = new Set<string>();
+
   /** By job and concurrency key: who waited behind it when last seen, the oldest first. */
   readonly #lines = new Map<string, readonly string[]>();
 
@@ -38,7 +41,7 @@ export class DelayChecks {
     if (event.type === 'run-ended') this.#checkOrder(state, event.run);
     if (event.type !== 'later' || isKey(event.id) || isBatch(event.id)) return;
     const run = state.get<RunRow>(keys.run(...partsOfRun(event.id)));
-    if (run?.key === undefined) return;
+    if (run?.key === undefined || this.#superseded.has(event.id)) return;
     const key = `${partsOfRun(event.id)[0]} ${run.key}`;
     const other = this.#delayed.get(key);
     if (event.atMs === null) {
@@ -46,10 +49,12 @@ export class DelayChecks {
       return;
     }
     const earlier = other === undefined ? undefined : state.get<RunRow>(keys.run(...partsOfRun(other)));
-    // After an edit of `gather_payloads`, events no longer fit the waiting run.
     const isList = (one: RunRow | undefined): boolean => one?.change?.storedPayload?.count !== undefined;
-    const isDelayed = earlier?.state === 'delayed' && (run.key !== '' || isList(earlier) === isList(run));
-    check(other === event.id || !isDelayed, () => `${event.id} is delayed beside ${other}, which has the same key`);
+    if (earlier?.state === 'delayed' && other !== event.id) {
+      const isEdited = run.key === '' && isList(earlier) !== isList(run);
+      check(isEdited, () => `${event.id} is delayed beside ${other}, which has the same key`);
+      this.#superseded.add(earlier.id);
+    }
     this.#delayed.set(key, event.id);
   }
 

@@ -34,9 +34,9 @@ export function withRefusedDelivery(
           count: same.count + added.count,
           firstMs: Math.min(same.firstMs, added.firstMs),
         };
-  return [merged, ...recent.filter((record) => record !== same)]
-    .sort((left, right) => right.lastMs - left.lastMs)
-    .slice(0, RECORDS_MAX);
+  const others = recent.filter((record) => record !== same);
+  const newer = others.filter(({ lastMs }) => lastMs > merged.lastMs);
+  return [...newer, merged, ...others.slice(newer.length)].slice(0, RECORDS_MAX);
 }
 
 export function recentDeliveries(records: readonly RefusedDelivery[], nowMs: number): readonly RefusedDelivery[] {
