@@ -7,7 +7,8 @@ import { patchStatus } from '../../src/scheduler/state/core/apply-context.ts';
 import type { ManyRuns } from '../../src/scheduler/state/model/intent.ts';
 import type { BatchRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import { blockerOf } from '../../src/scheduler/state/queue/blocker.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
@@ -75,6 +76,28 @@ test('the follow-up starts once after the last run, with the counts, also after 
     reports().map((run) => [run.id, run.job, run.afterBatch, run.change]),
     [[followUp(batch)?.run, 'report', counts, change]],
   );
+});
+
+test('a follow-up waits until a pause ends, and does not hold up a manual run', () => {
+  const { machine, enqueue, end, pass, reports } = setup();
+  const pause = (isOn: boolean) => {
+    machine.nowMs += 1;
+    machine.submit({ type: 'set-pause', of: { type: 'all' }, pause: isOn ? { untilMs: null, reason: '' } : null });
+  };
+  const waitOf = (id: string) => machine.state.get<WaitRow>(keys.wait(id, null)) as WaitRow;
+  const blockers = (ids: readonly string[]) =>
+    ids.map((id) => blockerOf(machine.state, machine.run(id) as RunRow, waitOf(id), { nowMs: machine.nowMs }));
+  end(enqueue(1).ids[0]);
+  pause(true);
+  pass(1);
+  const manual = machine.submit({ type: 'run-jobs', name: 'report', runs: [{}], isLast: true });
+  assert.ok(manual.type === 'runs' && manual.runs[0]?.type === 'run');
+  const ids = [reports()[0]?.id ?? '', manual.runs[0].run.id];
+
+  assert.deepEqual(blockers(ids), ['paused', null]);
+  assert.equal(waitOf(ids[1] as string).ahead, undefined);
+  pause(false);
+  assert.deepEqual(blockers(ids), [null, null]);
 });
 
 test("each empty batch starts its follow-up at once, whatever that job's default key", () => {

@@ -48,11 +48,12 @@ function retryTraits(state: State, run: RunRow, { ordinal, node, avoid, tries, n
   return isSeparate ? [run.id, ordinal] : [node, avoid, tries > 0, needsUnits];
 }
 
-/** A pause holds only older manual runs, so those created during it need another lane. */
-function latestPauseMs(state: State, { id, cause, createdMs }: RunRow): number | undefined {
+/** A pause holds only follow-ups and older manual runs, so other runs created during it need another lane. */
+function latestPauseMs(state: State, { id, cause, createdMs, afterBatch }: RunRow): number | undefined {
   if (!isRequestedCause(cause) || cause === CAUSE.event) return undefined;
   const earlier = activePauses(state, partsOfRun(id)[0], state.meta.loggedMs).filter((one) => one.sinceMs <= createdMs);
-  return earlier.length === 0 ? undefined : Math.max(...earlier.map(({ sinceMs }) => sinceMs));
+  if (earlier.length === 0 || afterBatch !== undefined) return undefined;
+  return Math.max(...earlier.map(({ sinceMs }) => sinceMs));
 }
 
 /** Yields a lane's waits, oldest first. */

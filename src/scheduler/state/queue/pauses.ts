@@ -1,6 +1,7 @@
 /**
  * Decides which waiting runs a pause defers: all runs older than the pause, including their retries. A manual run
- * started during the pause proceeds, unless the job has `on_pause: hold`. Disabling a job defers its runs in the same way.
+ * started during the pause proceeds, unless the job has `on_pause: hold` or the run is the follow-up of a batch. Disabling
+ * a job defers its runs in the same way.
  */
 
 import { noSuch } from '../../../base/errors.ts';
@@ -47,8 +48,8 @@ export function deferringPause(source: RowSource, run: string, pauses: readonly 
   // Scheduled and child runs always predate the pause, and event runs always wait, so the run's row is not needed.
   if (!isRequestedCause(cause) || cause === CAUSE.event) return longestPause(pauses);
   if (source.get<JobRow>(keys.job(partsOfRun(run)[0]))?.job.onPause === 'hold') return longestPause(pauses);
-  const createdMs = source.get<RunRow>(keys.run(...partsOfRun(run)))?.createdMs ?? 0;
-  return longestPause(pauses.filter(({ sinceMs }) => createdMs < sinceMs));
+  const { createdMs = 0, afterBatch } = source.get<RunRow>(keys.run(...partsOfRun(run))) ?? {};
+  return longestPause(pauses.filter(({ sinceMs }) => createdMs < sinceMs || afterBatch !== undefined));
 }
 
 // Sets and ends pauses. `chain.ts` applies them to scheduled times.
