@@ -43,6 +43,16 @@ test('descendants inherit the logical time, the date in the zone of the root, an
   assert.deepEqual([logicalDateOf(expected), run?.scheduledAtMs], ['2025-12-02', null]);
 });
 
+test('descendants inherit an input without the escape of a secret reference, and a reference as its text', () => {
+  const text = { type: 'text', default: '' } as const;
+  const { start, end, active } = graph({ a: { inputs: { literal: text, secret: text } }, b: 'a' });
+  start('a', { change: { executor: 'shell', executorConfig: { env: 'literal=$secret:x,secret=secret:x' } } });
+
+  end('a');
+
+  assert.deepEqual(active('b')[0]?.workflow?.inputs, { literal: 'secret:x', secret: 'secret:x' });
+});
+
 test('a request that updates a waiting root also updates the inputs that its children get', () => {
   const { start, submit, advance, end, active } = graph({
     a: { inputs: { n: { type: 'number', default: 0 } } },
