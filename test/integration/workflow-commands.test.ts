@@ -58,6 +58,21 @@ test('a failed workflow run fails the command that waits for it, and succeeds af
   );
 });
 
+test('a command waits for the workflow run of an ephemeral root too', async () => {
+  await put({
+    once: { schedule: '@manually', ephemeral: true, command: 'echo output' },
+    later: { schedule: '@manually', ephemeral: true, delay: '1s' },
+    fails: { after: 'once, later', after_any: true, command: 'false' },
+  });
+
+  const [once, later] = await Promise.all(
+    ['once', 'later'].map((name) => node.cli('job', 'run', name, '--wait-workflow')),
+  );
+
+  assert.deepEqual([once?.code, once?.out, later?.code], [1, 'output\n', 1], `${once?.error}${later?.error}`);
+  assert.match(later?.error ?? '', /^workflow run \S+ of later: failed$/m);
+});
+
 test('a wait says what a join is waiting for, and ends with its timeout or the cancellation', async () => {
   await put({ left: { schedule: '@manually' }, right: { schedule: '@manually' }, both: { after: 'left, right' } });
   const started = await node.cli('job', 'run', 'left');

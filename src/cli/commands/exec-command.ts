@@ -34,6 +34,6 @@ async function run(session: Session, words: readonly string[], flags: OverrideFl
   const call = { operation: 'exec', ...overridesOf({ ...flags, command }), query: { wait: 'false' } } as const;
   const retrySession = withRetries(session);
   const { id } = parseReply(await retrySession.ask(call))['run'] as RunResponse;
-  stopOnInterrupt(session, id);
+  stopOnInterrupt(session, { id });
   return watchRun(retrySession, id);
 }

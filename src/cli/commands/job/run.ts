@@ -172,25 +172,34 @@ async function followRun(session: Session, call: RunCall, flags: RunFlags, isLiv
   const retrySession = withRetries(session);
   const startedMs = performance.now();
   let run: RunResponse | undefined;
-  const awaited = (): string | undefined => (flags.waitWorkflow === true ? run?.workflow : undefined);
-  if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name, run?.id, awaited()));
+  if (flags.stopOnInterrupt !== true)
+    process.once('SIGINT', () => interrupt(session, call.name, run?.id, awaitedWorkflow(flags, run)));
   run = runIn(await startOnce(retrySession, call, flags));
   const { id } = run;
-  const workflow = awaited();
-  if (flags.stopOnInterrupt === true) stopOnInterrupt(session, id, workflow);
+  if (flags.stopOnInterrupt === true) stopOnInterrupt(session, { id, workflow: awaitedWorkflow(flags, run) });
   const exitCode = await (isLive ? watchRun : waitForRun)(retrySession, id, flags.timeout).catch((cause: unknown) => {
     if (!(cause instanceof CodedError) || cause.code === 'deadline' || isRequestError(cause)) throw cause;
     const text = `${cause.message}\nrun ${id} may still be running; to wait for it: carillon run wait ${id}`;
     throw new CodedError(cause.code, text, { cause });
   });
+  const ofWorkflow = await finishWorkflow(session, run, flags, startedMs);
+  return exitCode || ofWorkflow;
+}
+
+function awaitedWorkflow({ waitWorkflow }: RunFlags, run: RunResponse | undefined): string | undefined {
+  return waitWorkflow === true ? run?.workflow : undefined;
+}
+
+/** Waits for the run's workflow run if the flags ask for that, and returns its exit code. */
+async function finishWorkflow(session: Session, run: RunResponse, flags: RunFlags, startedMs: number): Promise<number> {
+  const workflow = awaitedWorkflow(flags, run);
   if (workflow === undefined) {
     noteWorkflow(session, run.workflow);
-    return exitCode;
+    return 0;
   }
   // Standard output is for the output of the job.
   const aside = session.isJson ? session : { ...session, print: (text: string) => session.note(text.trimEnd()) };
-  const ofWorkflow = await waitForWorkflow(aside, workflow, flags.timeout, startedMs);
-  return exitCode || ofWorkflow;
+  return waitForWorkflow(aside, workflow, flags.timeout, startedMs);
 }
 
 /** Starts the run and waits for it in a single request. */
@@ -198,27 +207,35 @@ async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeou
   const startedMs = performance.now();
   const waiting = noteWaiting(session, call.name);
   const answer = session.ask({ ...call, query: { timeout: flags.timeout }, timeoutMs: timeoutMs + GRACE_MS });
-  if (flags.stopOnInterrupt !== true) process.once('SIGINT', () => interrupt(session, call.name));
+  let run: RunResponse | undefined;
+  if (flags.stopOnInterrupt !== true)
+    process.once('SIGINT', () => interrupt(session, call.name, run?.id, awaitedWorkflow(flags, run)));
   // Fetch the run ID only once a signal arrives, by repeating the request. Sent earlier, the repeat could overtake the
   // first request and run an ephemeral job, which would be deleted before the first request finds it.
-  else stopOnInterrupt(session, async () => runIn(await startRun(session, call)).id);
+  else
+    stopOnInterrupt(session, async () => {
+      const started = run ?? runIn(await startRun(session, call));
+      return { id: started.id, workflow: awaitedWorkflow(flags, started) };
+    });
   const reply = await answer
     .catch((cause: unknown) => {
       throw withMayHaveStarted(call.name, cause);
     })
     .finally(() => waiting.end());
-  const run = runIn(reply);
+  run = runIn(reply);
   if (parseReply(reply)['repeated'] === true) noteKey(session, reply, flags);
   if (session.isJson) session.print(`${reply.text}\n`);
   const isOver = performance.now() - startedMs >= timeoutMs;
+  if (run.state === 'delayed' && awaitedWorkflow(flags, run) !== undefined)
+    return finishWorkflow(session, run, flags, startedMs);
   if (run.state === 'delayed' && !isOver && flags.delay === undefined && (await isDelayed(session, call.name))) {
     if (!session.isJson) session.print(`${run.id}\n`);
     return 0;
   }
   if (run.executions === undefined) return throwUnfinished(session, { name: call.name, run, flags, isOver });
   if (!session.isJson) printFinishedRun(session, run);
-  noteWorkflow(session, run.workflow);
-  return exitCodeOfRun(run.state, run.executions);
+  const ofWorkflow = await finishWorkflow(session, run, flags, startedMs);
+  return exitCodeOfRun(run.state, run.executions) || ofWorkflow;
 }
 
 /** Whether the job has a default delay. The command does not wait for delayed runs. */

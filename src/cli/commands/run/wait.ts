@@ -113,13 +113,19 @@ export function readTimeout(text: string): number {
   throw new CodedError('invalid', `--timeout ${text}: write a duration such as 90s or 10m`);
 }
 
+interface StoppedRun {
+  readonly id: string;
+  /** A workflow run to cancel with it. */
+  readonly workflow?: string | undefined;
+}
+
 /**
  * Stops the run on Ctrl-C or SIGTERM (as sent by `timeout` and CI systems) and waits for it to exit, unless the signal
- * is repeated. `run` is the run's ID or a function that fetches it. `workflow` is cancelled with it.
+ * is repeated. `run` may be a function that fetches the IDs.
  */
-export function stopOnInterrupt(session: Session, run: string | (() => Promise<string>), workflow?: string): void {
+export function stopOnInterrupt(session: Session, run: StoppedRun | (() => Promise<StoppedRun>)): void {
   const stop = async (): Promise<void> => {
-    const id = typeof run === 'string' ? run : await run();
+    const { id, workflow } = typeof run === 'function' ? await run() : run;
     session.note(`${workflow === undefined ? `run ${id}` : `workflow run ${workflow}`} is being stopped`);
     if (workflow !== undefined) await session.ask({ operation: 'workflow-cancel', id: workflow });
     await session.ask({ operation: 'run-stop', id, query: { timeout: STOP_WAIT } });
