@@ -91,7 +91,10 @@ export class QueuedRuns {
       const runs = this.#accepted.filter(({ kind }) => JOBS[kind] === job).length;
       const isDone = async (): Promise<true | undefined> => {
         const { body } = await this.#cluster.call('GET', `/v1/jobs/${job}`);
-        return body['success_count'] === runs || undefined;
+        if (body['success_count'] === runs) return true;
+        const { items } = await this.#cluster.call('GET', `/v1/runs?job=${job}&state=failed,missed,cancelled`);
+        assert.deepEqual(items, [], `runs of ${job} that will never succeed`);
+        return undefined;
       };
       await until(`all ${runs} runs of ${job} succeed`, isDone, FINISH_MS);
     }
