@@ -22,6 +22,7 @@ test('a default keeps its digits in a request, but a float as JSON libraries wri
 
 for (const [given, expected] of [
   ['{"text": 1.10, "number": 1.10, "choice": 0.50}', { text: '1.10', number: '1.10', choice: '0.5' }],
+  ['{"text": "08", "number": "08"}', { text: '08', number: '8', choice: '1' }],
   ['{"text": "1.10", "number": "2.0"}', { text: '1.10', number: '2.0', choice: '1' }],
   ['{"text": 2.0, "number": 2.0}', { text: '2.0', number: '2', choice: '1' }],
 ] as const)

@@ -155,7 +155,8 @@ export function asVariables(values: Readonly<Record<string, Value>>): Readonly<R
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)]));
 }
 
-const DECIMAL = /^-?\d+(?:\.\d+)?$/;
+/** Without leading zeros, which a shell would read as octal. */
+const DECIMAL = /^-?(?:0|[1-9]\d*)(?:\.\d+)?$/;
 
 /**
  * Converts the `values` that `readInputs` found in `given` to variables. A number keeps the digits it was given with,
