@@ -6,7 +6,7 @@ import { taskEnvironment } from '../../src/executors/hosts/system-environment.ts
 import { readVariables } from '../../src/jobs/values/variables.ts';
 import { signedPost } from '../../src/messages/webhook-signature.ts';
 import { MINUTE_MS } from '../scheduler/machine.ts';
-import { BEARER, FUNCTION, github, hex, hookOf, inputOf, INPUTS, REFERENCE, SECRET } from './webhook-job.ts';
+import { BEARER, FUNCTION, github, hex, hookOf, INPUTS, inputOf, REFERENCE, SECRET } from './webhook-job.ts';
 
 test('a ping starts no run unless the job asks for it', async () => {
   const [hook, asking] = [hookOf({ webhookEvents: ['*'] }), hookOf({ webhookEvents: ['ping'] })];
@@ -17,6 +17,16 @@ test('a ping starts no run unless the job asks for it', async () => {
   assert.match((await hook.why()).answer, /a webhook delivery of the event ping was ignored at /);
   assert.equal((await asking.deliver('{}', github('ping', '{}'))).status, 202);
   assert.equal((await hook.deliver('{}', github('ping', 'other'))).status, 404);
+});
+
+test('why says when it describes only some of the recorded deliveries', async () => {
+  const hook = hookOf({ webhookEvents: ['push'] });
+
+  for (const event of ['issues', 'fork', 'star']) await hook.deliver('{}', github(event, '{}'));
+  assert.doesNotMatch((await hook.why()).answer, /refused_deliveries/);
+  await hook.deliver('{}', github('watch', '{}'));
+
+  assert.match((await hook.why()).answer, /; refused_deliveries in the JSON response lists all 4 reasons and events/);
 });
 
 test('webhook_events selects the events, and the run sees the name', async () => {

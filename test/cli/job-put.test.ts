@@ -40,10 +40,13 @@ test('put says that a job was there, and how one runs that has no next time', as
   const first = await put('a', '--schedule', '@manually', '--url', url);
   const second = await put('a', '--schedule', '@hourly', '--disabled');
   const child = await put('b', '--parent-job', 'a');
+  backend.level = 10;
+  const hook = await put('c', '--webhook-secret', 'secret:hook');
 
   assert.equal(first.out, `job a is stored, with no scheduled time; to run it: carillon job run a --url ${url}\n`);
   assert.equal(second.out, 'job a is stored in place of the one before, disabled\n');
   assert.equal(child.out, 'job b is stored, runs after a\n');
+  assert.match(hook.out, /^job c is stored, with no scheduled time; its webhook is POST \/v1\/hooks\/c; to run it/);
 });
 
 for (const [what, pause, expected] of [

@@ -37,10 +37,12 @@ test('a failed workflow run fails the command that waits for it, and succeeds af
 
   const failed = await node.cli('job', 'run', 'root', '--wait-workflow');
   const [, id = ''] = /^workflow run (\S+) of root: failed$/m.exec(failed.error) ?? [];
-  const [listed, empty] = await Promise.all([
+  const [listed, empty, resumed] = await Promise.all([
     node.cli('workflow', 'list', 'join'),
     node.cli('workflow', 'retry', id, '--from', ''),
+    node.cli('job', 'resume', 'join'),
   ]);
+  const blocked = await node.cli('workflow', 'retry', id, '--from', 'join');
   await writeFile(mended, '');
   const retried = await node.cli('workflow', 'retry', id, '--wait');
 
@@ -50,7 +52,9 @@ test('a failed workflow run fails the command that waits for it, and succeeds af
     /^root +succeeded .*\nmiddle +failed .* exit code 1\njoin +upstream-failed .* middle did not succeed$/m,
   );
   assert.match(listed.out, new RegExp(`^${id} +root +\\S+ +failed .* 1 succeeded, 2 failed$`, 'm'));
-  assert.match(retried.out, /^retried 1 time$[^$]*^join +succeeded/m);
+  assert.equal(resumed.out, 'job join is resumed\n');
+  assert.match(blocked.error, /^warning: job join cannot run: middle did not succeed; omit --from/);
+  assert.match(retried.out, /^retried 2 times$[^$]*^join +succeeded/m);
   const { steps } = await client.waitForWorkflow(id);
   assert.match(
     (await node.cli('run', 'show', steps[2]?.run ?? '')).out,
@@ -84,12 +88,16 @@ test('a wait says what a join is waiting for, and ends with its timeout or the c
   ]);
   await assert.rejects(client.waitForWorkflow(id, 1), { code: 'deadline' });
   const cancelled = await node.cli('workflow', 'cancel', id);
-  const ended = await node.cli('workflow', 'wait', id, '--json');
+  const [ended, repeated] = await Promise.all([
+    node.cli('workflow', 'wait', id, '--json'),
+    node.cli('workflow', 'cancel', id),
+  ]);
 
   assert.deepEqual([started.code, timedOut.code, cancelled.code, ended.code], [0, 125, 0, 130]);
   assert.match(timedOut.error, /^both is waiting for right; expires in .*\n.* is still waiting after 100ms/);
   assert.match(shown.out, /^both +waiting .* waiting for right; expires in .*\+09:00\)$/m);
   assert.equal(JSON.parse(ended.out).steps[1].state, 'cancelled');
+  assert.equal(repeated.out, `workflow run ${id}: nothing to cancel; its state is cancelled\n`);
 });
 
 test('a backfill that waits for workflow runs reports each date, and does not wait for independent parents', async () => {

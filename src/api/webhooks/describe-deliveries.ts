@@ -19,7 +19,8 @@ export function writeDeliveries(view: JobView, nowMs: number): Readonly<Record<s
 /** Describes the newest records, refusals before ignored deliveries. */
 export function describeDeliveries(view: JobView, nowMs: number, formatTime: (atMs: number) => string): string {
   const rank = ({ reason }: RefusedDelivery): number => (reason === 'ignored' ? 1 : 0);
-  return recentDeliveries(view.refusedDeliveries ?? [], nowMs)
+  const records = recentDeliveries(view.refusedDeliveries ?? [], nowMs);
+  const described = records
     .toSorted((left, right) => rank(left) - rank(right))
     .slice(0, DESCRIBED_MAX)
     .map(({ reason, event, count, lastMs, address, message }) => {
@@ -29,4 +30,6 @@ export function describeDeliveries(view: JobView, nowMs: number, formatTime: (at
       return `; ${what} ${reason === 'ignored' ? 'ignored' : 'refused'}${when}: ${message}`;
     })
     .join('');
+  if (records.length <= DESCRIBED_MAX) return described;
+  return `${described}; refused_deliveries in the JSON response lists all ${records.length} reasons and events`;
 }

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages, isNoBacklog } from '../../../client/pagination.ts';
+import { parentsIn } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { isPaused, pausedSuffix, pauseText } from '../common/pause-text.ts';
 import {
@@ -86,8 +87,10 @@ async function unmatchedLabelText(ask: Session['ask'], label: string | undefined
 }
 
 /** Describes the pause that applies to a job: its own, or a shared one (of all jobs or of those with a label). */
-function jobText(name: string, { paused, zone, on_pause: onPause }: Document): string {
-  if (onPause === 'hold' && !isPaused(paused, Date.now())) return `job ${name} is resumed`;
+function jobText(name: string, job: Document): string {
+  const { paused, zone, on_pause: onPause } = job;
+  if ((onPause === 'hold' || parentsIn(job).length > 0) && !isPaused(paused, Date.now()))
+    return `job ${name} is resumed`;
   const { label } = (paused ?? {}) as Document;
   return `job ${name}${label === undefined ? '' : ':'} ${pauseText(paused, zone)}`;
 }

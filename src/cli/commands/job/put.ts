@@ -245,7 +245,8 @@ function nextText(job: Document, where: string): string {
   if (next !== '-') return `next ${next}`;
   const parents = describeDependencies(job);
   if (parents !== '') return `runs ${parents}`;
-  return `with no scheduled time; to run it: carillon job run ${cellText(job['name'])}${where}`;
+  const hook = typeof job['webhook'] === 'string' ? `; its webhook is POST ${job['webhook']}` : '';
+  return `with no scheduled time${hook}; to run it: carillon job run ${cellText(job['name'])}${where}`;
 }
 
 function summaryText(stored: number, refused: number): string {

@@ -113,7 +113,7 @@ function addCancel(workflow: Command): void {
     (_flags, id = '') => ({ operation: 'workflow-cancel', id }),
     (reply) => {
       const { id, state, changed_steps: steps = 0 } = workflowIn(reply);
-      if (steps === 0) return `workflow run ${id} is ${state}, and has nothing to cancel\n`;
+      if (steps === 0) return `workflow run ${id}: nothing to cancel; its state is ${state}\n`;
       const stopping = state === 'running' ? '; its runs are being stopped' : '';
       return `workflow run ${id}: ${pluralize(steps, 'step')} cancelled${stopping}\n`;
     },
@@ -141,8 +141,11 @@ function addRetry(workflow: Command): void {
   sessionAction<RetryFlags>(retry, async (session, { from, wait = false, timeout }, given = '') => {
     readTimeout(timeout);
     const reply = await session.ask({ operation: 'workflow-retry', id: given, query: definedFields({ from }) });
-    const { id, changed_steps: steps = 0 } = workflowIn(reply);
-    const text = `workflow run ${id}: retrying ${pluralize(steps, 'step')}`;
+    const { id, steps, changed_steps: changed = 0 } = workflowIn(reply);
+    const text = `workflow run ${id}: retrying ${pluralize(changed, 'step')}`;
+    const blocked = steps.find(({ job, state }) => job === from && state === 'upstream-failed');
+    if (blocked !== undefined)
+      session.warn(`job ${blocked.job} cannot run: ${blocked.why}; omit --from to retry the failed jobs too`);
     if (!wait) {
       session.print(`${session.isJson ? reply.text : text}\n`);
       return 0;
