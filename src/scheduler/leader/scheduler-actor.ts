@@ -61,7 +61,10 @@ export interface SchedulerOptions<NodeMessage> {
 
 /** Polling intervals, which apply even without events. */
 export interface Pace {
-  /** Interval between sweeps, which load the jobs due next and catch what events missed. */
+  /**
+   * Interval between sweeps, which load the jobs due next and catch what events missed. Timers and deadlines are read
+   * this far ahead.
+   */
   readonly sweepMs: number;
   /** Maximum interval between scheduling passes, since the wall clock may be adjusted while a timer runs. */
   readonly pollMs: number;
@@ -157,8 +160,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     });
     this.#replanner = new Replanner({ state, schedules, leader: this, log });
     this.#restoring = new RestoreFinisher(state, this);
-    this.#timers = new TimerPoller(state, this);
-    this.#deadlines = new WaitDeadlines(state, this);
+    this.#timers = new TimerPoller(state, this, this.#pace.sweepMs);
+    this.#deadlines = new WaitDeadlines(state, this, this.#pace.sweepMs);
     this.#indexer = new OldWaitIndexer(state, this);
     this.#notifications = new NotificationDispatcher({
       state,

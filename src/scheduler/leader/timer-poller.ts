@@ -18,10 +18,10 @@ export class TimerPoller {
   readonly #index: TimeIndex;
   #isEnding = false;
 
-  constructor(state: State, leader: Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>) {
+  constructor(state: State, leader: Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>, aheadMs: number) {
     this.#state = state;
     this.#leader = leader;
-    this.#index = new TimeIndex(state, 'later');
+    this.#index = new TimeIndex(state, 'later', aheadMs);
   }
 
   restart(): void {

@@ -24,10 +24,10 @@ export class WaitDeadlines {
   readonly #index: TimeIndex;
   readonly #proposed = new DeadlineQueue();
 
-  constructor(state: State, leader: Leader) {
+  constructor(state: State, leader: Leader, aheadMs: number) {
     this.#state = state;
     this.#leader = leader;
-    this.#index = new TimeIndex(state, 'deadline');
+    this.#index = new TimeIndex(state, 'deadline', aheadMs);
   }
 
   restart(): void {

@@ -3,7 +3,6 @@ import type { State } from '../../state/core/state.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 
-const AHEAD_MS = 5_000;
 const PAGE_ROWS = 1_000;
 
 /** Returns a callback for a state read, which calls `handle` in the leader's turn unless leadership has changed. */
@@ -16,13 +15,16 @@ export class TimeIndex {
   readonly upcoming = new DeadlineQueue();
   readonly #state: State;
   readonly #name: 'later' | 'deadline';
+  readonly #aheadMs: number;
   #from = '';
   #isReading = false;
   #mustRewind = false;
 
-  constructor(state: State, name: 'later' | 'deadline') {
+  /** Each read covers the next `aheadMs`, and is repeated after half of that. */
+  constructor(state: State, name: 'later' | 'deadline', aheadMs: number) {
     this.#state = state;
     this.#name = name;
+    this.#aheadMs = aheadMs;
     this.restart();
   }
 
@@ -50,7 +52,7 @@ export class TimeIndex {
     if (this.#mustRewind) this.#from = `${this.#name}/`;
     this.#mustRewind = false;
     // Extend the horizon first, so that rows added during the read are not lost.
-    this.upcoming.horizonMs = nowMs + AHEAD_MS;
+    this.upcoming.horizonMs = nowMs + this.#aheadMs;
     const to = keys.endOf(this.#name, this.upcoming.horizonMs);
     const onRows = afterRead((rows: readonly { key: string }[], nextFrom: string | null) => {
       this.#isReading = false;
@@ -67,7 +69,7 @@ export class TimeIndex {
 
   get #readMs(): number {
     const isNeeded = !this.#isReading && this.upcoming.size < PAGE_ROWS;
-    return isNeeded ? this.upcoming.horizonMs - AHEAD_MS / 2 : Number.POSITIVE_INFINITY;
+    return isNeeded ? this.upcoming.horizonMs - this.#aheadMs / 2 : Number.POSITIVE_INFINITY;
   }
 }
 
