@@ -27,7 +27,10 @@ export function retryWorkflow(
   const steps = stepsToRetry(applying, workflow, from);
   if (typeof steps === 'string') return refused('conflict', `workflow run ${id} cannot be retried: ${steps}`);
   if (steps.length === 0)
-    return refused('conflict', `no job of workflow run ${id} has failed: specify the job to run again (from)`);
+    return refused(
+      'conflict',
+      `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
+    );
   const root = steps.find(({ job }) => job === workflow.job);
   const refusal = root === undefined ? undefined : retryRoot(applying, workflow, root);
   if (refusal !== undefined) return { result: refusal, answer: refusal };
