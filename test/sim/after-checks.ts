@@ -11,9 +11,11 @@ import type { State } from '../../src/scheduler/state/core/state.ts';
 import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
+import type { TriggerRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
+import { stepRow } from '../../src/scheduler/state/workflows/steps.ts';
 import { fits, parentsOf } from './job-graph.ts';
 import type { Ledger } from './ledger.ts';
 import { check } from './violation.ts';
@@ -40,6 +42,16 @@ export class AfterChecks {
     for (const uid of uids) {
       const { arrived } = state.get<StatusRow>(keys.status(uid)) as StatusRow;
       this.#ends.set(uid, new Map(arrived.map(({ job, state: end }) => [job, end])));
+    }
+    // Runs that ended before or during the restore, and whose children have not been notified yet.
+    const { first = 0, next = 0 } = state.meta.triggers ?? {};
+    for (let number = first; number < next; number += 1) {
+      const { ended, children } = state.get<TriggerRow>(keys.trigger(number)) as TriggerRow;
+      const end = 'step' in ended ? (stepRow(state, ended.workflow, ended.step) as End | undefined) : ended;
+      for (const uid of children) {
+        const job = this.#ledger.jobOf(uid);
+        if (end !== undefined && job !== undefined && triggersOf(job).isScheduled) this.#arrive(uid, job, end);
+      }
     }
   }
 
