@@ -10,7 +10,8 @@ function linesWith(flags: Readonly<Record<string, string>>): { readonly search: 
   const given = { join: 's1', 'cluster-key-file': 'key', 'node-name': 's1', 'data-dir': '/data', ...flags };
   const settings = readSettings('server', { flags: given, environment: {}, file: undefined }, ZONES);
   const { host, port } = settings.http;
-  const node = { url: `http://${host}:${port}`, address: `10.0.0.1:${port}`, directory: '/data', nats: 's2:4280' };
+  const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const node = { url, address: `10.0.0.1:${port}`, directory: '/data', nats: 's2:4280' };
   return {
     search: describeSearch(settings, '0.1.0', '/data'),
     up: describeUp('server', settings, '0.1.0', node),

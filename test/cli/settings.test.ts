@@ -56,7 +56,7 @@ test('with --join and a key, all else follows', () => {
   });
 
   assert.deepEqual([server.nodeName, server.cluster, server.dataDir], ['host7', 'carillon', '/var/lib/carillon']);
-  assert.deepEqual([server.bootstrapExpect, server.http], [3, { host: '0.0.0.0', port: 8080 }]);
+  assert.deepEqual([server.bootstrapExpect, server.http], [3, { host: '::', port: 8080 }]);
   assert.deepEqual(server.natsPeers, ['s1:4280']);
   assert.deepEqual([agent.http, agent.natsPeers], [null, ['s1:4280']]);
   assert.deepEqual([explicit.bootstrapExpect, explicit.http], [5, { host: '10.0.0.1', port: 80 }]);

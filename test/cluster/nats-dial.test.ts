@@ -289,9 +289,10 @@ test('a server is taken whose certificate the machine trusts', async (context) =
   });
   process.env['SSL_CERT_FILE'] = join(directory, 'ca.crt');
 
-  const client = await dial({ ...doorOf(server), tls: {} });
+  const configured = await dial({ ...doorOf(server), tls: {} });
+  const withoutTlsSettings = await dial(doorOf(server));
 
-  assert.equal(client.info?.tls_required, true);
+  assert.deepEqual([configured.info?.tls_required, withoutTlsSettings.info?.tls_required], [true, true]);
 });
 
 test('a server that waits for the TLS handshake before its first word is let begin so', async () => {

@@ -57,12 +57,12 @@ export const SETTINGS = {
     key: 'http',
     placeholder: 'HOST:PORT',
     standards: { dev: '127.0.0.1:8080', server: '127.0.0.1:8080', agent: '' },
-    joined: '0.0.0.0:8080',
+    joined: ':8080',
     allowed:
       'host:port, :port for all addresses, port 0 for a free one; non-loopback hosts need --join, --api-token-file or --insecure-no-auth',
     help: 'HTTP listen address; agents serve only probes and metrics',
     meaning:
-      'HTTP listen address. Agents serve only `/livez`, `/readyz` and `/metrics`. `localhost` means `127.0.0.1`. Servers with `join` listen on all interfaces by default',
+      'HTTP listen address. Agents serve only `/livez`, `/readyz` and `/metrics`. `localhost` means `127.0.0.1`. Servers with `join` listen on all IPv4 and IPv6 addresses by default',
     read: readAddress,
     none: null,
   },

@@ -19,7 +19,7 @@ import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
 import type { NodeSettings } from '../settings/table.ts';
-import { JoinedServers } from './nats/join-servers.ts';
+import { JoinedServers, withJoinAdvice } from './nats/join-servers.ts';
 import type { NatsPeers } from './nats/nats-peers.ts';
 import { mint, type StopProcess } from './node-parts.ts';
 import type { Secrets } from './secrets.ts';
@@ -99,7 +99,11 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
       isServer,
       knownLevel: KNOWN_LEVEL,
       natsAddress: addressOf(natsAccess),
-      natsProblem: () => natsHealth.problemOf('exec'),
+      natsProblem: () => {
+        const problem = natsHealth.problemOf('exec');
+        // A server connects to its own `nats-server`, and gets the advice from `JoinedServers`.
+        return problem === undefined || isServer ? problem : withJoinAdvice(problem, settings.join);
+      },
       expect: settings.bootstrapExpect,
       ...(natsPeer === undefined ? {} : { natsPeer }),
       ...(joined === undefined ? {} : { meeting: joined.meeting }),

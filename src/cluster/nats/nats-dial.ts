@@ -16,7 +16,7 @@ import { messageOf } from '../../base/errors.ts';
 import { trustedCas } from '../../base/net/system-outgoing.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { resolveHost } from './nats-dns.ts';
-import { clientOptions, type NatsEndpoint } from './nats-endpoint.ts';
+import { clientOptions, type NatsEndpoint, tlsOptions } from './nats-endpoint.ts';
 import { BusyServers } from './reconnect-backoff.ts';
 
 /**
@@ -260,7 +260,10 @@ class PatchedTransport extends NodeTransport {
     if (tls && tls.handshakeFirst !== false && (await isSilent(this.socket))) this.socket = await this.startTLS();
     const info = await super.peekInfo();
     this.isAnswered = true;
-    return this.options.tls === undefined ? { ...info, tls_available: false } : info;
+    if (this.options.tls !== undefined) return info;
+    // The server can require TLS from a client that has no TLS settings. The library then skips `loadClientCerts`.
+    if (info.tls_required) this.options = { ...this.options, tls: tlsOptions({}, [this.options.servers ?? []].flat()) };
+    return { ...info, tls_available: false };
   }
 
   /** By default the library trusts only Node's bundled CAs, not the system's. */
@@ -312,5 +315,9 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, 'nothing listens there: no server runs on that machine'],
   [/EHOSTUNREACH|ENETUNREACH/, 'there is no route to that machine'],
   [/authorization/i, 'it refuses the credentials of this node: do all nodes have the same key?'],
+  [
+    /unable to verify the first|unable to get local issuer|self.signed certificate/,
+    'its certificate is signed by an untrusted CA: install the CA on this machine, or set --nats-tls-ca',
+  ],
   [/timeout/i, 'it does not answer: the machine is down, or a firewall blocks the port'],
 ];

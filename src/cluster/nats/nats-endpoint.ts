@@ -89,7 +89,7 @@ function lastDialMs({ lastConnect, gossiped, didConnect }: Server): number {
  * to Node 24, against `localhost`). NATS may have advertised that address, so accept a certificate for any configured
  * server.
  */
-function tlsOptions(
+export function tlsOptions(
   tls: NonNullable<NatsEndpoint['tls']>,
   servers: readonly string[],
 ): NonNullable<ConnectionOptions['tls']> {

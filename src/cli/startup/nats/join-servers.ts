@@ -34,7 +34,9 @@ export class JoinedServers {
 
   readonly meeting = (): JoinProbe => {
     const trouble = [...this.#errors].map(([address, why]) => `${address}: ${why}`).join('; ');
-    return { addresses: this.#settings.join, names: new Set(this.#names.values()), trouble };
+    const { join: addresses } = this.#settings;
+    const names = new Set(this.#names.values());
+    return { addresses, names, trouble: names.size === 0 ? withJoinAdvice(trouble, addresses) : trouble };
   };
 
   close(): void {
@@ -63,6 +65,18 @@ export class JoinedServers {
     this.#errors.delete(address);
     this.#names.set(address, ownerOf(name));
   }
+}
+
+/**
+ * Adds advice to the reason why no `--join` server is reachable: a new node knows no other address, so it would wait
+ * forever for a server that was retired. A server that answered, if only with a refusal, needs no such advice.
+ */
+export function withJoinAdvice(problem: string, join: readonly string[]): string {
+  if (problem === '' || join.length === 0 || /authorization|certificate|belongs to cluster/i.test(problem))
+    return problem;
+  const hosts = [...new Set(join.map((address) => splitHostPort(address)[0]))];
+  const gone = `${hosts.join(' and ')} ${hosts.length === 1 ? 'is' : 'are'} gone for good`;
+  return `${problem}. If ${gone}, restart this node with --join set to any running server of the cluster; \`carillon cluster members\` lists them`;
 }
 
 /**

@@ -12,6 +12,7 @@ import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { rateLimited } from '../../../base/log/rate-limited.ts';
+import { trustedCas } from '../../../base/net/system-outgoing.ts';
 import { pauseFor, SystemClock } from '../../../base/system-clock.ts';
 import type { Log } from '../../../base/telemetry.ts';
 import type { NodeSettings } from '../../settings/table.ts';
@@ -26,6 +27,7 @@ const ERRORS_PER_MINUTE = 6;
 const PORT_MS = 15_000;
 const PORT_RETRY_MS = 200;
 const FILE = 'nats.conf';
+const TRUSTED_CAS_FILE = 'nats-ca.pem';
 const INSTANCE_ID = randomBytes(4).toString('hex');
 
 interface ManagedNatsOptions {
@@ -100,13 +102,31 @@ async function readDesired(
   { settings, peers, secrets, apiToken }: ManagedNatsOptions,
   port: number,
 ): Promise<DesiredConfig> {
-  const { natsTlsCa, natsTlsCert, natsTlsKey } = settings;
+  const { natsTlsCert, natsTlsKey } = settings;
+  const natsTlsCa = settings.natsTlsCa === '' && natsTlsCert !== '' ? await exportCas(settings) : settings.natsTlsCa;
   const paths = [natsTlsCa, natsTlsCert, natsTlsKey].filter((path) => path !== '');
   const files = await Promise.all(paths.map((path) => readFile(path, 'latin1')));
   return {
-    config: natsConfig({ ...settings, natsPeers: peers.addresses }, secrets, apiToken?.() ?? null, port, INSTANCE_ID),
+    config: natsConfig(
+      { ...settings, natsTlsCa, natsPeers: peers.addresses },
+      secrets,
+      apiToken?.() ?? null,
+      port,
+      INSTANCE_ID,
+    ),
     certificate: files.join('\n'),
   };
+}
+
+/**
+ * Writes the CAs that this node trusts to a file, and returns its path. By itself, `nats-server` reads the system's CAs
+ * only once, and ignores Node's bundled CAs and `NODE_EXTRA_CA_CERTS`.
+ */
+async function exportCas({ dataDir }: Pick<NodeSettings, 'dataDir'>): Promise<string> {
+  const file = resolve(dataDir, TRUSTED_CAS_FILE);
+  const text = `${trustedCas().certificates.join('\n')}\n`;
+  if (text !== (await readFile(file, 'latin1').catch(() => ''))) await writeFile(file, text, { mode: 0o600 });
+  return file;
 }
 
 /** Peers on one machine have different ports; this server takes the first free one. */
