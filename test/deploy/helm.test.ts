@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { before, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import * as models from '@kubernetes/client-node';
 import { parseAllDocuments } from 'yaml';
@@ -11,12 +11,13 @@ import { projectRoot } from '../helpers/project-root.ts';
 
 const run = promisify(execFile);
 const CHART = join(projectRoot(), 'deploy', 'helm');
-/** One that Go builds thinks of an old version. */
+/** Some builds of helm assume an older version than the chart allows. */
 const KUBERNETES = ['--kube-version', '1.31.0'];
 
-const found = await findOnPath('helm');
-const canBuild = process.env['CARILLON_TEST_DEPLOY'] === '1' && (await findOnPath('go')) !== undefined;
-const skip = found === undefined && !canBuild && 'there is no helm on the PATH: npm run test:deploy builds it with Go';
+const helm = 'helm';
+/** `npm run test:deploy` must not pass without having checked the chart. */
+const isRequired = process.env['CARILLON_TEST_DEPLOY'] === '1';
+const skip = !isRequired && (await findOnPath(helm)) === undefined && 'there is no helm on the PATH';
 
 interface Rendered {
   readonly apiVersion: string;
@@ -26,14 +27,6 @@ interface Rendered {
 }
 
 describe('the Helm chart', { skip }, () => {
-  let helm = found ?? '';
-  before(async () => {
-    if (found !== undefined) return;
-    const script = join(projectRoot(), 'scripts', 'kubernetes-programs.mjs');
-    const { stdout: folder } = await run(process.execPath, [script, 'helm']);
-    helm = join(folder.trim(), 'helm');
-  });
-
   /** With values under paths such as `agents.replicas`. */
   async function render(set: Readonly<Record<string, unknown>> = {}): Promise<readonly Rendered[]> {
     const values = Object.entries(set).flatMap(([path, value]) => ['--set-json', `${path}=${JSON.stringify(value)}`]);
