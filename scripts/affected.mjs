@@ -48,9 +48,9 @@ export function isSlow(test) {
   return /^(integration|released|sim)\/|^(chaos\/chaos|bench\/bench|deploy\/compose-faults)$/.test(test);
 }
 
-/** These need a browser, brokers, Kubernetes or other languages: `npm run test:page`, `test:brokers` and so on. */
+/** These need a browser, brokers, Kubernetes, root or other languages: `npm run test:page`, `test:brokers` and so on. */
 export function needsPrograms(test) {
-  return /^(page|brokers|kubernetes|clients)\//.test(test);
+  return /^(page|brokers|kubernetes|clients|systemd)\//.test(test);
 }
 
 /** Files that differ from the last commit, with new ones and without deleted ones. */

@@ -1,5 +1,5 @@
 // Makes the files that Carillon is installed from, with all that it needs: the Node that it is tested on, too.
-//   npm run package -- [x64|arm64]
+//   npm run package -- [x64|arm64] [--deb-only]
 // The same commit gives the same bytes, on machines with the same Debian and the same Go.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -32,7 +32,8 @@ const OUTPUT = '.build/package';
 const ATOMIC = 'libatomic.so.1';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const [architecture = process.arch] = process.argv.slice(2);
+const isDebOnly = process.argv.includes('--deb-only');
+const [architecture = process.arch] = process.argv.slice(2).filter((word) => word !== '--deb-only');
 const machine = MACHINES[architecture] ?? stop(`${architecture} is none of ${Object.keys(MACHINES).join(', ')}`);
 const { name, version, description, license, config, files } = readJson('package.json');
 const title = `${name}-${version}-linux-${architecture}`;
@@ -57,9 +58,9 @@ writeJson(`${folder}/sbom.json`, billOfMaterials(parts));
 run('chmod', '--recursive', 'u=rwX,go=rX', folder);
 const making = { folder, root: `${OUTPUT}/root`, version, description, license, run };
 const made = [
-  pack(`${OUTPUT}/${title}.tar.xz`),
+  ...(isDebOnly ? [] : [pack(`${OUTPUT}/${title}.tar.xz`)]),
   makeDebianPackage({ ...making, architecture: machine.debian, output: OUTPUT }),
-  ...(hasRpm() ? [makeRpm({ ...making, architecture: machine.rpm, output: OUTPUT })] : []),
+  ...(!isDebOnly && hasRpm() ? [makeRpm({ ...making, architecture: machine.rpm, output: OUTPUT })] : []),
 ];
 for (const file of made) {
   const [digest] = run('sha256sum', file).split(' ');

@@ -36,6 +36,8 @@ const size = isQuick ? 'quick' : options.includes('--long') ? 'long' : 'all';
 
 const names = (options.includes('--changed') ? changedTests() : allTests())
   .filter((name) => patterns.length > 0 || !needsPrograms(name))
+  // These boot machines, so a word such as `upgrade` must not select them.
+  .filter((name) => !name.startsWith('systemd/') || patterns.some((pattern) => pattern.startsWith('systemd/')))
   .filter((name) => patterns.length === 0 || patterns.some((pattern) => `${name}.test`.includes(pattern)))
   .filter((name) => !(options.includes('--unit') && isSlow(name)))
   .filter((name) => !isQuick || !isSlow(name) || QUICK.includes(name) || name === 'sim/sim')
@@ -110,7 +112,7 @@ function runGroup(group) {
     child.stdout.setEncoding('utf8').on('data', keep);
     child.stderr.setEncoding('utf8').on('data', keep);
     let isLate = false;
-    const msMax = group[0] === FAULTS ? FAULTS_MS_MAX : PROCESS_MS_MAX;
+    const msMax = group[0] === FAULTS || group[0].startsWith('systemd/') ? FAULTS_MS_MAX : PROCESS_MS_MAX;
     const timer = setTimeout(() => {
       isLate = true;
       child.kill('SIGKILL');
@@ -173,7 +175,7 @@ function groupsOf(sorted) {
   const open = new Map();
   for (const name of sorted) {
     // A test of a broker may build its server first, and all browser tests together would exceed the time limit.
-    const isApart = isSlow(name) || /^(brokers|page|clients)\//.test(name);
+    const isApart = isSlow(name) || /^(brokers|page|clients|systemd)\//.test(name);
     const group = isApart ? undefined : open.get(folderOf(name));
     if (group !== undefined && group.length < FILES_PER_PROCESS) {
       group.push(name);
