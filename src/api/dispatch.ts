@@ -18,6 +18,7 @@ import { getEvents } from './cluster/change-stream.ts';
 import { CLUSTER_HANDLERS } from './cluster/handlers.ts';
 import { MEMBERSHIP_HANDLERS } from './cluster/membership-handlers.ts';
 import { DKRON_HANDLERS } from './dkron/handlers.ts';
+import { DOCTOR_HANDLERS } from './doctor/handlers.ts';
 import { FAILURE_HANDLERS } from './failures/handlers.ts';
 import { UNTIL_HEADER } from './http-constants.ts';
 import { ignoredWarnings } from './ignored-input.ts';
@@ -96,6 +97,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...WEBHOOK_HANDLERS,
   ...MEMBERSHIP_HANDLERS,
   ...CLUSTER_HANDLERS,
+  ...DOCTOR_HANDLERS,
   ...DKRON_HANDLERS,
   ...BACKUP_HANDLERS,
   ...NOTIFICATION_HANDLERS,

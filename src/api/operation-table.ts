@@ -9,6 +9,7 @@ import { BACKUP_OPERATIONS } from './backup/definitions.ts';
 import { CALENDAR_OPERATIONS } from './calendars/definitions.ts';
 import { CLUSTER_OPERATIONS } from './cluster/definitions.ts';
 import { DKRON_OPERATIONS } from './dkron/definitions.ts';
+import { DOCTOR_OPERATIONS } from './doctor/definitions.ts';
 import { FAILURE_OPERATIONS } from './failures/definitions.ts';
 import { JOB_OPERATIONS } from './jobs/definitions.ts';
 import { MESSAGE_OPERATIONS } from './notifications/definitions.ts';
@@ -25,6 +26,7 @@ export const OPERATIONS = {
   ...JOB_OPERATIONS,
   ...RUN_OPERATIONS,
   ...CLUSTER_OPERATIONS,
+  ...DOCTOR_OPERATIONS,
   ...MESSAGE_OPERATIONS,
   ...ACCESS_OPERATIONS,
   ...AUDIT_OPERATIONS,

@@ -3,6 +3,7 @@
 import type { Clock } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
+import type { Survey } from '../cluster/nats/nats-survey.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
 import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
 import type { Caller } from '../jobs/caller.ts';
@@ -13,6 +14,7 @@ import type { RunOverrides } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import type { WallClock } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
+import type { NotificationSubscription } from '../messages/subscriptions.ts';
 import type { DesiredJob } from '../scheduler/state/model/intent.ts';
 import type { JobView } from '../scheduler/state/model/views.ts';
 import type { Changes } from '../scheduler/storage/changes.ts';
@@ -45,6 +47,8 @@ export interface ApiContext {
   readonly log: Log;
   readonly metrics: Metrics;
   readonly messages: NotificationPort;
+  /** Without it, `carillon doctor` has no reports from nodes. */
+  readonly doctor?: DoctorPort;
   /** The worker registry, or null if this server has none. */
   readonly workers: WorkerPort | null;
   readonly access: Access;
@@ -101,6 +105,13 @@ export interface NotificationPort {
   /** Channel names that `notify` accepts in addition to email addresses. */
   readonly receivers: () => readonly string[];
   readonly hasMail: () => boolean;
+}
+
+export interface DoctorPort {
+  /** The result includes this server's own report. */
+  readonly survey: Survey;
+  /** This server's notification rules. */
+  readonly subscriptions: () => readonly NotificationSubscription[];
 }
 
 export const WAITING_REQUESTS_MAX = 10_000;

@@ -25,6 +25,7 @@ const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> =
   token: async () => (await import('./token-commands.ts')).tokenCommands(),
   whoami: async () => (await import('./token-commands.ts')).whoamiCommand(),
   health: async () => (await import('./health-command.ts')).healthCommand(),
+  doctor: async () => (await import('./doctor-command.ts')).doctorCommand(),
 };
 
 export function isClientCommand(word: string | undefined): word is string {

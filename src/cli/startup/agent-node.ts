@@ -15,6 +15,7 @@ import { ownHost } from './nats/join-servers.ts';
 import { openPeers, withPeerAddresses } from './nats/nats-peers.ts';
 import { createExecutors } from './node-executors.ts';
 import { advertisedAddress, clusterSecretKey, mint } from './node-parts.ts';
+import { basicReport, joinSurveys } from './node-survey.ts';
 
 const GRACE_MS = 1_000;
 const INSPECT_MS = 2_000;
@@ -74,6 +75,7 @@ export async function startAgentNode(
   );
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'agent' });
   mainMetrics.begin(node);
+  joinSurveys(member, false, () => Promise.resolve(basicReport(settings)));
   const endPushing = mainMetrics.push(settings, () => mainMetrics.text(), log);
   const lonely = new LeaderlessFailover();
   const poll = async () => {

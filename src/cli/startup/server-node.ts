@@ -91,6 +91,7 @@ export async function startServerNode(
     directory,
     secretKey: clusterSecretKey(secrets),
     nats: natsAccess,
+    member,
     findNats: () => Promise.resolve(natsAccess.door),
     config: { ...clusterConfig(settings, member, version), address },
     platform: {

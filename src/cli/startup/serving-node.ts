@@ -40,6 +40,8 @@ import { MainMetrics } from './main-metrics.ts';
 import { createExecutors } from './node-executors.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
+import type { SurveyMember } from './node-survey.ts';
+import { openDoctorPort } from './server-survey.ts';
 
 export interface ServingOptions {
   readonly settings: ServerSettings;
@@ -53,6 +55,8 @@ export interface ServingOptions {
   readonly directory: string;
   /** Null for a single-node cluster. */
   readonly nats: NatsAccess | null;
+  /** Absent for `dev`. */
+  readonly member?: SurveyMember;
   readonly secretKey?: SecretKey | undefined;
   /** Resolves to the NATS on which events are published, or null. */
   readonly findNats: () => Promise<NatsEndpoint | null>;
@@ -149,6 +153,15 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       receivers: () => [...sender.post.receivers.keys()],
       hasMail: () => sender.post.mail !== null,
     },
+    doctor: openDoctorPort({
+      settings,
+      directory,
+      log,
+      member: options.member,
+      nodeId: node.self.node,
+      requiresToken: renewal.apiToken !== null,
+      notifications: () => sender.post,
+    }),
     access: { tokens: new TokenCache(backend), apiToken: renewal.apiToken, natsRole: settings.natsRole },
     refused: (refusal) => {
       logRefusal(refusal);

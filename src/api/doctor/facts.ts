@@ -1,0 +1,89 @@
+/** Everything that the rules of `carillon doctor` know about a cluster. `gather-facts.ts` collects it. */
+import type { Job } from '../../jobs/job.ts';
+import type { NodeView } from '../../scheduler/state/model/views.ts';
+import type { Cluster } from '../cluster/schemas.ts';
+import { about, type Result, unknown } from './findings.ts';
+import type { NodeReport, ServerReport } from './node-report.ts';
+
+export interface Facts {
+  readonly cluster: Pick<Cluster, 'leader' | 'settled' | 'feature_level' | 'issues'> & {
+    readonly links?: Links;
+    readonly servers: readonly Pick<Cluster['servers'][number], 'name' | 'node' | 'role' | 'alive' | 'wounded'>[];
+  };
+  /** The highest feature level of the responding server. */
+  readonly knownLevel: number;
+  /** All servers, and the agents and workers that are alive. */
+  readonly nodes: readonly NodeFacts[];
+  /** The enabled jobs. */
+  readonly jobs: readonly JobFacts[];
+  /** The number of jobs beyond the limit, which were not read. */
+  readonly unreadJobs: number;
+  readonly hasJobs: boolean;
+  /** Notifications that were abandoned in the last week. */
+  readonly undelivered: number;
+  /** The number of valid tokens; null if the caller may not list them. */
+  readonly tokens: number | null;
+}
+
+export interface Links {
+  readonly status: 'ok' | 'broken' | 'unknown' | 'external';
+  readonly problems: readonly { readonly from: string; readonly cause: string; readonly detail: string }[];
+  readonly omitted: number;
+  readonly unknown: readonly string[];
+  readonly nats_servers?: number;
+}
+
+export interface NodeFacts
+  extends Pick<
+    NodeView,
+    'node' | 'name' | 'isServer' | 'isAlive' | 'isDrained' | 'slots' | 'tags' | 'version' | 'executors'
+  > {
+  /** A worker is a client application, and sends no report. */
+  readonly isWorker: boolean;
+  /** Absent if the node did not reply. */
+  readonly reply?: Reply;
+}
+
+export interface Reply {
+  readonly report: NodeReport;
+  /** How far the node's clock is ahead of the responding server's, give or take `errorMs`. */
+  readonly aheadMs: number;
+  readonly errorMs: number;
+}
+
+export interface JobFacts extends Pick<Job, 'name' | 'tags' | 'executor'> {
+  readonly hasTimeLimit: boolean;
+  /** Who is notified of a failure. `chosen`: nobody, because the job's own `notify` says so. */
+  readonly onFailure: 'notified' | 'chosen' | 'nobody' | 'unknown-channel';
+}
+
+/** Servers and agents. */
+export function reportingNodes({ nodes }: Facts): readonly NodeFacts[] {
+  return nodes.filter(({ isWorker }) => !isWorker);
+}
+
+export function serverReports({ nodes }: Facts): readonly (ServerReport & NodeReport & { readonly name: string })[] {
+  return nodes.flatMap(({ name, reply }) =>
+    reply?.report.server === undefined ? [] : [{ name, ...reply.report, ...reply.report.server }],
+  );
+}
+
+export function silentNodes(nodes: readonly NodeFacts[]): Result[] {
+  return about(
+    nodes.filter(({ reply }) => reply === undefined),
+    (names) =>
+      unknown(
+        `no report from ${names}`,
+        'Start nodes that are down, and upgrade those that run an older version. Then run carillon doctor again.',
+      ),
+  );
+}
+
+export function silentServers({ nodes }: Facts): Result[] {
+  return silentNodes(nodes.filter(({ isServer }) => isServer));
+}
+
+export function unreadJobs({ unreadJobs: count }: Facts): Result[] {
+  const advice = 'Review the jobs whose names sort last with carillon job list.';
+  return count === 0 ? [] : [unknown(`the cluster has too many jobs: ${count} were not checked`, advice)];
+}

@@ -1,0 +1,109 @@
+/** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
+import { CodedError } from '../../base/errors.ts';
+import type { Job } from '../../jobs/job.ts';
+import { jobsOfWorker } from '../../jobs/placement/node-executors.ts';
+import { isAtLeast } from '../../jobs/role.ts';
+import { matchingSubscriptions, type NotificationSubscription } from '../../messages/subscriptions.ts';
+import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
+import { hasExpired } from '../access/authenticate.ts';
+import { MEMBERSHIP_HANDLERS } from '../cluster/membership-handlers.ts';
+import type { Cluster } from '../cluster/schemas.ts';
+import { channelWarnings } from '../notifications/handlers.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import type { ApiContext, ApiRequest } from '../request.ts';
+import type { Facts, JobFacts, NodeFacts } from './facts.ts';
+import { readNodeReport } from './node-report.ts';
+
+const JOBS_MAX = 20_000;
+const PAGE = 1_000;
+
+/** Throws a `CodedError` if this server cannot read its state. */
+export async function gatherFacts(context: ApiContext, request: ApiRequest): Promise<Facts> {
+  const { backend, clock } = context;
+  const status = await MEMBERSHIP_HANDLERS.cluster(context, request);
+  if (status.status !== 200) throw new CodedError('no-leader', 'the leader did not report the status of the servers');
+  const cluster = status.body as Cluster;
+  // Survey first: reading many jobs would delay the replies, and blur the comparison of clocks.
+  const nodes = await gatherNodes(context, cluster);
+  const mayListTokens = isAtLeast(request.rights?.role ?? 'viewer', OPERATIONS['token-list'].role);
+  const tokens = mayListTokens ? await backend.tokens() : null;
+  return {
+    cluster,
+    knownLevel: KNOWN_LEVEL,
+    nodes,
+    ...(await gatherJobs(context)),
+    undelivered: (await backend.messages({ isGivenUp: true, limit: 1 })).total,
+    tokens: tokens?.filter((token) => !hasExpired(token, clock.now())).length ?? null,
+  };
+}
+
+async function gatherNodes({ backend, doctor }: ApiContext, { servers }: Cluster): Promise<readonly NodeFacts[]> {
+  const { items } = await backend.members();
+  const byId = new Map(items.map((view) => [view.node, view]));
+  const known = [
+    // A server that has never had a session is missing from the members.
+    ...servers.map(({ node, name }) => byId.get(node) ?? { ...UNSEEN_SERVER, node, name: name || node.slice(0, 8) }),
+    ...items.filter(({ isServer, isAlive }) => !isServer && isAlive),
+  ].map((view) => ({ ...view, isWorker: jobsOfWorker(view).length > 0 }));
+  const down = new Set(servers.filter(({ alive }) => alive === false).map(({ node }) => node));
+  const asked = known.filter(({ isWorker, node }) => !isWorker && !down.has(node)).map(({ node }) => node);
+  const replies = await doctor?.survey(asked);
+  return known.map((node) => {
+    const reply = replies?.get(node.node);
+    const report = readNodeReport(reply?.report);
+    return reply === undefined || report === undefined ? node : { ...node, reply: { ...reply, report } };
+  });
+}
+
+const UNSEEN_SERVER = {
+  isServer: true,
+  isAlive: false,
+  isDrained: false,
+  slots: 0,
+  tags: {},
+  version: '',
+  executors: [],
+};
+
+const ALL_JOBS = { metadata: {}, text: '', status: null, disabled: null, sort: 'name', isDescending: false } as const;
+
+async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'unreadJobs' | 'hasJobs'>> {
+  const subscriptions = context.doctor?.subscriptions() ?? [];
+  const jobs: JobFacts[] = [];
+  let total = 1;
+  for (let start = 0; start < Math.min(total, JOBS_MAX); start += PAGE) {
+    const page = await context.backend.jobs({ ...ALL_JOBS, start, end: start + PAGE });
+    total = page.total;
+    for (const { job } of page.items) {
+      if (job.disabled) continue;
+      const { name, tags, executor } = job;
+      const onFailure =
+        channelWarnings(job, context.messages).length > 0 ? 'unknown-channel' : whoHears(job, subscriptions);
+      jobs.push({ name, tags, executor, hasTimeLimit: hasTimeLimit(job), onFailure });
+    }
+  }
+  return { jobs, unreadJobs: Math.max(0, total - JOBS_MAX), hasJobs: total > 0 };
+}
+
+export function whoHears(
+  { metadata, ownerEmail, notify }: Pick<Job, 'metadata' | 'ownerEmail' | 'notify'>,
+  subscriptions: readonly NotificationSubscription[],
+): JobFacts['onFailure'] {
+  const job = { labels: metadata ?? {}, ownerEmail, notify };
+  if (matchingSubscriptions(subscriptions, { happening: 'failed' }, job).length > 0) return 'notified';
+  return notify?.on?.includes('failed') === false ? 'chosen' : 'nobody';
+}
+
+/** The executors that send one request, which has a time limit by default. */
+const LIMITED_BY_DEFAULT: ReadonlySet<string> = new Set(['http', 'grpc', 'kafka', 'nats', 'rabbitmq', 'gcppubsub']);
+
+export function hasTimeLimit({
+  timeoutMs,
+  executor,
+  executorConfig,
+}: Pick<Job, 'timeoutMs' | 'executor' | 'executorConfig'>): boolean {
+  if (timeoutMs !== null) return true;
+  const own = String(executorConfig?.['timeout'] ?? '');
+  // A timeout of 0 means no limit.
+  return own === '' ? LIMITED_BY_DEFAULT.has(executor) : /[1-9]/.test(own);
+}

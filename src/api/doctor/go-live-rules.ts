@@ -1,0 +1,224 @@
+/** The rules for the items of the go-live checklist that a server can verify. */
+import { pluralize } from '../../base/text/pluralize.ts';
+import { formatDuration } from '../../jobs/schedule/time/duration.ts';
+import { type Facts, reportingNodes, serverReports, silentNodes, silentServers, unreadJobs } from './facts.ts';
+import { about, failed, namesOf, type Result, unknown, unlessAny } from './findings.ts';
+
+export const GO_LIVE_RULES = {
+  clocks: checkClocks,
+  disks: checkDisks,
+  backups: checkBackups,
+  notifications: checkNotifications,
+  versions: checkVersions,
+  tokens: checkTokens,
+  encryption: checkEncryption,
+  timeouts: checkTimeouts,
+};
+
+/** NTP keeps clocks far closer than this. */
+const SKEW_MS_MAX = 1_000;
+/** The thresholds of the alerts `CarillonDiskSlow` and `CarillonBackupLate`. */
+const SYNC_MS_MAX = 50;
+const BACKUP_LATE_MS_MAX = 3_600_000;
+
+/** Compares with the median server, so that a wrong clock on the responding server is blamed on that server. */
+function checkClocks(facts: Facts): readonly Result[] {
+  const nodes = reportingNodes(facts);
+  const clocks = nodes.flatMap(({ name, isServer, reply }) =>
+    reply === undefined ? [] : [{ name, isServer, ...reply }],
+  );
+  const servers = clocks.filter(({ isServer }) => isServer).sort((left, right) => left.aheadMs - right.aheadMs);
+  const median = servers[Math.floor(servers.length / 2)];
+  const skews = clocks.flatMap((clock) => {
+    if (median === undefined || clock === median) return [];
+    const aheadMs = clock.aheadMs - median.aheadMs;
+    return [{ name: clock.name, aheadMs, skewMs: Math.abs(aheadMs), errorMs: clock.errorMs + median.errorMs }];
+  });
+  const wrong = skews.filter(({ skewMs, errorMs }) => skewMs - errorMs > SKEW_MS_MAX);
+  const unsure = skews.filter((skew) => skew.skewMs + skew.errorMs > SKEW_MS_MAX && !wrong.includes(skew));
+  const described = wrong.map(({ name, aheadMs, skewMs }) => ({
+    name: `${name} (${(skewMs / 1_000).toFixed(1)} s ${aheadMs > 0 ? 'ahead' : 'behind'})`,
+  }));
+  const ntp = 'Enable NTP on these machines, for example with timedatectl set-ntp true.';
+  const problems = [
+    ...about(described, (names) => failed(`clocks differ from that of ${median?.name}: ${names}`, ntp)),
+    ...about(unsure, (names) => unknown(`${names} replied too slowly to compare clocks`, 'Run carillon doctor again.')),
+    ...silentNodes(nodes),
+  ];
+  return unlessAny(problems, `all clocks are within ${SKEW_MS_MAX / 1_000} s of the servers' time`);
+}
+
+function checkDisks(facts: Facts): readonly Result[] {
+  const servers = serverReports(facts);
+  const slow = servers.flatMap(({ name, syncMs }) =>
+    syncMs !== null && syncMs > SYNC_MS_MAX ? [{ name: `${name} (${Math.round(syncMs)} ms)` }] : [],
+  );
+  const move = 'Put data-dir on a local SSD that other programs do not saturate.';
+  const problems = [
+    ...about(slow, (names) => failed(`a synced write takes more than ${SYNC_MS_MAX} ms on ${names}`, move)),
+    ...about(
+      servers.filter(({ syncMs }) => syncMs === null),
+      (names) =>
+        failed(`a test write to the data directory failed on ${names}`, 'The log of that server has the error.'),
+    ),
+    ...silentServers(facts),
+  ];
+  const slowestMs = Math.max(...servers.map(({ syncMs }) => syncMs ?? 0));
+  return unlessAny(problems, `a synced write takes ${slowestMs.toFixed(1)} ms on the slowest server`);
+}
+
+function checkBackups(facts: Facts): readonly Result[] {
+  const servers = serverReports(facts);
+  const scheduled = servers.flatMap(({ name, backups }) => (backups === null ? [] : [{ name, ...backups }]));
+  const where = (...ages: readonly unknown[]) => scheduled.filter(({ ageMs }) => ages.includes(ageMs));
+  const recent = scheduled.filter(
+    ({ ageMs, everyMs }) => typeof ageMs === 'number' && ageMs <= everyMs + BACKUP_LATE_MS_MAX,
+  );
+  const lacking = scheduled.filter(
+    (server) => !recent.includes(server) && !where('unreadable', 'timeout').includes(server),
+  );
+  const share = 'Set backup-dir on all servers to the same S3 location, or to a directory that they all mount.';
+  const describeLack = (names: string): Result => {
+    if (recent.length > 0)
+      return failed(`the newest backup is not visible on ${names}, so backup-dir is not shared`, share);
+    if (!facts.hasJobs)
+      return unknown(
+        'no backup is taken until the cluster has had a job',
+        'Create a job, and run carillon doctor again.',
+      );
+    return failed(
+      `there is no recent backup in the backup-dir of ${names}`,
+      "The leader's log has the cause, unless the first backup is still running.",
+    );
+  };
+  const problems = [
+    ...about(
+      servers.filter(({ backups }) => backups === null),
+      (names) => failed(`no backups are scheduled on ${names}`, share),
+    ),
+    ...(new Set(scheduled.map(({ location }) => location)).size > 1
+      ? [failed('backup-dir differs between the servers', share)]
+      : []),
+    ...about(where('unreadable'), (names) =>
+      failed(`backup-dir cannot be read on ${names}`, 'The log of that server has the error.'),
+    ),
+    ...about(where('timeout'), (names) =>
+      unknown(
+        `backup-dir did not respond in time on ${names}`,
+        'Check that it is reachable, and run carillon doctor again.',
+      ),
+    ),
+    ...about(lacking, describeLack),
+    ...silentServers(facts),
+  ];
+  const ageMs = Math.max(0, ...recent.map((server) => Number(server.ageMs)));
+  return unlessAny(
+    problems,
+    `every server sees a backup that is at most ${formatDuration(Math.ceil((ageMs + 1) / 60_000) * 60_000)} old`,
+  );
+}
+
+function checkNotifications(facts: Facts): readonly Result[] {
+  const servers = serverReports(facts);
+  const jobsWith = (wanted: string) => facts.jobs.filter(({ onFailure }) => onFailure === wanted);
+  const without = servers.filter(({ notifications }) => notifications === null);
+  const configure = 'Set mail-host or messages-file, the same on all servers. Then run carillon message test.';
+  if (without.length > 0)
+    return about(without, (names) => failed(`no notification channel is configured on ${names}`, configure));
+  const problems = [
+    ...(new Set(servers.map(({ notifications }) => notifications)).size > 1
+      ? [failed('the notification settings differ between the servers, and a failover would change them', configure)]
+      : []),
+    ...about(jobsWith('nobody'), (names) =>
+      failed(
+        `nobody is notified of a failure of: ${names}`,
+        'Set owner_email or notify on these jobs, or add a rule to messages-file.',
+      ),
+    ),
+    ...about(jobsWith('unknown-channel'), (names) =>
+      failed(
+        `notify refers to a channel that is not configured in: ${names}`,
+        'Correct notify, or configure the channel.',
+      ),
+    ),
+    ...(facts.undelivered > 0
+      ? [
+          failed(
+            `${pluralize(facts.undelivered, 'notification')} could not be delivered in the last week`,
+            'carillon message list shows the errors.',
+          ),
+        ]
+      : []),
+    ...silentServers(facts),
+    ...unreadJobs(facts),
+  ];
+  return unlessAny(problems, 'all servers have the same channels, and every job has a recipient or its own notify');
+}
+
+function checkVersions(facts: Facts): readonly Result[] {
+  const nodes = reportingNodes(facts).filter(({ version }) => version !== '');
+  const versions = [...new Set(nodes.map(({ version }) => version))].sort();
+  const finish = 'Finish the rolling upgrade: servers first, then agents.';
+  const { feature_level: level } = facts.cluster;
+  if (versions.length > 1) {
+    const lists = versions.map(
+      (version) => `${version} on ${namesOf(nodes.filter((node) => node.version === version))}`,
+    );
+    return [failed(`the nodes run different versions: ${lists.join('; ')}`, finish)];
+  }
+  const problems = [
+    ...(level < facts.knownLevel
+      ? [failed(`the cluster is at feature level ${level}, and this version supports ${facts.knownLevel}`, finish)]
+      : []),
+    ...silentNodes(reportingNodes(facts).filter(({ version }) => version === '')),
+  ];
+  return unlessAny(problems, `all nodes run ${versions.join()}`);
+}
+
+function checkTokens(facts: Facts): readonly Result[] {
+  const { tokens } = facts;
+  const open = serverReports(facts).filter(({ requiresToken }) => !requiresToken);
+  const create = 'Give each person and application its own, with carillon token create NAME --role ROLE.';
+  const problems = [
+    ...about(open, (names) =>
+      failed(`the API requires no token on ${names}`, 'Set api-token-file, and remove insecure-no-auth.'),
+    ),
+    ...(tokens === null
+      ? [unknown('only the role admin may list tokens', 'Run carillon doctor with an admin token.')]
+      : []),
+    ...(tokens === 0 && open.length === 0 ? [failed('everyone shares the admin token', create)] : []),
+    ...silentServers(facts),
+  ];
+  return unlessAny(problems, `the API requires a token, and the cluster has ${pluralize(tokens ?? 0, 'named token')}`);
+}
+
+function checkEncryption(facts: Facts): readonly Result[] {
+  // Agents serve only probes and metrics, and use TLS whenever their NATS server requires it.
+  const servers = serverReports(facts);
+  const unless = 'If the network is private, use --skip encryption.';
+  const problems = [
+    ...about(
+      servers.filter(({ http }) => http === 'plain'),
+      (names) => failed(`the API uses plain HTTP on ${names}`, `Set http-tls-cert and http-tls-key. ${unless}`),
+    ),
+    ...about(
+      servers.filter(({ nats }) => nats === 'plain'),
+      (names) =>
+        failed(
+          `NATS is used without requiring TLS on ${names}`,
+          `Set nats-tls-cert and nats-tls-key, or use tls:// in nats-url. ${unless}`,
+        ),
+    ),
+    ...silentServers(facts),
+  ];
+  return unlessAny(problems, 'the API and NATS use TLS, or only loopback addresses');
+}
+
+function checkTimeouts(facts: Facts): readonly Result[] {
+  const unlimited = about(
+    facts.jobs.filter(({ hasTimeLimit }) => !hasTimeLimit),
+    (names) =>
+      failed(`no time limit is set for: ${names}`, 'Set timeout on these jobs, so that a hung run frees its slot.'),
+  );
+  return unlessAny([...unlimited, ...unreadJobs(facts)], 'every enabled job has a time limit');
+}

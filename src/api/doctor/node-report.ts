@@ -1,0 +1,60 @@
+/** What each node reports about itself to `carillon doctor`. Reports cross builds: add only optional fields. */
+
+export interface NodeReport {
+  /** The same for all nodes that share a kernel, including those in containers. Null if the system does not tell. */
+  readonly machine: string | null;
+  readonly http: Protection;
+  readonly nats: Protection;
+  /** The number of addresses in `nats-url`; 0 without an external NATS. */
+  readonly natsUrls: number;
+  /** Absent on agents. */
+  readonly server?: ServerReport;
+}
+
+/** `local`: only loopback addresses are used, or none at all. */
+export type Protection = 'local' | 'tls' | 'plain';
+
+export interface ServerReport {
+  readonly requiresToken: boolean;
+  /** The median duration of a synced write to the data directory. Null if the write failed. */
+  readonly syncMs: number | null;
+  /** A hash of the notification rules and channel names. Null if the server has no channel and sends no email. */
+  readonly notifications: string | null;
+  /** Null without `backup-dir`. */
+  readonly backups: BackupReport | null;
+}
+
+export interface BackupReport {
+  /** A hash of `backup-dir`. */
+  readonly location: string;
+  readonly everyMs: number;
+  /** The age of the newest backup that this server sees there, or why there is no such age. */
+  readonly ageMs: number | 'none' | 'unreadable' | 'timeout';
+}
+
+/** Returns undefined for an invalid report. Without a cluster key, anyone on NATS can send one. */
+export function readNodeReport(value: unknown): NodeReport | undefined {
+  const { machine, http, nats, natsUrls, server } = fieldsOf(value);
+  const isValid =
+    (machine === null || typeof machine === 'string') &&
+    [http, nats].every((protection) => protection === 'local' || protection === 'tls' || protection === 'plain') &&
+    Number.isInteger(natsUrls) &&
+    (server === undefined || isServerReport(server));
+  return isValid ? (value as NodeReport) : undefined;
+}
+
+function isServerReport(value: unknown): boolean {
+  const { requiresToken, syncMs, notifications, backups } = fieldsOf(value);
+  const { location, everyMs, ageMs } = fieldsOf(backups);
+  const isAge = Number.isFinite(ageMs) || ageMs === 'none' || ageMs === 'unreadable' || ageMs === 'timeout';
+  return (
+    typeof requiresToken === 'boolean' &&
+    (syncMs === null || Number.isFinite(syncMs)) &&
+    (notifications === null || typeof notifications === 'string') &&
+    (backups === null || (typeof location === 'string' && Number.isFinite(everyMs) && isAge))
+  );
+}
+
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return Object(value);
+}

@@ -1,0 +1,91 @@
+/** `carillon doctor`: asks a server whether the cluster would survive the loss of a machine, and prints the findings. */
+import type { Command } from 'commander';
+import { checkList } from '../../api/doctor/definitions.ts';
+import { diagnosisOf, unknown } from '../../api/doctor/findings.ts';
+import { CHECK_NAMES, type CheckName, type Diagnosis, type Finding } from '../../api/doctor/schemas.ts';
+import { CodedError } from '../../base/errors.ts';
+import { parseReply } from '../../client/client.ts';
+import { type ClientFlags, clientGroup, collect, type Session, sessionAction } from './common/session.ts';
+
+const EXIT_CODES: Readonly<Record<Diagnosis['status'], number>> = { ok: 0, failed: 1, unknown: 2 };
+const TIMEOUT_MS = 60_000;
+
+interface DoctorFlags extends ClientFlags {
+  readonly skip?: readonly string[];
+}
+
+export function doctorCommand(): Command {
+  const doctor = clientGroup('doctor', 'check that the cluster would survive the loss of any one machine')
+    .option('--skip <checks>', 'checks to skip, separated by commas; survival or go-live skips a whole group', collect)
+    .addHelpText(
+      'after',
+      `\nChecks: ${CHECK_NAMES.join(', ')}.\n` +
+        'Exit status: 0 all checks passed, 1 a check failed, 2 none failed but some are unknown, 125 no response.',
+    );
+  return sessionAction<DoctorFlags>(doctor, async (session, flags) => {
+    const diagnosis = await fetchDiagnosis(session, readSkip(flags.skip?.join()));
+    session.print(session.isJson ? `${JSON.stringify(diagnosis)}\n` : diagnosisText(diagnosis));
+    return EXIT_CODES[diagnosis.status];
+  });
+}
+
+function readSkip(text: string | undefined): readonly CheckName[] {
+  const skip = text === undefined ? [] : checkList.read(text);
+  if (skip === undefined) throw new CodedError('invalid', `--skip ${text}: allowed: ${checkList.allowed}`);
+  return skip;
+}
+
+async function fetchDiagnosis({ ask }: Session, skip: readonly CheckName[]): Promise<Diagnosis> {
+  try {
+    const query = skip.length === 0 ? {} : { skip: skip.join() };
+    return parseReply(await ask({ operation: 'doctor', query, timeoutMs: TIMEOUT_MS })) as Diagnosis;
+  } catch (error) {
+    // An older server has no such route or subject, but it does report its cluster.
+    const isMissing = error instanceof CodedError && (error.code === 'not-found' || error.code === 'no-leader');
+    if (!isMissing) throw error;
+    await ask({ operation: 'cluster' });
+    const result = unknown('the server is too old for carillon doctor', 'Upgrade it, or ask an upgraded server.');
+    return diagnosisOf(() => [result], skip);
+  }
+}
+
+const LABELS: Readonly<Record<Finding['status'], string>> = {
+  ok: 'ok',
+  failed: 'FAILED',
+  unknown: 'UNKNOWN',
+  skipped: 'skipped',
+};
+
+export function diagnosisText({ survives, findings }: Diagnosis): string {
+  const checksWith = (status: Finding['status'], among = findings): readonly string[] => [
+    ...new Set(among.filter((finding) => finding.status === status).map(({ check }) => check)),
+  ];
+  const survival = findings.filter(({ group }) => group === 'survival');
+  const skipped = checksWith('skipped', survival);
+  const caveat =
+    survives === 'yes' && skipped.length > 0 ? `, apart from the skipped checks (${skipped.join(', ')})` : '';
+  const summary = (['failed', 'unknown'] as const).flatMap((status) =>
+    checksWith(status).length === 0
+      ? []
+      : [`${status === 'failed' ? 'Failed' : 'Unknown'}: ${checksWith(status).join(', ')}.`],
+  );
+  const nothingWrong = checksWith('ok').length === 0 ? 'Nothing was checked.' : 'No problems found.';
+  return [
+    `Would this cluster survive the loss of any one machine? ${survives[0]?.toUpperCase()}${survives.slice(1)}${caveat}.`,
+    ...linesOf(survival),
+    '',
+    'Go-live checklist',
+    ...linesOf(findings.filter(({ group }) => group !== 'survival')),
+    '',
+    `${summary.join(' ') || nothingWrong}\n`,
+  ].join('\n');
+}
+
+/** Advice is printed once for consecutive findings that share it. */
+function linesOf(findings: readonly Finding[]): readonly string[] {
+  return findings.flatMap(({ status, check, detail, advice }, at) => {
+    const head = `  ${LABELS[status].padEnd(8)} ${check.padEnd(14)} `;
+    const isAdvised = advice !== null && advice !== findings[at + 1]?.advice;
+    return [`${head}${detail}`, ...(isAdvised ? [`${' '.repeat(head.length)}-> ${advice}`] : [])];
+  });
+}

@@ -1,0 +1,84 @@
+/**
+ * A survey asks all nodes for a report, on demand, so it costs nothing while no operator is asking. Questions and
+ * replies are signed like discovery messages. Older builds do not subscribe to these subjects, and never reply.
+ *
+ *     server ── alive.survey ──► every node ── alive.survey.reply.<server> ──► server
+ */
+import type { Clock } from '../../base/clock.ts';
+import { decodeDiscoveryMessage, encodeDiscoveryMessage, type LocalParticipant } from '../discovery/discovery.ts';
+import { decodeFrame, encodeFrame } from '../transport/json-frame.ts';
+import type { NatsConnection } from './nats-connection.ts';
+import { Subjects } from './nats-transport.ts';
+
+export interface SurveyOptions {
+  readonly connection: Pick<NatsConnection, 'publish' | 'subscribe'>;
+  readonly clusterName: string;
+  readonly speaker: LocalParticipant;
+  readonly clock: Clock;
+  /** Returns a new random ID. */
+  readonly mint: () => string;
+  /** Returns this node's report as plain data, well within `SURVEY_MS`. Never rejects. */
+  readonly report: () => Promise<unknown>;
+}
+
+export interface SurveyReply {
+  /** Not validated. */
+  readonly report: unknown;
+  /** How far the node's clock is ahead of this one. */
+  readonly aheadMs: number;
+  /** The most by which `aheadMs` can be wrong: half the time that the two messages took. */
+  readonly errorMs: number;
+}
+
+/** Resolves with the replies by node ID, once all of the given nodes have replied or `SURVEY_MS` have passed. */
+export type Survey = (nodes: readonly string[]) => Promise<ReadonlyMap<string, SurveyReply>>;
+
+export const SURVEY_MS = 4_000;
+
+/** Answers surveys until the connection is closed, and returns a function that starts one. */
+export function openSurvey({ connection, clusterName, speaker, clock, mint, report }: SurveyOptions): Survey {
+  // The subjects are below `alive`, where clients may not publish.
+  const subject = `${new Subjects(clusterName).of('alive', '')}.survey`;
+  const send = (to: string, message: { readonly type: string } & Fields): void =>
+    connection.publish(to, encodeDiscoveryMessage(speaker, encodeFrame(message)));
+  const listen = (on: string, type: string, listener: (from: string, fields: Fields) => void): (() => void) =>
+    connection.subscribe(on, ({ data }) => {
+      const heard = decodeDiscoveryMessage(speaker, data);
+      if (heard.type === 'refused' || heard.word.from === speaker.nodeId) return;
+      const fields: Fields = Object(decodeFrame(heard.word.body));
+      if (fields['type'] === type) listener(heard.word.from, fields);
+    });
+
+  listen(subject, 'survey', (from, { id }) => {
+    const [wallMs, startMs] = [clock.now(), clock.monotonic()];
+    void report().then((own) =>
+      send(`${subject}.reply.${from}`, { type: 'reply', id, wallMs, tookMs: clock.monotonic() - startMs, report: own }),
+    );
+  });
+
+  return (nodes) =>
+    new Promise((resolve) => {
+      const replies = new Map<string, SurveyReply>();
+      const missing = new Set(nodes);
+      if (missing.size === 0) return resolve(replies);
+      const id = mint();
+      const [askedMs, startMs] = [clock.now(), clock.monotonic()];
+      const finish = (): void => {
+        timer.cancel();
+        unsubscribe();
+        resolve(replies);
+      };
+      const timer = clock.after(SURVEY_MS, finish);
+      const unsubscribe = listen(`${subject}.reply.${speaker.nodeId}`, 'reply', (from, fields) => {
+        const { wallMs, tookMs } = fields;
+        if (fields['id'] !== id || typeof wallMs !== 'number' || typeof tookMs !== 'number') return;
+        if (!missing.delete(from)) return;
+        const errorMs = Math.max(0, clock.monotonic() - startMs - tookMs) / 2;
+        replies.set(from, { report: fields['report'], aheadMs: wallMs - askedMs - errorMs, errorMs });
+        if (missing.size === 0) finish();
+      });
+      send(subject, { type: 'survey', id });
+    });
+}
+
+type Fields = Readonly<Record<string, unknown>>;

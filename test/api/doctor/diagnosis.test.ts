@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkList } from '../../../src/api/doctor/definitions.ts';
+import type { Facts } from '../../../src/api/doctor/facts.ts';
+import { diagnosisOf } from '../../../src/api/doctor/findings.ts';
+import { hasTimeLimit, whoHears } from '../../../src/api/doctor/gather-facts.ts';
+import { GO_LIVE_RULES } from '../../../src/api/doctor/go-live-rules.ts';
+import { readNodeReport } from '../../../src/api/doctor/node-report.ts';
+import { SURVIVAL_RULES } from '../../../src/api/doctor/survival-rules.ts';
+import { diagnosisText } from '../../../src/cli/commands/doctor-command.ts';
+import { factsOf } from './cluster-facts.ts';
+
+function diagnose(facts: Facts, skip?: string) {
+  const rules = { ...SURVIVAL_RULES, ...GO_LIVE_RULES };
+  return diagnosisOf((check) => rules[check](facts), (skip && checkList.read(skip)) || []);
+}
+
+test('a failure outweighs an unknown, and only the survival checks decide survival', () => {
+  const verdicts = [
+    diagnose(factsOf()),
+    diagnose(factsOf({}, { tokens: null })),
+    diagnose(factsOf({}, { tokens: 0 })),
+    diagnose(factsOf({ s2: { isSilent: true } })),
+    diagnose(factsOf({ s2: { isSilent: true }, a2: null })),
+  ].map(({ status, survives }) => `${status} ${survives}`);
+
+  assert.deepEqual(verdicts, ['ok yes', 'unknown yes', 'failed yes', 'unknown unknown', 'failed no']);
+});
+
+test('skipped checks do not count, but the answer mentions them', () => {
+  const facts = factsOf({ a2: null }, { tokens: 0 });
+
+  const some = diagnose(facts, 'jobs, go-live');
+  const all = diagnose(facts, 'survival,go-live');
+
+  assert.deepEqual([some.status, some.survives, all.status, all.survives], ['ok', 'yes', 'unknown', 'unknown']);
+  assert.match(diagnosisText(some), /machine\? Yes, apart from the skipped checks \(jobs\)\.\n/);
+  assert.match(diagnosisText(all), /Nothing was checked\.\n$/);
+  assert.equal(checkList.read('jobs,job'), undefined);
+});
+
+test('the text gives the answer, advice below each problem, and a summary', () => {
+  const text = diagnosisText(diagnose(factsOf({ a2: null }, { tokens: null })));
+
+  assert.match(text, /^Would this cluster survive the loss of any one machine\? No\.\n {2}ok +quorum /);
+  assert.match(text, /\n {2}FAILED +jobs +only a1 can run: report\n +-> Start a node /);
+  assert.match(text, /\nFailed: jobs\. Unknown: tokens\.\n$/);
+});
+
+test('an invalid report is ignored, and fields of newer builds are allowed', () => {
+  const report = factsOf().nodes[0]?.reply?.report;
+
+  assert.ok(readNodeReport({ ...report, newer: 1 }));
+  for (const invalid of [
+    null,
+    'text',
+    {},
+    { ...report, server: null },
+    { ...report, server: { ...report?.server, backups: {} } },
+  ])
+    assert.equal(readNodeReport(invalid), undefined);
+});
+
+test('a time limit comes from the job, its executor options, or the default of a request', () => {
+  const limited = (executor: string, timeout?: string, timeoutMs: number | null = null) =>
+    hasTimeLimit({ timeoutMs, executor, executorConfig: timeout === undefined ? {} : { timeout } });
+
+  assert.deepEqual([limited('shell', undefined, 5_000), limited('shell', '10m'), limited('http')], [true, true, true]);
+  assert.deepEqual([limited('shell'), limited('worker'), limited('http', '0')], [false, false, false]);
+});
+
+test('a failure is heard through a matching rule or an owner, unless the job opts out', () => {
+  const rules = [{ labels: { env: 'prod' }, readers: 'people', happenings: ['failed'] }] as const;
+  const job = { metadata: null, ownerEmail: '', notify: null };
+
+  assert.equal(whoHears({ ...job, metadata: { env: 'prod' } }, rules), 'notified');
+  assert.equal(whoHears({ ...job, metadata: { env: 'test' } }, rules), 'nobody');
+  assert.equal(whoHears({ ...job, notify: { on: ['failed'] } }, rules), 'nobody');
+  assert.equal(whoHears({ ...job, ownerEmail: 'ann@example.com', notify: { on: ['failed'] } }, rules), 'notified');
+  assert.equal(whoHears({ ...job, notify: { on: [] } }, rules), 'chosen');
+});
