@@ -1,11 +1,9 @@
 /** Sends signed HTTP requests to S3 or a compatible object store. */
 import { createHash, getFips } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CodedError, messageOf } from '../base/errors.ts';
-import { http } from '../base/net/system-http.ts';
-import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/net/system-outgoing.ts';
+import { openRequest } from '../base/net/system-outbound-request.ts';
 
 export interface S3Account {
   /** The bucket's URL, without a trailing slash. */
@@ -103,18 +101,12 @@ async function send({ url: base, ...account }: S3Account, request: S3Request): P
   });
   const { url, headers } = await signer.sign();
   return new Promise((resolve, reject) => {
-    const options = {
+    const outgoing = openRequest(url, {
       method,
       headers: { ...Object.fromEntries(headers), 'Content-Length': body.length },
-      agent: false,
       timeout: IDLE_TIMEOUT_MS,
-      autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
       ...(signal === undefined ? {} : { signal }),
-    };
-    const outgoing =
-      url.protocol === 'https:'
-        ? httpsRequest(url, { ...options, ca: trustedCas().certificates })
-        : http.request(url, options);
+    });
     outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${IDLE_TIMEOUT_MS / 1_000} s`)));
     outgoing.on('error', (cause) => reject(new CodedError('invalid', `${url.host}: ${messageOf(cause)}`, { cause })));
     outgoing.on('response', (response) => {

@@ -1,13 +1,10 @@
 /** Sends the HTTP requests of notifications and output processors, keeping secret URL paths out of errors. */
 
 import type { IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
-import { isIP } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { atAddress } from '../base/errors.ts';
-import { http } from '../base/net/system-http.ts';
-import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/net/system-outgoing.ts';
+import { openRequest, viaProxyText } from '../base/net/system-outbound-request.ts';
 import { retryAfterMs } from '../base/net/system-retry-after.ts';
 import type { Headers } from '../jobs/options/http-options.ts';
 import { oneLine } from './plain-text.ts';
@@ -71,17 +68,7 @@ export async function askPost(post: PostRequest, signal: AbortSignal): Promise<s
  */
 function exchange({ method, url, headers, body }: PostRequest, signal: AbortSignal): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const options = {
-      method,
-      headers: headersOf(headers, body),
-      signal,
-      agent: false,
-      autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
-    };
-    const request =
-      url.protocol === 'https:'
-        ? httpsRequest(url, { ...options, ...serverName(url), ca: trustedCas().certificates })
-        : http.request(url, options);
+    const request = openRequest(url, { method, headers: headersOf(headers, body), signal });
     const fail = (error: Error) => reject(atAddress(url.host, error));
     request.on('error', fail);
     request.on('response', (response) => {
@@ -95,7 +82,7 @@ function exchange({ method, url, headers, body }: PostRequest, signal: AbortSign
       readStart(response, REASON_BYTES).then((text) => {
         const reason = withoutPath(text, url);
         const pauseMs = retryAfterMs(responseHeaders['retry-after'], Date.now()) ?? null;
-        reject(new HttpStatusError(reason === '' ? '' : `: ${reason}`, status, pauseMs));
+        reject(new HttpStatusError(`${viaProxyText(url)}${reason === '' ? '' : `: ${reason}`}`, status, pauseMs));
       }, reject);
     });
     request.end(body);
@@ -121,11 +108,6 @@ async function readStart(response: IncomingMessage, bytesMax: number): Promise<s
 function withoutPath(text: string, { pathname }: URL): string {
   const shown = text.replace(/[^\s<>"']*\/[^\s<>"']*/g, (word) => (word.includes(pathname) ? '…' : word));
   return oneLine(shown.slice(0, REASON_BYTES));
-}
-
-/** Otherwise Node takes the SNI name from a `Host` header, which may be a virtual host without a certificate. */
-function serverName({ hostname }: URL): { readonly servername?: string } {
-  return isIP(hostname.replace(/^\[|\]$/g, '')) === 0 ? { servername: hostname } : {};
 }
 
 /** The last of several headers with the same name wins. */

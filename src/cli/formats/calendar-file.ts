@@ -1,5 +1,6 @@
 /** Reads a calendar from a file or URL: iCalendar, a table of holidays, or one closed day or time range per line. */
 import { CodedError, messageOf } from '../../base/errors.ts';
+import { outboundFetch } from '../../base/net/system-outbound-fetch.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { describeCompression, describeFormat } from '../../base/text/detect-format.ts';
 import { createIntlZones } from '../../jobs/schedule/time/intl-zones.ts';
@@ -58,8 +59,11 @@ async function download(address: string, what: string): Promise<Uint8Array> {
   const url = new URL(address.replace(/^webcals?:/i, 'https:'));
   const headers = extractBasicAuth(url);
   try {
-    const response = await fetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
-    if (!response.ok) throw new CodedError('invalid', `${what} has status ${response.status}: does it need a login?`);
+    const response = await outboundFetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
+    if (!response.ok) {
+      await response.body?.cancel();
+      throw new CodedError('invalid', `${what} has status ${response.status}: does it need a login?`);
+    }
     const bytes: Uint8Array[] = [];
     let size = 0;
     for await (const part of response.body ?? []) {

@@ -5,6 +5,7 @@
 import { availableParallelism, hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { readProxyConfig } from '../../base/net/system-proxy-settings.ts';
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { type NodeCommand, REQUIRED } from './definition.ts';
 import { checkRules } from './rules.ts';
@@ -63,7 +64,8 @@ export function checkSettings(
     else faults.push(result.fault);
   }
   faults.push(...checkRules(node, settings));
-  const { join: joined = [], natsPeers = [] }: Partial<NodeSettings> = settings;
+  const { join: joined = [], natsPeers = [], proxy = '', proxyBypass = '' }: Partial<NodeSettings> = settings;
+  faults.push(...readProxyConfig({ proxy, proxyBypass }, given.environment).faults);
   return { settings: { ...settings, natsPeers: joined.length > 0 ? joined : natsPeers }, faults };
 }
 
@@ -188,8 +190,10 @@ function fileValue(file: unknown, name: string): string | undefined {
     .join('\n');
 }
 
-/** A NATS URL may contain a password, which must not appear on a terminal or in a log. */
+/** A NATS or proxy URL may contain a password, which must not appear on a terminal or in a log. */
 function withoutCredentials(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutCredentials);
-  return typeof value === 'string' ? value.replace(/\/\/.*@/g, '//…@') : value;
+  if (typeof value !== 'string') return value;
+  // A proxy may be written without a scheme: `user:password@host`.
+  return value.replace(/^[^\s:/]+:(?!\/\/).*@/, '…@').replace(/\/\/.*@/g, '//…@');
 }

@@ -18,6 +18,7 @@ import {
 import { NATS_SETTINGS } from './nats.ts';
 import { NOTIFICATION_SETTINGS } from './notifications.ts';
 import { duration, integer, oneOf, readAddress, readName, readReachableAddress, readTags } from './parsers.ts';
+import { PROXY_SETTINGS } from './proxy.ts';
 import { TELEMETRY_SETTINGS } from './telemetry.ts';
 
 export interface HttpAddress {
@@ -282,6 +283,7 @@ export const SETTINGS = {
     meaning:
       'allow HTTP on non-loopback addresses without a token (even with `join`), and a remote NATS without credentials or a cluster key',
   }),
+  ...PROXY_SETTINGS,
   ...BACKUP_SETTINGS,
   ...NOTIFICATION_SETTINGS,
 } as const satisfies Record<string, SettingDefinition>;

@@ -2,6 +2,7 @@
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
+import { readProxyConfig, setProxy } from '../../base/net/system-proxy-settings.ts';
 import { exitWithCode } from '../../base/process/system-native-work.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { NodeCommand } from '../settings/definition.ts';
@@ -81,6 +82,7 @@ function nodeCommand(
       try {
         const load = () => loadSettings<ServerSettings>(kind, options);
         const loaded = await load();
+        setProxy(readProxyConfig(loaded.settings, process.env));
         exportLogSettings(loaded.settings);
         if (kind !== 'agent' && loaded.settings.threads > 1)
           (await import('../../node/consensus-prestart.ts')).startWorkerEarly();

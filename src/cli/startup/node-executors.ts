@@ -37,6 +37,8 @@ type ExecutorSettings = Pick<
   | 'surviveRestarts'
   | 'restartMs'
   | 'minFreeMib'
+  | 'proxy'
+  | 'proxyBypass'
 >;
 
 /** Higher priority than any job, so that heartbeats and timers never wait for a CPU behind user work. */
@@ -71,7 +73,8 @@ export function createExecutors(
     [BOOT_VARIABLE]: randomUUID(),
   };
   const environment = { ...process.env, ...owner };
-  const clients = createClientExecutor({ ...common, environment });
+  const proxy = { CARILLON_PROXY: settings.proxy, CARILLON_PROXY_BYPASS: settings.proxyBypass };
+  const clients = createClientExecutor({ ...common, environment: { ...environment, ...proxy } });
   const containers = new RemoteWorkExecutor({ clients, ...containerRemoval(environment) });
   own.set('container', containers).set('docker', containers);
   own.set('kubernetes', new RemoteWorkExecutor({ clients, remove: removeByClient(clients), livesElsewhere: true }));

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { missingForS3 } from '../../backup/system-s3-store.ts';
 import { CodedError, messageOf, type ValidationError } from '../../base/errors.ts';
+import { readProxyConfig } from '../../base/net/system-proxy-settings.ts';
 import { decodeText, parseJsonText } from '../../base/text/decode.ts';
 import { openZones } from '../../jobs/schedule/time/system-zones.ts';
 import { isJsonMap, type Json } from '../../jobs/values/field-types.ts';
@@ -42,7 +43,8 @@ export async function loadSettings<Read extends NodeSettings>(
   if (all.length > 0) throw settingsError(all);
   const { post, faults: ofMessages, warnings } = await loadNotificationSettings(settings as Read);
   if (ofMessages.length > 0) throw settingsError(ofMessages);
-  return { settings: settings as Read, secrets: { ...secrets, warnings: [...secrets.warnings, ...warnings] }, post };
+  const allWarnings = [...secrets.warnings, ...warnings, ...readProxyConfig(settings as Read, ENVIRONMENT).warnings];
+  return { settings: settings as Read, secrets: { ...secrets, warnings: allWarnings }, post };
 }
 
 /** S3 credentials come from the standard AWS environment variables, not from settings. */

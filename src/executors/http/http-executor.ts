@@ -1,5 +1,6 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { messageOf } from '../../base/errors.ts';
+import { viaProxyText } from '../../base/net/system-outbound-request.ts';
 import { KEEP_ALIVE_PROBE_MS } from '../../base/net/system-outgoing.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
@@ -204,7 +205,9 @@ class Exchange {
     if (this.#isOver || request !== this.#request) return;
     if (this.#isCancelled) return this.#end('cancelled', '');
     if (this.#deadline.aborted) {
-      this.#writeError(`no complete response within ${this.#options.timeoutMs / 1_000} s`);
+      this.#writeError(
+        `no complete response within ${this.#options.timeoutMs / 1_000} s${viaProxyText(this.#hop.url)}`,
+      );
       return this.#end('timed-out', `time limit of ${this.#options.timeoutMs} ms`);
     }
     // The response is complete; the error concerns only the connection or trailing bytes.

@@ -1,11 +1,9 @@
 import { readFileSync } from 'node:fs';
-import type { ClientRequest, Agent as HttpAgent } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
-import { isIP } from 'node:net';
-import { createSecureContext } from 'node:tls';
+import type { Agent, ClientRequest } from 'node:http';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { lruSet } from '../../base/lru-map.ts';
-import { http } from '../../base/net/system-http.ts';
-import { CONNECT_ATTEMPT_MS, fileStamp, trustedCas } from '../../base/net/system-outgoing.ts';
+import { createPool, openRequest } from '../../base/net/system-outbound-request.ts';
+import { fileStamp, trustedCas } from '../../base/net/system-outgoing.ts';
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
 import { type Hop, isSafeMethod } from './http-redirect.ts';
 
@@ -29,16 +27,16 @@ export interface HttpAgentsOptions {
  */
 export class HttpAgents {
   readonly #userAgent: string;
-  readonly #plain: HttpAgent;
+  readonly #plain: Agent;
   readonly #idleMs: number;
   /** Least recently used first. */
-  readonly #tls = new Map<string, HttpsAgent>();
+  readonly #tls = new Map<string, TlsAgent>();
 
   constructor({ userAgent = 'carillon', idleMs = IDLE_MS }: HttpAgentsOptions) {
     this.#userAgent = userAgent;
     this.#idleMs = idleMs;
     // The agent's `timeout` closes only idle sockets; requests awaiting a response continue.
-    this.#plain = new http.Agent({ keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs });
+    this.#plain = createPool('http:', { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs });
   }
 
   /** Throws if a TLS file is unreadable or a header is invalid. `isNew` forces a new connection. */
@@ -52,22 +50,17 @@ export class HttpAgents {
       maxHeaderSize: HEADER_BYTES_MAX,
       // Many small servers end lines with a bare LF or send the length twice.
       insecureHTTPParser: true,
-      autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
     };
-    if (url.protocol === 'http:') return http.request(url, { ...options, agent: isOnce ? false : this.#plain });
+    if (url.protocol === 'http:') return openRequest(url, isOnce ? options : { ...options, pool: this.#plain });
     const key = tlsKey(tls);
     const agent = this.#tls.get(key) ?? tlsAgent(tls, this.#idleMs);
     lruSet(this.#tls, key, agent, TLS_AGENTS_MAX);
-    const { rejectUnauthorized, secureContext } = agent.options;
-    const connection = isOnce ? { agent: false, rejectUnauthorized, secureContext } : { agent };
-    // Otherwise Node derives SNI from the `Host` header, which may be a virtual host without a certificate.
-    const servername = isIP(url.hostname.replace(/^\[|\]$/g, '')) === 0 ? { servername: url.hostname } : {};
-    return httpsRequest(url, { ...options, ...servername, ...connection });
+    return openRequest(url, { ...options, ...(isOnce ? agent.trust : { pool: agent.pool }) });
   }
 
   close(): void {
     this.#plain.destroy();
-    for (const agent of this.#tls.values()) agent.destroy();
+    for (const { pool } of this.#tls.values()) pool.destroy();
   }
 }
 
@@ -78,11 +71,13 @@ function tlsKey(tls: TlsOptions): string {
   return JSON.stringify([tls, stamps, rootsFile === '' ? trustedCas().stamp : '']);
 }
 
-function tlsAgent(tls: TlsOptions, idleMs: number): HttpsAgent {
-  return new HttpsAgent({
-    keepAlive: true,
-    maxFreeSockets: IDLE_SOCKETS_MAX,
-    timeout: idleMs,
+interface TlsAgent {
+  readonly pool: Agent;
+  readonly trust: { readonly rejectUnauthorized: boolean; readonly secureContext: SecureContext };
+}
+
+function tlsAgent(tls: TlsOptions, idleMs: number): TlsAgent {
+  const trust = {
     rejectUnauthorized: tls.verifyPeer,
     // Created once, because loading all CAs takes about 30 ms.
     secureContext: createSecureContext({
@@ -92,7 +87,9 @@ function tlsAgent(tls: TlsOptions, idleMs: number): HttpsAgent {
       ...(tls.certificateFile === '' ? {} : { cert: readFileSync(tls.certificateFile) }),
       ...(tls.keyFile === '' ? {} : { key: readFileSync(tls.keyFile) }),
     }),
-  });
+  };
+  const pool = createPool('https:', { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs, ...trust });
+  return { pool, trust };
 }
 
 /** Returns the job's headers plus the defaults that Go's client and curl add. */

@@ -4,7 +4,8 @@ import { executorKind } from './executor-kind.ts';
 
 export const HTTP = executorKind({
   label: 'HTTP request',
-  meaning: 'sends an HTTP request and checks the response, following up to ten redirects; `HTTP_PROXY` has no effect',
+  meaning:
+    'sends an HTTP request and checks the response, following up to ten redirects; `HTTP_PROXY` has no effect unless the node sets `--proxy env`',
   task: 'url',
   payload: { option: 'body' },
   hasMemoryLimit: false,

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { readJobDocument } from '../../../api/jobs/job-document.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
+import { outboundFetch } from '../../../base/net/system-outbound-fetch.ts';
 import { parseJsonText, parseJsonTexts } from '../../../base/text/decode.ts';
 import { EXECUTORS } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import type { Json } from '../../../jobs/job.ts';
@@ -168,8 +169,9 @@ async function download(source: string): Promise<string> {
   // Basic authentication, for a proxy in front of Dkron.
   const headers = extractBasicAuth(url);
   try {
-    const response = await fetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
+    const response = await outboundFetch(url, { headers, signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) });
     if (response.ok) return await response.text();
+    await response.body?.cancel();
     throw new CodedError('invalid', `${url} responded with status ${response.status}: is it a Dkron server?`);
   } catch (cause) {
     if (cause instanceof CodedError) throw cause;
