@@ -1,7 +1,6 @@
 /** Reads a workflow run with all its steps, and waits for it to finish. */
-import { STEPS_MAX } from '../api/workflows/definitions.ts';
 import type { WholeWorkflowRun } from '../api/workflows/schemas.ts';
-import { sortSteps } from '../api/workflows/step-order.ts';
+import { STEPS_MAX, sortSteps } from '../api/workflows/step-order.ts';
 import { isWorkflowFinished } from '../jobs/workflows/workflow.ts';
 import { LONG_POLL_MS, parseReply, type SendRequest } from './client.ts';
 import { isTooLarge } from './pagination.ts';

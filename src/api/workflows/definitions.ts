@@ -6,8 +6,7 @@ import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf, past, plain, type QueryParser, shortWait, wholeNumber, yesOrNo } from '../query-parsers.ts';
 import type { WorkflowCursor } from '../reads/workflow-runs.ts';
 import { WHOLE_WORKFLOW_RUN, WORKFLOW_RUN } from './schemas.ts';
-
-export const STEPS_MAX = 1_000;
+import { STEPS_MAX } from './step-order.ts';
 
 const workflowState = oneOf(...WORKFLOW_STATES);
 

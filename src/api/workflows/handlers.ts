@@ -19,7 +19,8 @@ import {
 } from '../request.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, submit } from '../submit.ts';
-import { STEPS_MAX, WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
+import { WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
+import { STEPS_MAX } from './step-order.ts';
 import { writeWholeWorkflow, writeWorkflow } from './workflow-json.ts';
 
 export const WORKFLOW_HANDLERS = {

@@ -26,3 +26,6 @@ export function sortSteps<Step extends Pick<WorkflowStep, 'job' | 'after'>>(step
   // Steps record their parents at different times, so edits of the jobs can leave a cycle.
   return [...new Set([...sorted, ...steps])];
 }
+
+/** The most steps in one response. It is defined here because the client package cannot import `definitions.ts`. */
+export const STEPS_MAX = 1_000;
