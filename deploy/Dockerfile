@@ -1,8 +1,8 @@
 # One image for servers, agents and client commands, made from a tarball of `npm run package`. In the root of the repository:
 #   npm ci && npm run package
 #   docker build --file deploy/Dockerfile --tag carillon:local .
-# For arm64, package with `-- arm64` and build with `--build-arg ARCHITECTURE=arm64`. Any Docker can build it, also without
-# BuildKit.
+# For arm64, package with `-- arm64` and build with `--platform linux/arm64 --build-arg ARCHITECTURE=arm64`. Any Docker
+# can build it, also without BuildKit.
 FROM debian:bookworm-slim
 ARG VERSION=0.10.0
 ARG ARCHITECTURE=x64

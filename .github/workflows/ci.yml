@@ -1,0 +1,32 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: node:20-bookworm
+      # Tests create namespaces and mounts, and need an init process that reaps orphans.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # Upgrade tests build earlier commits.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          cache: false
+      # The runner's user owns the checkout, but the container runs as root.
+      - run: git config --system --add safe.directory '*'
+      - run: .ci/run

@@ -1,0 +1,62 @@
+name: Release
+
+on:
+  push:
+    tags: ['v*']
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+      # The Docker daemon of .ci/release cannot keep its images on the container's overlay file system.
+      volumes: [/tmp]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          cache: false
+      - uses: azure/setup-helm@v4
+        with:
+          version: v4.2.0
+      # The runner's user owns the checkout, but the container runs as root.
+      - run: git config --system --add safe.directory '*'
+      - run: .ci/release "$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: .build/release/${{ github.ref_name }}
+          include-hidden-files: true
+          compression-level: 0
+          if-no-files-found: error
+
+  # Only this job may write to the repository, and it runs no code from dependencies.
+  draft:
+    needs: [ci, build]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: .build/release/${{ github.ref_name }}
+      - run: .ci/draft-release "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
