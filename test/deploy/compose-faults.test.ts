@@ -178,7 +178,7 @@ describe('a cluster in containers', { skip: obstacle !== undefined }, () => {
       await cluster.compose('--file', balancer, ...UP);
     });
     await copyDeploy(projectRoot(), cluster.directory);
-    await suffer('the servers bring NATS along from now on', () => cluster.compose(...UP, '--remove-orphans'));
+    await suffer('the current Compose file is applied', () => cluster.compose(...UP, '--remove-orphans'));
     await earlier.remove();
   });
 

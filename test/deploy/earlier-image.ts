@@ -32,10 +32,20 @@ export async function prepareEarlierImage(daemon: DockerDaemon, commit: string):
   if (existsSync(kept)) await daemon.run('docker', ['load', '--input', kept]);
   else {
     const dockerfile = join(root, 'deploy', 'Dockerfile');
+    // A commit with this script makes its image from a package.
+    if (existsSync(join(root, 'scripts', 'package.mjs'))) await buildPackage(root, commit);
     const args = ['build', '--network', 'host', '--file', dockerfile, '--tag', tag, root];
     await daemon.run('docker', args, { timeoutMs: BUILD_MS });
     await daemon.run('docker', ['save', '--output', `${kept}.new`, tag]);
     await rename(`${kept}.new`, kept);
   }
   return { tag, root, remove: () => rm(root, { recursive: true, force: true }) };
+}
+
+async function buildPackage(root: string, commit: string): Promise<void> {
+  // The package script would ask git for the time, but an archive has no history.
+  const { stdout: seconds } = await run('git', ['-C', projectRoot(), 'log', '-1', '--format=%ct', commit]);
+  const env = { ...process.env, SOURCE_DATE_EPOCH: seconds.trim(), XZ_OPT: '-0', DPKG_DEB_COMPRESSOR_LEVEL: '0' };
+  await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd: root, env, timeout: BUILD_MS });
+  await run('npm', ['run', 'package'], { cwd: root, env, timeout: BUILD_MS });
 }
