@@ -160,6 +160,8 @@ export interface Executor {
    * the node goes silent, the executor terminates that work by then. Not needed if the work dies with the node.
    */
   keptUntil?(untilMs: number): void;
+  /** Returns the executions that lose nothing if `leave` is called now, so that a restart need not wait for them. */
+  survivors?(): readonly string[];
   /** Detaches the work that can outlive the node and returns its executions. Their endings are not reported. */
   leave?(): readonly string[];
   /** Terminates running work and releases processes and threads. */

@@ -125,7 +125,9 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     async drain(timeoutMs, onEnding = () => {}, isRestart = false) {
       if (server !== null) server.isDraining = true;
       const stateActor = consensus?.stateActor ?? null;
-      const isDrained = await drain({ executor: work.executor, stateActor, clock, timeoutMs, isRestart, onEnding });
+      const survivable = [...new Set(executors.values())].filter((one) => one.survivors !== undefined);
+      const { executor } = work;
+      const isDrained = await drain({ executor, stateActor, clock, timeoutMs, isRestart, survivable, onEnding });
       consensus?.calls.send({ type: 'let-go' });
       return isDrained;
     },

@@ -6,12 +6,16 @@ const TRANSIENT_CODES: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'EIO'
 /** LevelDB reports the same errors only as text. */
 const TRANSIENT_TEXT =
   /No space left on device|Disk quota exceeded|Input\/output error|Too many open files|Cannot allocate memory/;
+const DENIED_TEXT = /permission denied/i;
+const DENIED_ADVICE =
+  "; if a node has run there as another user, such as root, give the data directory back to this node's user with chown --recursive";
 
 /** Returns `storage-failed` if a supervisor should restart the node, and `directory-unusable` otherwise. */
 export function openError(what: string, cause: unknown): CodedError {
   const text = messageOf(cause);
   const isTransient = TRANSIENT_CODES.has(codeOf(cause)) || TRANSIENT_TEXT.test(text);
-  return new CodedError(isTransient ? 'storage-failed' : 'directory-unusable', `${what}: ${text}`, { cause });
+  const advice = DENIED_TEXT.test(text) ? DENIED_ADVICE : '';
+  return new CodedError(isTransient ? 'storage-failed' : 'directory-unusable', `${what}: ${text}${advice}`, { cause });
 }
 
 /** True if LevelDB reports corruption, which neither waiting nor a restart fixes. */

@@ -1,6 +1,6 @@
 /** Hosts of shell children that outlive their node, and what ends them. Real processes. */
 import assert from 'node:assert/strict';
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { after } from 'node:test';
@@ -105,4 +105,38 @@ test('a result is kept for the next start of a node until it is on its disk, how
   assert.equal(ending && textOf(ending), 'slow\n');
   assert.ok(resumed.every(({ execution }) => execution !== done.execution));
   await Promise.all([death(job), death(host)]);
+});
+
+/** A node with a directory of its own, in which its jobs run. */
+function nodeIn(folder: string, outlivedMs: number): ShellExecutor {
+  const common = { environment: process.env, inheritEnvironment: false, log: silentLog };
+  return new ShellExecutor({ ...common, hostsFolder: join(folder, 'hosts'), jobDirectory: folder, outlivedMs });
+}
+
+test('a job whose node does not return in time gets its whole grace period', async () => {
+  const folder = mkdtempSync(join(directory, 'node-'));
+  const shell = nodeIn(folder, 1);
+  const command = `trap 'sleep 1.5; touch cleaned; exit' TERM; touch started; while :; do sleep 0.05; done`;
+  void run(shell, taskOf(line(command), { graceMs: 60_000 }));
+  await run(shell, taskOf(line('until [ -e started ]; do sleep 0.02; done')));
+  const host = shell.pid ?? 0;
+
+  shell.leave();
+
+  await death(host);
+  assert.ok(existsSync(join(folder, 'cleaned')));
+});
+
+test('a restart need not wait for a running job, unless it would be retried on another node', async (t) => {
+  const shell = nodeIn(mkdtempSync(join(directory, 'node-')), 60_000);
+  t.after(() => shell.close());
+  const [leased, plain] = [taskOf(line('exec sleep 300'), { isTriedAgain: true }), taskOf(line('exec sleep 300'))];
+
+  void run(shell, leased);
+  await run(shell, taskOf(line('sleep 0.3')));
+  void run(shell, plain);
+
+  assert.deepEqual(shell.survivors(), []);
+  while (!shell.survivors().includes(plain.execution)) await run(shell, taskOf(line('sleep 0.05')));
+  assert.deepEqual(shell.survivors(), [plain.execution]);
 });

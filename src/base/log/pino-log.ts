@@ -2,13 +2,15 @@
 import { isatty } from 'node:tty';
 import { type DestinationStream, destination, type Logger, pino } from 'pino';
 import type { Log, LogFields } from '../telemetry.ts';
+import { isJournal, withPriority } from './system-journald.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
+export const LOG_FORMATS = ['auto', 'json', 'text'] as const;
 
 export interface PinoLogOptions {
   readonly level: LogLevel;
-  /** Default: true if stderr is a terminal. */
+  /** Default: as `log-format` specifies. */
   readonly isReadable?: boolean;
   /** For tests; default: stderr. */
   readonly write?: (text: string) => void;
@@ -24,9 +26,14 @@ let levelOverride: LogLevel | null = null;
 export function createPinoLog(options: PinoLogOptions): Log {
   const { write } = options;
   const sink: DestinationStream = write === undefined ? openStderr() : { write };
-  // Check the descriptor: in a worker thread, `process.stderr` is a pipe to the main thread and never a terminal.
-  const isReadable = options.isReadable ?? isatty(STDERR);
-  const stream = isReadable ? { write: (line: string) => sink.write(readableLine(line)) } : sink;
+  const isReadable = options.isReadable ?? logsText();
+  const hasPriorities = write === undefined && isJournal(STDERR);
+  const stream = {
+    write(json: string): void {
+      const text = isReadable ? readableLine(json) : json;
+      sink.write(hasPriorities ? withPriority(LEVEL_FIELD.exec(json)?.[1] ?? 'info', text) : text);
+    },
+  };
   const settings = {
     level: 'debug',
     base: null,
@@ -36,6 +43,13 @@ export function createPinoLog(options: PinoLogOptions): Log {
   const isEnabled = (level: LogLevel) =>
     LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(levelOverride ?? options.level);
   return wrap(pino(settings, stream), isEnabled);
+}
+
+/** Whether logs are text rather than JSON. A node exports its `log-format` to this variable, for all its threads. */
+export function logsText(): boolean {
+  const format = process.env['CARILLON_LOG_FORMAT'];
+  // Check the descriptor: in a worker thread, `process.stderr` is a pipe to the main thread and never a terminal.
+  return format === 'text' || (format !== 'json' && isatty(STDERR));
 }
 
 /**
@@ -70,6 +84,8 @@ function wrap(logger: Logger, isEnabled: (level: LogLevel) => boolean): Log {
 }
 
 const STDERR = 2;
+/** Pino writes it first. */
+const LEVEL_FIELD = /^\{"level":"(\w+)"/;
 const NO_FIELDS: LogFields = {};
 
 /** `12:00:00.123 WARN  message  key=value …` */

@@ -2,7 +2,7 @@
  * The table of node settings, with a default for each command that accepts them. Help, reference, validation and the
  * settings type are all generated from it. An empty string means none.
  */
-import { LOG_LEVELS } from '../../base/log/pino-log.ts';
+import { LOG_FORMATS, LOG_LEVELS } from '../../base/log/pino-log.ts';
 import { unknownZone } from '../../jobs/schedule/time/zone-names.ts';
 import { BACKUP_SETTINGS } from './backup.ts';
 import {
@@ -209,6 +209,12 @@ export const SETTINGS = {
     help: "pass the node's entire environment to shell and function jobs",
     meaning: "pass the node's entire environment to shell and function jobs, including all `CARILLON_` variables",
   }),
+  'job-dir': text('jobDir', 'DIR', forAllNodes(''), {
+    allowed: 'an existing directory',
+    help: "working directory of shell jobs; defaults to the node's own",
+    meaning:
+      "working directory of shell jobs, and the base of a relative `cwd`. Defaults to the node's working directory, which is `/` under systemd",
+  }),
   'job-nice': {
     key: 'jobNice',
     placeholder: 'N',
@@ -228,6 +234,15 @@ export const SETTINGS = {
     help: 'minimum log level',
     meaning: 'minimum log level. Logs go to stderr; a slow reader blocks the node',
     read: oneOf(LOG_LEVELS),
+  },
+  'log-format': {
+    key: 'logFormat',
+    placeholder: 'FORMAT',
+    standards: forAllNodes('auto'),
+    allowed: LOG_FORMATS.join(', '),
+    help: 'log format; auto is text on a terminal and JSON elsewhere',
+    meaning: 'log format. `auto` is text on a terminal, and JSON lines elsewhere, including the systemd journal',
+    read: oneOf(LOG_FORMATS),
   },
   'default-zone': {
     key: 'defaultZone',

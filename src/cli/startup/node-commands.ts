@@ -1,9 +1,11 @@
 /** The commands that start a node: `carillon dev`, `server` and `agent`. */
-import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
+import { createPinoLog, logsText } from '../../base/log/pino-log.ts';
+import { isJournal, withPriority } from '../../base/log/system-journald.ts';
 import { readProxyConfig, setProxy } from '../../base/net/system-proxy-settings.ts';
 import { exitWithCode } from '../../base/process/system-native-work.ts';
+import type { Log } from '../../base/telemetry.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { NodeCommand } from '../settings/definition.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
@@ -11,6 +13,7 @@ import type { NodeSettings } from '../settings/table.ts';
 import { describeSearch, describeUp } from './banners.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { deferEarlySighup, type LoadedConfig } from './config-reload.ts';
+import { asDirectoryError, checkJobDirectory, ownershipWarning } from './directories.ts';
 import { addSettingOptions, loadSettings, type NodeOptions } from './setting-options.ts';
 
 export function devCommand(version: string): Command {
@@ -79,35 +82,46 @@ function nodeCommand(
     .addHelpText('after', `\nExample:\n  ${example}`)
     .action(async (options: NodeOptions) => {
       deferEarlySighup();
+      let dataDir = '';
       try {
         const load = () => loadSettings<ServerSettings>(kind, options);
         const loaded = await load();
         setProxy(readProxyConfig(loaded.settings, process.env));
         exportLogSettings(loaded.settings);
+        checkJobDirectory(loaded.settings.jobDir);
+        dataDir = loaded.settings.dataDir;
+        const warning = ownershipWarning(dataDir);
+        if (warning !== undefined) startupLog(loaded.settings.logLevel).warn(warning);
         if (kind !== 'agent' && loaded.settings.threads > 1)
           (await import('../../node/consensus-prestart.ts')).startWorkerEarly();
         await start(loaded, load, options);
-      } catch (error) {
+      } catch (thrown) {
+        const error = asDirectoryError(thrown, dataDir);
         if (!(error instanceof CodedError)) throw error;
-        await reportStartFailure(kind, error);
+        reportStartFailure(kind, error);
         exitWithCode(NODE_EXIT_CODES[error.code] ?? 1);
       }
     });
 }
 
 /** Prints plain text on a terminal, for `dev` and for invalid settings, and otherwise a structured log line. */
-async function reportStartFailure(kind: NodeCommand, { code, message }: CodedError): Promise<void> {
-  if (kind === 'dev' || code === 'settings' || isatty(STDERR))
-    return void process.stderr.write(`carillon ${kind}: ${message}\n`);
-  const { createPinoLog } = await import('../../base/log/pino-log.ts');
-  const log = createPinoLog({ level: 'error' }).with({ node: process.env['CARILLON_NODE_NAME'] });
-  log.error(`the ${kind} failed to start: ${message}`, { code });
+function reportStartFailure(kind: NodeCommand, { code, message }: CodedError): void {
+  if (kind !== 'dev' && code !== 'settings' && !logsText())
+    return startupLog('error').error(`the ${kind} failed to start: ${message}`, { code });
+  const text = `carillon ${kind}: ${message}\n`;
+  process.stderr.write(isJournal(STDERR) ? withPriority('error', text) : text);
 }
 
+function startupLog(level: NodeSettings['logLevel']): Log {
+  return createPinoLog({ level }).with({ node: process.env['CARILLON_NODE_NAME'] });
+}
+
+const STDOUT = 1;
 const STDERR = 2;
 
 /** Other threads configure their loggers from these variables. */
-function exportLogSettings({ logLevel, nodeName }: Pick<NodeSettings, 'logLevel' | 'nodeName'>): void {
+function exportLogSettings({ logLevel, logFormat, nodeName }: NodeSettings): void {
+  process.env['CARILLON_LOG_FORMAT'] = logFormat;
   process.env['CARILLON_LOG_LEVEL'] = logLevel;
   process.env['CARILLON_NODE_NAME'] = nodeName;
 }
@@ -128,5 +142,5 @@ async function runUntilStopped(
 export function printBanner(text: string): void {
   // An unhandled asynchronous write error would crash the node.
   process.stdout.on('error', () => {});
-  process.stdout.write(text);
+  process.stdout.write(isJournal(STDOUT) ? withPriority('info', text) : text);
 }

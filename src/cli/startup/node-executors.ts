@@ -32,6 +32,7 @@ type ExecutorSettings = Pick<
   | 'inheritEnv'
   | 'functionsDir'
   | 'executorsDir'
+  | 'jobDir'
   | 'jobNice'
   | 'dataDir'
   | 'surviveRestarts'
@@ -58,6 +59,7 @@ export function createExecutors(
   const shell = new ShellExecutor({
     ...common,
     programs,
+    ...(settings.jobDir === '' ? {} : { jobDirectory: resolve(settings.jobDir) }),
     hostsFolder: dataDir === '' ? '' : resolve(dataDir, 'hosts'),
     outlivedMs: surviveRestarts ? restartMs : 0,
     outputDirectory: join(directory, 'kept'),

@@ -6,8 +6,8 @@ import type { FromHost, ToDetachableHost, ToHost } from './host-protocol.ts';
 
 export interface Host<Work> {
   receive(message: ToHost<Work>): void;
-  /** Called when the node is gone and outcomes can no longer be reported. */
-  stopAll(): void;
+  /** Called when the node is gone and outcomes can no longer be reported. Default grace period: a second at most. */
+  stopAll(graceMsMax?: number): void;
   readonly runCount: number;
 }
 

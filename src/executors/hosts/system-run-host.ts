@@ -85,6 +85,11 @@ export class RunHost<Work extends object> implements Executor {
     return this.#process?.pid;
   }
 
+  /** The executions whose process the host has reported as running. */
+  protected get launched(): readonly string[] {
+    return [...this.#groups.keys()];
+  }
+
   start(task: Task, ended: (ending: Ending) => void): void {
     const work = this.#options.workOf(task);
     if (typeof work === 'string') return this.#refuse(ended, 'bad configuration', work);

@@ -12,6 +12,7 @@ import { environmentForChildren, taskEnvironment, withoutUser } from '../hosts/s
 import { RunHost, type UserWorkOptions } from '../hosts/system-run-host.ts';
 import { type Program, programWorkOf } from '../programs/system-programs.ts';
 import { type DetachedHost, findDetachedHosts } from './system-detached-host.ts';
+import { hasSocketOf } from './system-host-sockets.ts';
 import { KeptOutputs } from './system-kept-outputs.ts';
 
 /** From cheapest to most expensive: the `starter.c` program, long-lived shells, Node's `spawn`. */
@@ -22,6 +23,8 @@ export interface ShellExecutorOptions extends UserWorkOptions {
   readonly programs?: ReadonlyMap<string, Program>;
   /** Default: the cheapest launcher that works on this machine. */
   readonly launcher?: LauncherName;
+  /** Absolute working directory of shell jobs. Default: the node's. */
+  readonly jobDirectory?: string;
   /** Directory for the sockets of hosts that outlive their node. Default: none. */
   readonly hostsFolder?: string;
   /** How long running jobs can outlive this node. Default 0. */
@@ -37,6 +40,8 @@ export class ShellExecutor extends RunHost<ChildWork> {
   readonly #log: Log;
   #detachedHosts: readonly DetachedHost[] = [];
   readonly #kept: KeptOutputs | null;
+  /** Running attempts that are terminated and retried elsewhere unless the node returns within seconds. */
+  readonly #leased = new Set<string>();
 
   constructor(options: ShellExecutorOptions) {
     const { hostsFolder = '', outlivedMs = 0 } = options;
@@ -63,7 +68,7 @@ export class ShellExecutor extends RunHost<ChildWork> {
       workOf: (task) => {
         const program = options.programs?.get(task.executor);
         const directory = kept?.directoryOf(task.execution);
-        if (program === undefined) return childWorkOf(task, environment, directory);
+        if (program === undefined) return childWorkOf(task, environment, directory, options.jobDirectory);
         return programWorkOf(task, program, environment, keptOutputOf(task, directory));
       },
       log: options.log,
@@ -75,7 +80,9 @@ export class ShellExecutor extends RunHost<ChildWork> {
 
   override start(task: Task, ended: (ending: Ending) => void): void {
     const bytesMax = keptBytesOf(task);
+    if (task.isTriedAgain === true) this.#leased.add(task.execution);
     super.start(task, (ending) => {
+      this.#leased.delete(task.execution);
       if (bytesMax > 0) this.#kept?.ended(task.execution, Math.min(bytesMax, ending.outputBytes));
       ended(ending);
     });
@@ -122,6 +129,13 @@ export class ShellExecutor extends RunHost<ChildWork> {
     for (const host of this.#detachedHosts) host.stored(executions);
   }
 
+  survivors(): readonly string[] {
+    // Without a socket, the host ends its work together with the node.
+    const own = this.pid !== undefined && hasSocketOf(this.#hostsFolder, this.pid) ? this.launched : [];
+    const resumed = this.#detachedHosts.flatMap((host) => host.runs.map(({ execution }) => execution));
+    return [...own, ...resumed].filter((execution) => !this.#leased.has(execution));
+  }
+
   override leave(): readonly string[] {
     return [...super.leave(), ...this.#detachedHosts.flatMap((host) => host.leave())];
   }
@@ -147,6 +161,7 @@ export function childWorkOf(
   task: Task,
   nodeEnvironment: Readonly<Record<string, string>>,
   outputDirectory?: string,
+  jobDirectory?: string,
 ): ChildWork | string {
   const { execution, outputBytesMax, graceMs, isSplit = false } = task;
   const read = readShellOptions(task.config);
@@ -155,8 +170,8 @@ export function childWorkOf(
   // The launcher adds the user's variables after looking up the user.
   const inherited = options.user === '' ? nodeEnvironment : withoutUser(nodeEnvironment);
   const environment = { ...inherited, ...options.environment, ...taskEnvironment(task) };
-  const replacement = replacementDirectory();
-  const directory = replacement === null ? options.directory : resolve(replacement, options.directory);
+  const base = jobDirectory ?? replacementDirectory();
+  const directory = base === null ? options.directory : resolve(base, options.directory);
   const { isTriedAgain = false, endsBackground = false, waitsForOutput = false } = task;
   const kept = keptOutputOf(task, outputDirectory);
   const command = { ...options, environment, directory, graceMs, isSplit };

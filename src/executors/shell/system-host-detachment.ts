@@ -22,6 +22,8 @@ export interface HostDetachmentOptions {
 }
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
+/** No node waits for the host to exit, so each job gets its whole grace period. */
+const WHOLE_GRACE = Number.POSITIVE_INFINITY;
 
 /** Message types forwarded to the host. Newer builds may send others, which are ignored. */
 const TO_HOST: ReadonlySet<string> = new Set(['cancel', 'read', 'kept-until']);
@@ -74,14 +76,15 @@ export class HostDetachment implements DetachHooks<ChildWork> {
   /** The node has disconnected without sending `end`. */
   left(): void {
     if (this.#hasNode || this.#isEnding) return;
-    if (!this.#isListening || this.#runs.isEmpty || this.#isShutDown) return this.end();
+    if (this.#isShutDown) return this.end(WHOLE_GRACE);
+    if (!this.#isListening || this.#runs.isEmpty) return this.end();
     this.#options.lease.left(machineMs());
-    this.#aloneTimer = setTimeout(() => this.end(), this.#options.aloneMs);
+    this.#aloneTimer = setTimeout(() => this.end(WHOLE_GRACE), this.#options.aloneMs);
   }
 
   /** On machine shutdown, systemd sends TERM to all remaining processes and waits for them. */
   terminated(): void {
-    if (!this.#hasNode) return this.end();
+    if (!this.#hasNode) return this.end(WHOLE_GRACE);
     // Outside a shutdown, leave a TERM sent to all processes to the node, which may be restarting.
     execFile('systemctl', ['is-system-running'], { timeout: SYSTEMCTL_TIMEOUT_MS }, (_error, state) => {
       this.#isShutDown ||= state.trim() === 'stopping';
@@ -90,11 +93,11 @@ export class HostDetachment implements DetachHooks<ChildWork> {
   }
 
   /** Terminates running work, then exits. */
-  end(): void {
+  end(graceMsMax?: number): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
     this.#server.close();
-    this.#host.stopAll();
+    this.#host.stopAll(graceMsMax);
     const exitIfIdle = (): void => {
       if (this.#host.runCount > 0) return;
       clearInterval(timer);

@@ -23,6 +23,10 @@ export function socketsIn(folder: string): readonly string[] {
   }
 }
 
+export function hasSocketOf(folder: string, pid: number): boolean {
+  return socketsIn(folder).includes(`${pid}${SUFFIX}`);
+}
+
 /** Returns null and removes the socket file if nothing is listening. */
 export async function connectTo(folder: string, name: string): Promise<Socket | null> {
   const opened = openFolder(folder);

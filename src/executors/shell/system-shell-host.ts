@@ -85,9 +85,9 @@ export class ShellHost {
   }
 
   /** Called when the node is gone and outcomes can no longer be reported. */
-  stopAll(): void {
+  stopAll(graceMsMax = ORPHAN_GRACE_MS): void {
     for (const run of this.#runs.values()) {
-      run.stop({ outcome: 'cancelled', reason: 'run host closed' }, Math.min(run.graceMs, ORPHAN_GRACE_MS));
+      run.stop({ outcome: 'cancelled', reason: 'run host closed' }, Math.min(run.graceMs, graceMsMax));
     }
   }
 
