@@ -46,10 +46,13 @@ const starter = `${folder}/dist/starter-linux-${architecture}`;
 run(`${machine.triple}-gcc`, '-O2', '-s', '-static', '-o', starter, 'src/executors/shell/starter.c');
 cpSync('web/dist', `${folder}/web/dist`, { recursive: true, filter: (file) => !file.endsWith('/built') });
 addManual();
+// Not the secrets that `deploy/make-secrets.sh` may have generated.
+cpSync('deploy', `${folder}/deploy`, { recursive: true, filter: (file) => !/^deploy\/(secrets|\.git)/.test(file) });
 writeJson(`${folder}/package.json`, { name, version, description, license, type: 'module' });
 cpSync('deploy/package/carillon', `${folder}/bin/carillon`);
 process.env.SOURCE_DATE_EPOCH ??= run('git', 'log', '-1', '--format=%ct').trim();
-cpSync('deploy/package/carillon@.service', `${folder}/share/carillon@.service`);
+for (const unit of ['carillon@.service', 'stop-carillon-jobs.service'])
+  cpSync(`deploy/package/${unit}`, `${folder}/share/${unit}`);
 writeFileSync(`${folder}/share/carillon.1`, await manualPage(version, process.env.SOURCE_DATE_EPOCH));
 writeFileSync(`${folder}/share/carillon`, await bashCompletion());
 const nats = addNatsServer({ folder: `${folder}/nats-server`, version: config.nats, architecture });
@@ -115,7 +118,7 @@ function addLicence(from) {
   mkdirSync(to, { recursive: true });
   writeJson(`${to}/package.json`, { name, version, license });
   const licences = readdirSync(from).filter((file) => /^(licen[cs]e|notice|copying)/i.test(file));
-  for (const file of licences) cpSync(`${from}/${file}`, `${to}/${file}`);
+  for (const file of licences) writeFileSync(`${to}/${file}`, readFileSync(`${from}/${file}`));
   return { name, version, identifier: license };
 }
 

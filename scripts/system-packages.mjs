@@ -3,12 +3,19 @@ import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } f
 import { resolve } from 'node:path';
 
 const SCRIPTS = 'deploy/package';
+/** Debian requires an email address. The default is in a reserved domain, and reaches nobody. */
+const MAINTAINER = process.env.CARILLON_MAINTAINER || 'Carillon maintainers <maintainers@carillon.invalid>';
+const DESCRIPTION = `highly available job scheduler and queue
+ Carillon runs scheduled jobs and queued work on a cluster of machines, and
+ records whether each scheduled run ran, was skipped or was missed. It needs no
+ database. This package includes Node.js and nats-server.`;
 /** The oldest that Node runs on. */
-const DEPENDS = 'libc6 (>= 2.28), libstdc++6 (>= 6), passwd';
+const DEPENDS = 'libc6 (>= 2.28), libgcc-s1 | libgcc1, libstdc++6 (>= 6), passwd';
 
 /** From `share/` of the tarball to where systems look for it, below `/usr`. */
 const SHARED = {
   'carillon@.service': 'lib/systemd/system',
+  'stop-carillon-jobs.service': 'lib/systemd/system',
   'carillon.1': 'share/man/man1',
   carillon: 'share/bash-completion/completions',
 };
@@ -24,19 +31,29 @@ function layOut({ folder, root, run }) {
 }
 
 export function makeDebianPackage(making) {
-  const { root, output, version, architecture, description, run } = making;
+  const { root, output, version, architecture, run } = making;
   const file = `${output}/carillon_${version}_${architecture}.deb`;
   layOut(making);
-  mkdirSync(`${root}/DEBIAN`);
+  addDebianFiles(making);
+  run('chmod', '--recursive', 'u=rwX,go=rX', root);
+  // Not `du`, whose result depends on the file system.
+  const sizes = run('find', root, '-type', 'f', '-printf', '%s\n').trim().split('\n');
+  const kibibytes = sizes.reduce((sum, bytes) => sum + Math.ceil(bytes / 1024), 0);
+  const sums = run('sh', '-c', 'cd "$0" && find usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum', root);
+  mkdirSync(`${root}/DEBIAN`, { mode: 0o755 });
+  writeFileSync(`${root}/DEBIAN/md5sums`, sums);
   const control = {
     Package: 'carillon',
     Version: version,
     Architecture: architecture,
-    Maintainer: 'Carillon maintainers',
+    Maintainer: MAINTAINER,
+    'Installed-Size': kibibytes,
     Section: 'admin',
     Priority: 'optional',
     Depends: DEPENDS,
-    Description: description,
+    // For the examples in Python.
+    Suggests: 'python3',
+    Description: DESCRIPTION,
   };
   const lines = Object.entries(control).map(([name, value]) => `${name}: ${value}\n`);
   writeFileSync(`${root}/DEBIAN/control`, lines.join(''));
@@ -46,6 +63,22 @@ export function makeDebianPackage(making) {
   run('dpkg-deb', '--root-owner-group', '--build', root, file);
   rmSync(root, { recursive: true });
   return file;
+}
+
+/** What Debian's policy requires of every package. */
+function addDebianFiles({ root, version, run }) {
+  const doc = `${root}/usr/share/doc/carillon`;
+  cpSync(`${SCRIPTS}/debian/copyright`, `${doc}/copyright`);
+  cpSync(`${SCRIPTS}/debian/lintian-overrides`, `${root}/usr/share/lintian/overrides/carillon`);
+  const date = new Date(process.env.SOURCE_DATE_EPOCH * 1000).toUTCString().replace('GMT', '+0000');
+  const entry = '  * See /usr/lib/carillon/package/CHANGELOG.md.';
+  writeFileSync(
+    `${doc}/changelog`,
+    `carillon (${version}) stable; urgency=medium\n\n${entry}\n\n -- ${MAINTAINER}  ${date}\n`,
+  );
+  run('gzip', '--best', '--no-name', `${doc}/changelog`, `${root}/usr/share/man/man1/carillon.1`);
+  for (const name of ['README.md', 'docs', 'deploy', 'examples'])
+    symlinkSync(`../../../lib/carillon/package/${name}`, `${doc}/${name}`);
 }
 
 export function makeRpm(making) {

@@ -5,8 +5,10 @@ set -e
 getent passwd carillon >/dev/null ||
   useradd --system --user-group --home-dir /var/lib/carillon --shell /usr/sbin/nologin carillon
 install -d -o carillon -g carillon -m 700 /etc/carillon /var/lib/carillon
+[ -e /var/lib/carillon-jobs ] || install -d -o carillon -g carillon -m 750 /var/lib/carillon-jobs
 
 cd /usr/lib/carillon
+[ -e /etc/default/carillon ] || install -D -m 600 package/deploy/package/environment /etc/default/carillon
 new=$(mktemp -d running.XXXXXX)
 chmod 755 "$new"
 cp -al package/. "$new"

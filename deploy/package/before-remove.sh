@@ -1,10 +1,14 @@
 #!/bin/sh
-# Debian says `remove`, RPM how many versions are left. INT ends jobs too, which would outlive a restart.
-case "$1" in
-  remove | 0)
-    if [ -d /run/systemd/system ]; then
-      systemctl kill --kill-who=main --signal=INT 'carillon@*.service' || :
-      systemctl disable --now 'carillon@server' 'carillon@agent' || :
-    fi
-    ;;
-esac
+# Stops the nodes and their jobs. Debian passes `remove`, RPM the number of remaining versions.
+set -e
+case "$1" in remove | 0) ;; *) exit 0 ;; esac
+[ -d /run/systemd/system ] || exit 0
+
+# Makes the unit send INT instead of TERM, after which jobs would wait for a restart.
+trap 'rm -f /run/carillon-removal' EXIT
+: >/run/carillon-removal
+systemctl stop 'carillon@*.service' || :
+systemctl disable carillon@server carillon@agent || :
+# It is not active yet if no node has started since the upgrade that brought it.
+systemctl start stop-carillon-jobs || :
+systemctl stop stop-carillon-jobs || :

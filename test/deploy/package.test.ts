@@ -1,10 +1,10 @@
 /**
  * A package file on a Debian that has nothing else: `CARILLON_PACKAGE=.build/package/carillon_0.10.0_amd64.deb npm test --
- * deploy/package`. Needs root and debootstrap.
+ * deploy/package`. Needs root, debootstrap and lintian, which rejects an uncompressed package.
  */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
@@ -13,13 +13,27 @@ import { deadLinks } from '../helpers/markdown.ts';
 const file = process.env['CARILLON_PACKAGE'];
 const skip = file === undefined && 'needs CARILLON_PACKAGE, the path of a .deb';
 
-test('each link of the pages in a package leads to a file', { skip }, async (t) => {
+test('lintian finds no error in a package', { skip }, () => {
+  const { status, stdout, stderr, error } = spawnSync('lintian', ['--fail-on=error', file ?? ''], { encoding: 'utf8' });
+
+  assert.equal(status, 0, error?.message ?? `${stdout}${stderr}`);
+});
+
+test('each link and each deploy/ path in the pages of a package leads to a file', { skip }, async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'carillon-files-'));
   t.after(() => rmSync(root, { recursive: true, force: true }));
 
   execFileSync('dpkg-deb', ['--extract', file ?? '', root]);
 
-  assert.deepEqual(await deadLinks(join(root, 'usr/lib/carillon/package')), []);
+  const cwd = join(root, 'usr/lib/carillon/package');
+  assert.deepEqual(await deadLinks(cwd), []);
+  const mentioned = execFileSync('grep', ['-rhoP', '(?<![\\w/])deploy/[\\w./-]*\\w', 'docs'], {
+    cwd,
+    encoding: 'utf8',
+  });
+  const missing = mentioned.split('\n').filter((path) => !existsSync(join(cwd, path)));
+  // The user generates the secrets, and the package must never contain any.
+  assert.deepEqual(new Set(missing), new Set(['deploy/secrets', 'deploy/secrets/api-token']));
 });
 
 test('on a Debian without Node a package leads to a job, is upgraded under one that runs, and leaves nothing', {

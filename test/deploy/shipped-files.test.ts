@@ -19,7 +19,7 @@ test('Compose builds the image of all nodes once', async () => {
 test('the systemd service ends the jobs of a node when the machine goes down, and only then', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'carillon-unit-'));
   after(() => rm(directory, { recursive: true }));
-  const [, line = ''] = /^ExecStop=\/bin\/sh -c '(.*)'$/m.exec(await read('deploy/package/carillon@.service')) ?? [];
+  const [, line = ''] = /^ExecStop=\+\/bin\/sh -c '(.*)'$/m.exec(await read('deploy/package/carillon@.service')) ?? [];
   const node = spawn('sleep', ['600']);
   after(() => node.kill('SIGKILL'));
   const ended = once(node, 'exit');

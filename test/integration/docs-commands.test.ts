@@ -26,7 +26,7 @@ interface Note {
 }
 
 const DOCKER = 'needs Docker: test/deploy has a cluster there';
-const ROOT = 'needs root and systemd: deploy/package.test.ts installs the package';
+const ROOT = 'needs root and systemd: test/systemd installs the package';
 
 const NOTES: Readonly<Record<string, readonly Note[]>> = {
   'README.md': [{ begins: 'npm ci && npm start', skipped: 'makes the program that the tests run: .ci/run has it' }],
