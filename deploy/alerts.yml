@@ -160,6 +160,16 @@ groups:
           description: "Jobs cannot be scheduled without NATS. `api` serves clients; the other connections link the nodes."
           runbook: docs/operations.md#failure-modes
 
+      - alert: CarillonLinkBroken
+        expr: max by (job, cluster_name, from, to, cause, address) (carillon_link_broken * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.from }} cannot reach {{ or $labels.to "a second server" }}: {{ $labels.cause }} {{ $labels.address }}'
+          description: "The loss of a server may interrupt jobs. `carillon cluster status` shows the port or certificate at fault."
+          runbook: docs/troubleshooting.md#broken-links
+
       - alert: CarillonNatsMessagesDropped
         expr: sum by (job, instance, reason) (increase(carillon_nats_messages_dropped_total{reason!~"overlap|disabled"}[10m])) > 0
         labels:

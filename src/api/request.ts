@@ -4,6 +4,7 @@ import type { Clock } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Survey } from '../cluster/nats/nats-survey.ts';
+import type { LinkSummary } from '../cluster/links/link-report.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
 import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
 import type { Caller } from '../jobs/caller.ts';
@@ -64,6 +65,8 @@ export interface ApiContext {
   readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
   /** Absent if this server has no encryption key. */
   readonly secrets?: SecretKey;
+  /** Absent on a single-node cluster. */
+  readonly discovered?: DiscoveredFacts;
   /** Shuts this node down gracefully once in-flight requests have been answered. */
   readonly leave: () => void;
   /** For requests that carry no request ID. */
@@ -72,6 +75,13 @@ export interface ApiContext {
   readonly waiting: { count: number; readonly countMax: number };
   /** Open change streams, across all transports. */
   readonly listening: { count: number; readonly countMax: number };
+}
+
+/** What a server knows from the other nodes' announcements, and not from the replicated state. */
+export interface DiscoveredFacts {
+  links(): LinkSummary;
+  /** Returns a server's API address if it has changed since the start with this boot number. */
+  newAddress(node: string, boot: number): string | undefined;
 }
 
 export interface Access {

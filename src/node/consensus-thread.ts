@@ -10,6 +10,7 @@ import type { LogLevel } from '../base/log/pino-log.ts';
 import { warnIfSlow } from '../base/log/slow-start.ts';
 import { mergePromTexts } from '../base/metrics/prom-metrics.ts';
 import { untilNoNativeWork } from '../base/process/system-native-work.ts';
+import type { NatsSteering } from '../cluster/nats/nats-endpoint.ts';
 import { openCurrentState } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Storage } from '../store/storage.ts';
@@ -38,15 +39,15 @@ export interface MetricsMessage {
 
 export type ThreadMessage =
   | { readonly type: 'log-level'; readonly level: LogLevel }
-  /** Moves the thread's connections to another NATS server. */
-  | { readonly type: 'other-nats' };
+  /** Moves the thread's connections as `steering` says, or else to any other NATS server. */
+  | { readonly type: 'other-nats'; readonly steering: NatsSteering | undefined };
 
 export interface ConsensusThread {
   readonly place: NonNullable<Platform['placeConsensus']>;
   /** Merges the metrics of both threads. An unresponsive thread is reported as `carillon_thread_up 0`. */
   metricsText(mainText: () => Promise<string>): Promise<string>;
   setLogLevel(level: LogLevel): void;
-  tryOtherNats(): void;
+  moveNats(steering?: NatsSteering): void;
 }
 
 export function consensusThread(options: {
@@ -90,7 +91,7 @@ export function consensusThread(options: {
       } satisfies ConsensusHandle;
     },
     setLogLevel: (level) => control?.send({ type: 'log-level', level }),
-    tryOtherNats: () => control?.send({ type: 'other-nats' }),
+    moveNats: (steering) => control?.send({ type: 'other-nats', steering }),
     async metricsText(mainText) {
       const outcome = metrics === null ? null : await askPromise(metrics, { type: 'metrics' }, METRICS_MS);
       const isUp = outcome?.type === 'answer';

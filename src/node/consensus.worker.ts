@@ -4,6 +4,7 @@ import type { BackendMessage } from '../api/reads/change-feed.ts';
 import { createPinoLog, type LogLevel, setLogLevel } from '../base/log/pino-log.ts';
 import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
 import { reportLoopDelay } from '../base/system-clock.ts';
+import type { NatsSteering } from '../cluster/nats/nats-endpoint.ts';
 import { openZones } from '../jobs/schedule/time/system-zones.ts';
 import type { Disk } from '../store/disk.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
@@ -15,7 +16,7 @@ import { openConsensusTransport } from './nats-connections.ts';
 
 const metrics = createPromMetrics();
 let disk: Disk | undefined;
-let tryOther: () => void = () => {};
+let moveNats: (steering?: NatsSteering) => void = () => {};
 let stopActors: () => Promise<void> = () => Promise.resolve();
 
 serveThread<ConsensusThreadConfig>({
@@ -39,7 +40,7 @@ serveThread<ConsensusThreadConfig>({
     system.spawn<ThreadMessage>({
       name: 'thread',
       create: () => ({
-        receive: (message) => (message.type === 'log-level' ? setLogLevel(message.level) : tryOther()),
+        receive: (message) => (message.type === 'log-level' ? setLogLevel(message.level) : moveNats(message.steering)),
       }),
     });
     const backend = link.ref<BackendMessage, unknown>('backend');
@@ -49,7 +50,7 @@ serveThread<ConsensusThreadConfig>({
         backend.send({ type: 'nats-problem', purpose, problem }),
     };
     const connections = nats === null ? null : openConsensusTransport(nats, self, services);
-    tryOther = () => connections?.tryOther();
+    moveNats = (steering) => connections?.move(steering);
     const consensus = await startConsensus({
       self,
       timing,

@@ -5,13 +5,14 @@
  *   consensus thread   raft: Raft messages
  *                      bulk: snapshots, node reports and forwarded requests in; the leader's messages to nodes out
  *   main thread        exec: the leader's messages and job output in; node reports and job output out; discovery
+ *                      link: route checks, with the built-in NATS (`cluster/links/server-links.ts`)
  *                      api:  clients, events (`nats-service.ts`)
  */
 
 import type { Clock } from '../base/clock.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import { type NatsConnection, openNatsConnection } from '../cluster/nats/nats-connection.ts';
-import type { NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
+import type { NatsEndpoint, NatsSteering } from '../cluster/nats/nats-endpoint.ts';
 import { openNatsTransport } from '../cluster/nats/nats-transport.ts';
 import type { PeerBoots } from '../cluster/transport/replay-guard.ts';
 import type { Channel, Transport } from '../cluster/transport/transport.ts';
@@ -44,7 +45,7 @@ export function openConsensusTransport(
   access: NatsAccess,
   self: Self,
   services: ConnectionServices,
-): { readonly transport: Transport; tryOther(): void; close(): Promise<void> } {
+): { readonly transport: Transport; move(steering?: NatsSteering): void; close(): Promise<void> } {
   const [raft, bulk] = [connectTo(access, 'raft', services), connectTo(access, 'bulk', services)];
   const transport = openNatsTransport({
     ...transportOptions(access, self, services),
@@ -56,10 +57,13 @@ export function openConsensusTransport(
     await transport.close();
     await Promise.all([raft.close(), bulk.close()]);
   };
-  const tryOther = () => {
-    for (const connection of [raft, bulk]) connection.tryOther();
+  const move = (steering?: NatsSteering) => {
+    for (const connection of [raft, bulk]) {
+      if (steering === undefined) connection.tryOther();
+      else connection.steer(steering);
+    }
   };
-  return { transport, tryOther, close };
+  return { transport, move, close };
 }
 
 /** Opens a node's first connection, which discovery uses before the node has joined a cluster. */

@@ -269,7 +269,7 @@ test('rubbish in the hall changes nothing', () => {
 test('a word with any one field spoilt is not understood', () => {
   const whole = { ...HERE, clusterUuid: CLUSTER, voters: [OTHER], voterNames: ['s2'] };
   assert.deepEqual(decodeAnnouncement(encodeAnnouncement(whole)), { type: 'here', ...whole });
-  const spoilt: Record<keyof Announcement, readonly unknown[]> = {
+  const spoilt: Record<Exclude<keyof Announcement, 'links'>, readonly unknown[]> = {
     life: ['x', 1, null],
     name: ['', 'S1', 's 1', 'a'.repeat(64), 1, 's1\u001b[2J'],
     isServer: [1, null],
@@ -286,6 +286,7 @@ test('a word with any one field spoilt is not understood', () => {
     answers: [[{}], [{ nodeId: OWN, life: LIFE, known: -1 }], {}, Array(ANSWERS_MAX + 1).fill(null)],
     hadJobs: ['yes', 1, null],
     natsPeer: ['m1', 'm1:', 'user@m1:4222', 4222, null, 'm 1:4222'],
+    newAddress: ['m1', 8080, null],
     wallMs: ['now', null],
   };
 
@@ -295,7 +296,8 @@ test('a word with any one field spoilt is not understood', () => {
       assert.equal(decodeAnnouncement(body), undefined, `${field}: ${JSON.stringify(value)}`);
     }
     // Earlier builds say nothing of learners and levels, and a node with another NATS has no peer.
-    if (['learners', 'membershipIndex', 'knownLevel', 'natsPeer', 'hadJobs', 'wallMs'].includes(field)) continue;
+    if (['learners', 'membershipIndex', 'knownLevel', 'natsPeer', 'newAddress', 'hadJobs', 'wallMs'].includes(field))
+      continue;
     const { [field as keyof Announcement]: _, ...rest } = whole;
     assert.equal(decodeAnnouncement(encodeFrame({ type: 'here', ...rest })), undefined, `no ${field}`);
   }

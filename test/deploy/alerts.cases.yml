@@ -256,6 +256,38 @@ tests:
           - labels: '{alertname="CarillonNodeDown"}'
             value: 1
 
+  - name: A broken link raises one alert however many servers report it, and a reboot raises none
+    interval: 15s
+    input_series:
+      - series: 'carillon_cluster_info{job="carillon", instance="s1:8080", cluster_name="prod", kind="server"}'
+        values: 1x80
+      - series: 'carillon_cluster_info{job="carillon", instance="s2:8080", cluster_name="prod", kind="server"}'
+        values: 1x80
+      - series: 'carillon_link_broken{job="carillon", instance="s1:8080", from="s2", to="s3", cause="port", address="s3:6280"}'
+        values: 1x80
+      - series: 'carillon_link_broken{job="carillon", instance="s2:8080", from="s2", to="s3", cause="port", address="s3:6280"}'
+        values: 1x80
+      - series: 'carillon_link_broken{job="carillon", instance="s1:8080", from="a1", cause="one-server", address="s2:4280"}'
+        values: 1x80
+      - series: 'carillon_link_broken{job="carillon", instance="s1:8080", from="s1", to="s3", cause="port", address="s3:6280"}'
+        values: _x14 1x8 stale
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: CarillonLinkBroken
+      - eval_time: 9m
+        alertname: CarillonLinkBroken
+        exp_alerts:
+          - exp_labels: {job: carillon, cluster_name: prod, severity: warning, from: s2, to: s3, cause: port, address: "s3:6280"}
+            exp_annotations:
+              summary: "s2 cannot reach s3: port s3:6280"
+              description: "The loss of a server may interrupt jobs. `carillon cluster status` shows the port or certificate at fault."
+              runbook: docs/troubleshooting.md#broken-links
+          - exp_labels: {job: carillon, cluster_name: prod, severity: warning, from: a1, cause: one-server, address: "s2:4280"}
+            exp_annotations:
+              summary: "a1 cannot reach a second server: one-server s2:4280"
+              description: "The loss of a server may interrupt jobs. `carillon cluster status` shows the port or certificate at fault."
+              runbook: docs/troubleshooting.md#broken-links
+
   - name: Everything goes wrong at once, and each alert says its part
     interval: 15s
     input_series:

@@ -14,3 +14,16 @@ export async function makeCertificates(directory: string, name: string): Promise
     await openssl('x509', '-req', '-in', `${owner}.csr`, '-out', `${owner}.crt`, ...signed);
   }
 }
+
+/** Issues `OWNER.crt` and `OWNER.key` from the CA of `makeCertificates`. `usage` is the extended key usage. */
+export async function issueCertificate(
+  directory: string,
+  owner: string,
+  { names = `DNS:${owner}`, usage = 'serverAuth,clientAuth' } = {},
+): Promise<void> {
+  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', `${owner}.key`];
+  const extensions = [`subjectAltName=${names}`, `extendedKeyUsage=${usage}`, 'basicConstraints=CA:FALSE'];
+  const signed = ['-x509', '-CA', 'ca.crt', '-CAkey', 'ca.key', '-days', '2', '-subj', `/CN=${owner}`];
+  const words = ['req', ...key, ...signed, ...extensions.flatMap((text) => ['-addext', text]), '-out', `${owner}.crt`];
+  await promisify(execFile)('openssl', words, { cwd: directory });
+}

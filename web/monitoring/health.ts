@@ -33,7 +33,7 @@ export function headline(cluster: Cluster | undefined, problems: ProblemCounts |
     return `${NUMBERS[needs] ?? needs} ${needs === 1 ? 'job needs' : 'jobs need'} attention.${acknowledgedText}${rest}`;
   if (taken > 0) return `${acknowledgedText.trim()}${rest}`;
   if (!isComplete) return 'No job is failing, but not all queues could be checked.';
-  if (countUnreachable(cluster) > 0) return 'All jobs are healthy, but the cluster needs attention.';
+  if (clusterProblem(cluster) !== undefined) return 'All jobs are healthy, but the cluster needs attention.';
   return over === 0
     ? 'Everything is healthy.'
     : `Everything is healthy now. ${NUMBERS[over] ?? over} ${over === 1 ? 'job' : 'jobs'} failed ${since}.`;
@@ -61,7 +61,10 @@ export function clusterProblem(cluster: Cluster): { readonly title: string; read
       title: 'No leader',
       why: `${capitalize(cluster.issues?.join('. ') || 'an election takes about a second')}.`,
     };
-  if (unreachable.length === 0) return undefined;
+  if (unreachable.length === 0) {
+    const [first] = cluster.links?.problems ?? [];
+    return first && { title: 'The loss of a server may interrupt jobs', why: `${first.detail}.` };
+  }
   const title = `${unreachable.join(', ')} ${unreachable.length === 1 ? 'is' : 'are'} unreachable`;
   return { title, why: 'Jobs keep running. Restore the cluster before another server fails.' };
 }

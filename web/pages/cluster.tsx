@@ -2,7 +2,7 @@
 
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import type { Cluster } from '../../src/api/cluster/schemas.ts';
+import type { Cluster, Links } from '../../src/api/cluster/schemas.ts';
 import type { Messages, WaitingMessage } from '../../src/api/notifications/schemas.ts';
 import type { Server } from '../api/api-types.ts';
 import { encodeSegment, fetchResponse, query } from '../api/client.ts';
@@ -97,11 +97,28 @@ export function ClusterPage() {
             </tbody>
           </table>
         </Card>
+        {cluster?.links !== undefined && <LinksCard links={cluster.links} />}
         {/* Metrics cover all jobs, so scoped tokens cannot read them. */}
         {!isLimited && <ThisServer />}
         <UndeliveredCard />
       </div>
     </>
+  );
+}
+
+/** Lists missing links and nodes that have not reported. Hidden if there are none. */
+function LinksCard({ links: { problems, omitted, unknown } }: { readonly links: Links }) {
+  if (problems.length === 0 && unknown.length === 0) return null;
+  return (
+    <Card title="Links" note={problems.length === 0 ? '' : `${problems.length + omitted} broken`}>
+      {problems.map(({ from, to, detail }) => (
+        <p key={`${from} ${to}`}>{detail}.</p>
+      ))}
+      {omitted > 0 && <p className="soft">And {omitted} more.</p>}
+      {unknown.length > 0 && (
+        <p className="soft">No report from {unknown.join(', ')}: just started, or an older version.</p>
+      )}
+    </Card>
   );
 }
 
@@ -154,12 +171,14 @@ function lagOf({ alive, wounded, match_index: index }: Server, lastIndex: number
 function headlineOf(cluster: Cluster): string {
   if (cluster.leader === null) return 'The cluster has no leader';
   const unreachable = countUnreachable(cluster);
+  if (unreachable === 0 && cluster.links?.status === 'broken')
+    return `${cluster.leader} is the leader, links are broken`;
   return unreachable === 0
     ? `${cluster.leader} is the leader, all servers are online`
     : `${cluster.leader} is the leader, ${count(unreachable, 'server is', 'servers are')} unreachable`;
 }
 
-function describe({ servers, issues = [], leader }: Cluster): string {
+function describe({ servers, issues = [], leader, links }: Cluster): string {
   if (issues.length > 0) return `${capitalize(issues.join('. '))}.`;
   if (leader === null) return 'An election takes about a second.';
   const voting = servers.filter(({ role }) => role === 'voter');
@@ -167,6 +186,7 @@ function describe({ servers, issues = [], leader }: Cluster): string {
   const spare = Math.floor((voting.length - 1) / 2) - unreachable;
   if (voting.length === 1) return 'This is the only server, so no runs start while it is down.';
   if (spare === 0 && unreachable === 0) return 'A two-server cluster cannot tolerate a failure. Add a third server.';
+  if (spare > 0 && unreachable === 0 && links?.status === 'broken') return 'The loss of a server may interrupt jobs.';
   return spare > 0
     ? `The cluster can tolerate ${count(spare, unreachable === 0 ? 'server failure' : 'more server failure')}.`
     : 'The cluster cannot tolerate another failure. Restart or replace unreachable servers.';

@@ -23,6 +23,7 @@ import {
 import { tailOf } from '../runs/read-output.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeExecution, writeLeader, writeMember } from '../view-json.ts';
+import { withCurrentAddress, writeLinks } from './links.ts';
 
 const FIELDS = OPERATIONS['settings-set'].query;
 
@@ -82,7 +83,8 @@ function settingsResponse({ backend }: ApiContext, settings: ClusterSettings): A
 
 async function listMembers(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const page = await context.backend.members();
-  return { status: 200, headers: pageHeaders(page), body: page.items.map(writeMember) };
+  const body = page.items.map((view) => writeMember(withCurrentAddress(context, view)));
+  return { status: 200, headers: pageHeaders(page), body };
 }
 
 async function getLeader(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
@@ -92,7 +94,7 @@ async function getLeader(context: ApiContext, _request: ApiRequest): Promise<Api
     const { checks } = await context.backend.health();
     return problem('no-leader', whyNoLeader(checks) ?? 'no server leads now: an election takes about a second');
   }
-  return { status: 200, headers: indexHeader(page.index), body: writeLeader(leader) };
+  return { status: 200, headers: indexHeader(page.index), body: writeLeader(withCurrentAddress(context, leader)) };
 }
 
 async function getIsLeader(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
@@ -116,6 +118,7 @@ async function getHealth(context: ApiContext, _request: ApiRequest): Promise<Api
     applied_index: health.appliedIndex,
     commit_index: health.commitIndex,
     zone_data: context.zones.version,
+    ...writeLinks(context),
   };
   return { status: isHealthy ? 200 : 503, headers: {}, body };
 }

@@ -12,6 +12,7 @@ import { problem } from '../problem.ts';
 import { readServerQuery } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { writeAuditNote } from '../submit.ts';
+import { writeLinks } from './links.ts';
 
 export const MEMBERSHIP_HANDLERS = {
   cluster: getCluster,
@@ -96,11 +97,12 @@ async function auditFirst(context: ApiContext, call: ApiRequest, about: AuditNot
   return failed && failure(context.backend, failed);
 }
 
-async function sendMembershipRequest({ backend }: ApiContext, request: MembershipRequest): Promise<ApiResponse> {
+async function sendMembershipRequest(context: ApiContext, request: MembershipRequest): Promise<ApiResponse> {
+  const { backend } = context;
   const answer = await backend.membership(request);
   if (answer.type === 'failed') return failure(backend, answer);
   const why = answer.leader === null ? await explainNoLeader(backend) : undefined;
-  const view = writeCluster(answer.status, answer.leader, await backend.servers());
+  const view = { ...writeCluster(answer.status, answer.leader, await backend.servers()), ...writeLinks(context) };
   return { status: 200, headers: {}, body: why === undefined ? view : { ...view, issues: [why] } };
 }
 

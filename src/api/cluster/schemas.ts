@@ -12,6 +12,7 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
+import { LINK_CAUSES } from '../../cluster/links/link-report.ts';
 import { EXECUTION } from '../runs/schemas.ts';
 
 const MEMBER_FIELDS = {
@@ -81,6 +82,30 @@ export const SETTINGS = object(
   'Settings',
 );
 
+const LINKS = object(
+  {
+    status: word(
+      ['ok', 'broken', 'unknown', 'external'],
+      'whether every server reaches every other server directly and every agent reaches two; not checked with an `external` NATS',
+    ),
+    problems: listOf(
+      object({
+        from: text('the node that found the problem'),
+        to: orNull(text('the server that it cannot reach; null if the cause is `one-server`')),
+        cause: word(LINK_CAUSES),
+        address: orNull(text('the address that failed')),
+        detail: text('a description, with the cause'),
+      }),
+      'at most 50, those of servers first',
+    ),
+    omitted: integer('the number of further problems'),
+    unknown: listOf(text(), 'at most 50 nodes that have not reported: they have just started, or run an older version'),
+    nats_servers: optional(integer('with an external NATS: how many of its addresses this server knows')),
+  },
+  'Links',
+);
+export type Links = ValueOf<typeof LINKS>;
+
 export const HEALTH = object(
   {
     status: word(['healthy', 'unhealthy']),
@@ -94,6 +119,7 @@ export const HEALTH = object(
     term: integer('the Raft term'),
     applied_index: integer('the last log index that this server has applied'),
     commit_index: integer('the last log index that it knows to be committed'),
+    links: optional(LINKS),
   },
   'Health',
 );
@@ -128,6 +154,7 @@ export const CLUSTER = object(
     ),
     waiting: listOf(object({ name: text(), node: text() }), 'servers waiting to be added'),
     issues: optional(listOf(text(), 'why there is no leader')),
+    links: optional(LINKS),
   },
   'Cluster',
 );

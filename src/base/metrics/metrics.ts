@@ -289,9 +289,17 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Frames dropped for exceeding the NATS payload limit.',
     'raise `max_payload` and restart NATS, since nodes learn the limit only when they connect',
   ),
+  carillon_link_broken: gauge(
+    '1 for each missing link of the built-in NATS: between two servers, or from an agent to a second server.',
+    'every server reports up to 50 for the whole cluster; `cause` is `port`, `dns`, `certificate`, `route` or `one-server`',
+    'from',
+    'to',
+    'cause',
+    'address',
+  ),
   carillon_nats_connected: gauge(
     '1 if the NATS connection is up, otherwise 0.',
-    '`api` serves the NATS API; `raft`, `bulk` and `exec` carry traffic between nodes',
+    '`api` serves the NATS API; `raft`, `bulk` and `exec` carry traffic between nodes; `link` checks the routes of the built-in NATS',
     'connection',
   ),
   carillon_nats_messages_buffered: gauge(

@@ -11,8 +11,8 @@ import { joinAsMember, presenceCheck } from './cluster-member.ts';
 import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { LoadedConfig } from './config-reload.ts';
 import { MainMetrics } from './main-metrics.ts';
-import { ownHost } from './nats/join-servers.ts';
 import { openPeers, withPeerAddresses } from './nats/nats-peers.ts';
+import { ownHost } from './nats/own-address.ts';
 import { createExecutors } from './node-executors.ts';
 import { advertisedAddress, clusterSecretKey, mint } from './node-parts.ts';
 import { basicReport, joinSurveys } from './node-survey.ts';
@@ -48,7 +48,7 @@ export async function startAgentNode(
   waiting?.setReason('it has found its cluster, and opens its store');
   const { directory, disk, natsAccess, natsHealth } = member;
   const clock = new SystemClock();
-  const host = waiting !== null && settings.join.length > 0 ? await ownHost(settings) : undefined;
+  const host = waiting !== null && settings.join.length > 0 ? await ownHost(settings, door.servers) : undefined;
   const address = waiting === null ? '' : advertisedAddress(settings, waiting.address, host);
   const secretKey = clusterSecretKey(secrets);
   const node = await startNode(
@@ -81,7 +81,9 @@ export async function startAgentNode(
   const poll = async () => {
     // Schedule before awaiting, so that a shutdown in the meantime can cancel the timer and the process can exit.
     pollTimer = clock.after(POLL_MS, () => void poll(), POLL_MS / 10);
-    if (lonely.shouldMove((await leaderCheck(node)).isOk, clock.monotonic())) member.connection.tryOther();
+    const { isOk: hasLeader } = await leaderCheck(node);
+    if (member.mesh !== null) member.mesh.observe(hasLeader);
+    else if (lonely.shouldMove(hasLeader, clock.monotonic())) member.connection.tryOther();
   };
   let pollTimer = clock.after(POLL_MS, () => void poll());
   let isDraining = false;
@@ -91,6 +93,7 @@ export async function startAgentNode(
     { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
     diskSpaceCheck(null, node.shortage()),
     presenceCheck(member),
+    { name: 'links', isOk: true, detail: member.presence.links?.problems[0]?.detail ?? '' },
   ];
   const http =
     waiting === null

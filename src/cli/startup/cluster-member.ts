@@ -20,7 +20,9 @@ import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import { JoinedServers, withJoinAdvice } from './nats/join-servers.ts';
+import { NatsMesh } from './nats/nats-mesh.ts';
 import type { NatsPeers } from './nats/nats-peers.ts';
+import type { OwnAddress } from './nats/own-address.ts';
 import { mint, type StopProcess } from './node-parts.ts';
 import type { Secrets } from './secrets.ts';
 
@@ -34,6 +36,8 @@ export interface Member {
   readonly connection: NatsConnection;
   readonly natsHealth: NatsHealth;
   readonly boots: PeerBoots;
+  /** Null with an external NATS. */
+  readonly mesh: NatsMesh | null;
   /** Stops announcing this node and disconnects from NATS. Call it after the node has stopped. */
   close(): Promise<void>;
 }
@@ -46,7 +50,7 @@ export interface JoinOptions {
   /** Null with an external NATS. */
   readonly peers: NatsPeers | null;
   /** The address of this server's `nats-server`, announced to other nodes. */
-  readonly natsPeer?: string;
+  readonly own?: OwnAddress | undefined;
   /** Called with the data directory if the node has no cluster yet. */
   readonly onFresh?: (directory: string) => void;
   readonly isServer: boolean;
@@ -60,7 +64,7 @@ export interface JoinOptions {
 
 /** Returns null if a signal arrives while waiting for other nodes. */
 export async function joinAsMember(options: JoinOptions): Promise<Member | null> {
-  const { settings, secrets, door, peers, natsPeer, log, isServer, metrics, stopAsked, onStopProcess } = options;
+  const { settings, secrets, door, peers, own, log, isServer, metrics, stopAsked, onStopProcess } = options;
   const { onWaiting, onFresh = () => {} } = options;
   const clock = new SystemClock();
   const natsHealth = new NatsHealth();
@@ -74,9 +78,17 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
   const { clusterKey: key, otherClusterKey: otherKey } = secrets;
   const keys = { key, ...(otherKey === undefined ? {} : { otherKey }) };
   const natsAccess: NatsAccess = { door, ...keys, nodeName: settings.nodeName };
-  const connection = openWorkConnection(natsAccess, surroundings);
+  // New servers meet at the `--join` address, which works even if no route does.
+  const first = peers?.hasAnnounced === false && isServer ? settings.join[0] : undefined;
+  const meeting = first === undefined ? door : { ...door, first };
+  const connection = openWorkConnection({ ...natsAccess, door: meeting }, surroundings);
   const boots = new PeerBoots();
-  const endMoving = rotateNatsWhileIsolated(connection, clock);
+  let mesh: NatsMesh | null = null;
+  const lonely = new LeaderlessFailover();
+  const endMoving = whileIsolated(clock, () => {
+    if (peers !== null) mesh?.observe(false);
+    else if (lonely.shouldMove(false, clock.monotonic())) connection.tryOther();
+  });
   const stopping = new AbortController();
   void stopAsked.then(() => stopping.abort(STOPPED));
   let joined: JoinedServers | undefined;
@@ -86,12 +98,10 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
       onFresh(directory);
       if (isServer && settings.join.length > 0) joined = new JoinedServers(settings, secrets.nats);
     }
-    const discovery = openNatsDiscovery({
-      ...surroundings,
-      speaker: { nodeId: opened.nodeId, boot: opened.boot, name: opened.nodeName, isServer, ...keys },
-      clusterName: settings.cluster,
-      connection,
-    });
+    const speaker = { nodeId: opened.nodeId, boot: opened.boot, name: opened.nodeName, isServer, ...keys };
+    const shared = { ...surroundings, speaker, clusterName: settings.cluster, connection };
+    if (peers !== null) mesh = new NatsMesh({ ...shared, door, peers, own });
+    const discovery = openNatsDiscovery(shared);
     const { identity, formation, presence } = await formOrJoin({
       discovery,
       identity: opened,
@@ -105,7 +115,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
         return problem === undefined || isServer ? problem : withJoinAdvice(problem, settings.join);
       },
       expect: settings.bootstrapExpect,
-      ...(natsPeer === undefined ? {} : { natsPeer }),
+      ...(own === undefined ? {} : { natsPeer: own.announced }),
       ...(joined === undefined ? {} : { meeting: joined.meeting }),
       clock,
       log,
@@ -119,19 +129,20 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
     });
     endMoving();
     joined?.close();
-    const endLearning = peers === null ? () => {} : learnPeers(peers, presence, clock);
+    mesh?.begin(presence);
     const endClockWatch = watchClockSkew({ servers: () => presence.peerServers, clock, log });
     const close = async () => {
-      endLearning();
       endClockWatch();
       presence.close();
+      await mesh?.close();
       await discovery.close();
       await connection.close();
     };
-    return { directory, disk, identity, formation, presence, natsAccess, connection, natsHealth, boots, close };
+    return { directory, disk, identity, formation, presence, natsAccess, connection, natsHealth, boots, mesh, close };
   } catch (error) {
     endMoving();
     joined?.close();
+    await mesh?.close();
     await connection.close();
     await disk.close();
     if (error === STOPPED) return null;
@@ -139,27 +150,10 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
   }
 }
 
-/** Periodically records the `nats-server` addresses of all servers, including those missing from the settings. */
-function learnPeers(peers: NatsPeers, presence: Presence, clock: SystemClock): () => void {
+/** Calls `search` until the cluster is found, in case the first NATS server is partitioned from it. */
+function whileIsolated(clock: SystemClock, search: () => void): () => void {
   const poll = (): void => {
-    const fellows = presence.peerServers;
-    // Use the newest membership that any server reports.
-    const [newest] = [...fellows].sort((left, right) => right.here.membershipIndex - left.here.membershipIndex);
-    const { voters = null, learners = [] } = newest?.here ?? {};
-    peers.update(fellows, [...(voters ?? []), ...learners]);
-    timer = clock.after(LEARN_MS, poll, LEARN_MS / 10);
-  };
-  let timer = clock.after(LEARN_MS, poll);
-  return () => timer.cancel();
-}
-
-const LEARN_MS = 5_000;
-
-/** Rotates through the NATS servers until the cluster is found, in case the first one is partitioned from it. */
-function rotateNatsWhileIsolated(connection: NatsConnection, clock: SystemClock): () => void {
-  const lonely = new LeaderlessFailover();
-  const poll = (): void => {
-    if (lonely.shouldMove(false, clock.monotonic())) connection.tryOther();
+    search();
     timer = clock.after(ISOLATION_POLL_MS, poll, ISOLATION_POLL_MS / 10);
   };
   let timer = clock.after(0, poll);
@@ -179,6 +173,13 @@ export function waitingServers({ presence }: Pick<Member, 'presence'>, nowMs: nu
 export function heardName({ presence }: Pick<Member, 'presence'>, node: string): string | undefined {
   const { nodeId, nodeName } = presence.identity;
   return node === nodeId ? nodeName : presence.peers.get(node)?.here.name;
+}
+
+/** Returns a server's API address if it has changed since the start with this boot number. */
+export function newAddressOf({ presence }: Pick<Member, 'presence'>, node: string, boot: number): string | undefined {
+  if (node === presence.identity.nodeId) return presence.newAddress();
+  const peer = presence.peers.get(node);
+  return peer?.boot === boot ? peer.here.newAddress : undefined;
 }
 
 /**

@@ -19,12 +19,21 @@ import { serversOf } from '../../raft/model/membership.ts';
 import { readMeta } from '../../scheduler/state/core/state.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
-import { heardName, heardNodes, joinAsMember, type Member, presenceCheck, waitingServers } from './cluster-member.ts';
+import {
+  heardName,
+  heardNodes,
+  joinAsMember,
+  type Member,
+  newAddressOf,
+  presenceCheck,
+  waitingServers,
+} from './cluster-member.ts';
 import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { LoadedConfig } from './config-reload.ts';
-import { ownHost } from './nats/join-servers.ts';
+import { LinkHealth } from './link-health.ts';
 import { startManagedNats } from './nats/managed-nats.ts';
-import { openPeers, ownPeerAddress, withPeerAddresses } from './nats/nats-peers.ts';
+import { openPeers, withPeerAddresses } from './nats/nats-peers.ts';
+import { OwnAddress } from './nats/own-address.ts';
 import { advertisedAddress, clusterSecretKey } from './node-parts.ts';
 import { startServing } from './serving-node.ts';
 import { openStartupServer, type Waiting } from './startup-server.ts';
@@ -49,10 +58,10 @@ export async function startServerNode(
   const { apiToken, certificate } = renewal;
   const peers = openPeers(settings);
   const peerPort = peers === null ? undefined : await startManagedNats({ settings, peers, secrets, apiToken, log });
-  const host = settings.advertise?.host ?? (settings.join.length > 0 ? await ownHost(settings) : undefined);
-  const door = withPeerAddresses(secrets.nats, peers, peerPort);
-  const startNats = ({ context, ...own }: Waiting) =>
-    startWaitingNatsService({ door, cluster, version, ...own, context: { ...context, operations: API } });
+  const own = peerPort === undefined ? undefined : await OwnAddress.find(settings, peerPort, peers?.addresses ?? []);
+  const door = withPeerAddresses(secrets.nats, peers, own);
+  const startNats = ({ context, ...rest }: Waiting) =>
+    startWaitingNatsService({ door, cluster, version, ...rest, context: { ...context, operations: API } });
   const waiting = await openStartupServer(settings.http, { nodeName, apiToken, certificate, log, metrics, startNats });
   const onWaiting = waiting.setReason;
   const member = await joinAsMember({
@@ -69,18 +78,21 @@ export async function startServerNode(
       onWaiting,
       onFresh,
     },
-    ...(peerPort === undefined ? {} : { natsPeer: ownPeerAddress(peerPort, settings.natsPeers, host) }),
+    own,
   });
   if (member === null) {
     await waiting.close();
     return null;
   }
   waiting.setReason('it has found its cluster, and opens its log and state');
-  const { directory, disk, natsAccess, natsHealth } = member;
+  const { directory, disk, natsAccess, natsHealth, presence, mesh } = member;
   const clock = new SystemClock();
-  const address = advertisedAddress(settings, waiting.address, host);
+  const addressNow = () => advertisedAddress(settings, waiting.address, own?.host);
+  const address = addressNow();
+  presence.newAddress = () => (addressNow() === address ? undefined : addressNow());
+  const links = new LinkHealth(member, clock);
   let isMember = () => true;
-  const { node, backend, context, keepFresh, tryOtherNats } = await startServing({
+  const { node, backend, context, keepFresh, moveNats } = await startServing({
     settings,
     version,
     log: plainLog,
@@ -93,12 +105,19 @@ export async function startServerNode(
     nats: natsAccess,
     member,
     findNats: () => Promise.resolve(natsAccess.door),
+    discovered: { links: () => links.summary(), newAddress: (id, boot) => newAddressOf(member, id, boot) },
+    refreshMetrics: () => links.report(metrics),
     config: { ...clusterConfig(settings, member, version), address },
     platform: {
       clock,
       connect: (self) =>
         openWorkTransport(natsAccess, self, { clock, log, metrics }, { ...member, hearsAll: settings.threads === 1 }),
-      checks: () => [natsHealth.check(clock.monotonic()), presenceCheck(member), memberCheck(isMember())],
+      checks: () => [
+        natsHealth.check(clock.monotonic()),
+        presenceCheck(member),
+        memberCheck(isMember()),
+        links.check(),
+      ],
       onNatsProblem: (purpose, problem) => natsHealth.onProblem(purpose, problem),
       waitingServers: () => waitingServers(member, clock.monotonic()),
       heardName: (id) => heardName(member, id),
@@ -135,11 +154,15 @@ export async function startServerNode(
   const service = startNatsService({ context, cluster, nodeName, version, door: natsAccess.door });
   // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
-  const moveOn = () => {
+  if (mesh !== null) mesh.steerOthers = moveNats;
+  const lonely = new LeaderlessFailover();
+  const onLeader = (hasLeader: boolean) => {
+    if (mesh !== null) return mesh.observe(hasLeader);
+    if (!lonely.shouldMove(hasLeader, clock.monotonic())) return;
     member.connection.tryOther();
-    tryOtherNats();
+    moveNats();
   };
-  const endWatching = watchHealth({ service, backend, clock, log, moveOn });
+  const endWatching = watchHealth({ service, backend, clock, log, onLeader });
   const parts = { http, service, node, member, endRefreshing, endWatching, endJobsWatch, stop, log };
   const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
   return { url, address, directory, nats: member.connection.server, ended };
@@ -162,17 +185,16 @@ const READY_POLL_MS = 1_000;
 
 /**
  * Polls this server's health, so that it takes NATS API requests (joins the queue group) only while it is ready. Also
- * logs leader changes, and calls `moveOn` to switch NATS servers if no leader is reachable.
+ * logs leader changes, and tells `onLeader` whether a leader is reachable.
  */
 function watchHealth(parts: {
   readonly service: NatsService;
   readonly backend: ServerBackend;
   readonly clock: Clock;
   readonly log: Log;
-  readonly moveOn: () => void;
+  readonly onLeader: (hasLeader: boolean) => void;
 }): () => void {
-  const { service, backend, clock, log, moveOn } = parts;
-  const lonely = new LeaderlessFailover();
+  const { service, backend, clock, log, onLeader } = parts;
   const group = new QueueGroupMembership(clock.monotonic());
   const leadership = new LeadershipLog(log);
   let isReady = false;
@@ -186,7 +208,7 @@ function watchHealth(parts: {
     isReady = group.belongs(health.checks, clock.monotonic());
     service.setReady(isReady);
     leadership.observe(health, clock.monotonic());
-    if (lonely.shouldMove(health.leader !== null, clock.monotonic())) moveOn();
+    onLeader(health.leader !== null);
   };
   service.setReady(false);
   let timer = schedulePoll();

@@ -7,7 +7,13 @@ import { TokenCache } from '../../api/access/token-cache.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import { API } from '../../api/dispatch.ts';
 import { DiskReader } from '../../api/reads/disk-reader.ts';
-import { type ApiContext, CHANGE_STREAMS_MAX, type SecretKey, WAITING_REQUESTS_MAX } from '../../api/request.ts';
+import {
+  type ApiContext,
+  CHANGE_STREAMS_MAX,
+  type DiscoveredFacts,
+  type SecretKey,
+  WAITING_REQUESTS_MAX,
+} from '../../api/request.ts';
 import { sendTraces } from '../../api/telemetry/otel-traces.ts';
 import { refreshDelayedRuns, refreshQueueMetrics } from '../../api/telemetry/queue-metrics.ts';
 import { StateMetrics } from '../../api/telemetry/state-metrics.ts';
@@ -18,7 +24,7 @@ import { openStore } from '../../backup/system-backup-location.ts';
 import type { PromMetrics } from '../../base/metrics/prom-metrics.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
-import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
+import type { NatsEndpoint, NatsSteering } from '../../cluster/nats/nats-endpoint.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { openZones } from '../../jobs/schedule/time/system-zones.ts';
 import { legacyZoneWarning } from '../../jobs/schedule/time/zone-names.ts';
@@ -60,6 +66,10 @@ export interface ServingOptions {
   readonly secretKey?: SecretKey | undefined;
   /** Resolves to the NATS on which events are published, or null. */
   readonly findNats: () => Promise<NatsEndpoint | null>;
+  /** Absent on a single-node cluster. */
+  readonly discovered?: DiscoveredFacts;
+  /** Updates further metrics before each scrape. */
+  readonly refreshMetrics?: () => void;
   readonly config: Omit<NodeConfig, 'isServer'>;
   readonly platform: Pick<Platform, 'connect'> & Partial<Platform>;
 }
@@ -70,8 +80,8 @@ export interface ServingNode {
   readonly context: ApiContext;
   /** Once the API is up: starts background tasks and warns about ineffective settings. Returns a stop function. */
   keepFresh(log: Log): () => Promise<void>;
-  /** Moves the consensus thread's connections to another NATS server. */
-  tryOtherNats(): void;
+  /** Moves the consensus thread's connections as `steering` says, or else to any other NATS server. */
+  moveNats(steering?: NatsSteering): void;
 }
 
 export async function startServing(options: ServingOptions): Promise<ServingNode> {
@@ -134,6 +144,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     () => stateMetrics.refresh(),
     () => refreshQueueMetrics({ ...scraping, backend, queuesMax }),
     () => refreshDelayedRuns(backend, metrics),
+    () => Promise.resolve(options.refreshMetrics?.()),
   ]);
   const logRefusal = createDenialLogger({ clock: node.system.clock, log, metrics });
   const refusals = new DenialAuditor({ backend, clock: node.system.clock, makeRequestId: randomUUID });
@@ -169,6 +180,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     },
     deliveries: new DeliveryRecorder({ backend, clock: node.system.clock, makeRequestId: randomUUID }),
     ...(secretKey === undefined ? {} : { secrets: secretKey }),
+    ...(options.discovered === undefined ? {} : { discovered: options.discovered }),
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },
@@ -178,7 +190,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     node,
     backend,
     context,
-    tryOtherNats: () => thread?.tryOtherNats(),
+    moveNats: (steering) => thread?.moveNats(steering),
     keepFresh(nodeLog) {
       const meta = node.consensus === null ? null : readMeta(node.consensus.reader());
       // Until the cluster's first log entry is applied, there are no stored settings to compare with.

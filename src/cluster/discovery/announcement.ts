@@ -1,6 +1,7 @@
 /** Announcements are the messages in which nodes describe themselves, to find each other and detect conflicts. */
 import { sha256Hex } from '../../base/hash.ts';
 import { areVoters, type GenesisPromise, type Identity, isPromise } from '../identity.ts';
+import { type LinkReport, readLinkReport } from '../links/link-report.ts';
 import { isId } from '../transport/envelope.ts';
 import { decodeFrame, encodeFrame } from '../transport/json-frame.ts';
 
@@ -39,6 +40,10 @@ export interface Announcement {
   readonly answers: readonly Answer[];
   /** `host:port` of the sender's embedded `nats-server`. */
   readonly natsPeer?: string;
+  /** The state of the sender's links. Absent with an external NATS, and in older builds. */
+  readonly links?: LinkReport;
+  /** `host:port` of the sender's API, if it has changed since the sender started. */
+  readonly newAddress?: string;
   /** The sender's wall clock. Older builds omit it. */
   readonly wallMs?: number;
 }
@@ -85,8 +90,11 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
     (hadJobs === undefined || typeof hadJobs === 'boolean') &&
     isListOf(answers, ANSWERS_MAX, isAnswer) &&
     (fields['wallMs'] === undefined || Number.isFinite(fields['wallMs'])) &&
-    (fields['natsPeer'] === undefined || isPeerAddress(fields['natsPeer']));
-  return isValid ? ({ ...fields, learners, membershipIndex, knownLevel } as unknown as Announcement) : undefined;
+    (fields['natsPeer'] === undefined || isPeerAddress(fields['natsPeer'])) &&
+    (fields['newAddress'] === undefined || isPeerAddress(fields['newAddress']));
+  if (!isValid) return undefined;
+  const links = fields['links'] === undefined ? {} : { links: readLinkReport(fields['links']) };
+  return { ...fields, learners, membershipIndex, knownLevel, ...links } as unknown as Announcement;
 }
 
 export function isPeerAddress(value: unknown): value is string {

@@ -13,6 +13,7 @@ import { CodedError } from '../../base/errors.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Identity } from '../identity.ts';
+import type { LinkReport } from '../links/link-report.ts';
 import {
   ANSWERS_MAX,
   type Announcement,
@@ -77,6 +78,10 @@ export class Presence {
   hadJobs: () => boolean | undefined = () => this.#identity.hadJobs;
   /** Until the state is open, `hadJobs` returns a cached value that is too unreliable to stop a server for. */
   isStateOpen = false;
+  // Changes to these are sent with the next announcement.
+  natsPeer: string | undefined;
+  links: LinkReport | undefined;
+  newAddress: () => string | undefined = () => undefined;
   readonly #options: PresenceOptions;
   readonly #log: Log;
   /** The nodes that have asked since the last announcement, by incarnation. */
@@ -96,6 +101,7 @@ export class Presence {
   constructor(options: PresenceOptions) {
     this.#options = options;
     this.#identity = options.identity;
+    this.natsPeer = options.natsPeer;
     this.#log = rateLimited(options.log, options.clock, WARNINGS_PER_MINUTE);
     options.discovery.onMessage((message) => this.#onMessage(message));
     this.#sendHeartbeat();
@@ -147,6 +153,14 @@ export class Presence {
       .filter(({ here }) => here.isServer && here.stage === 'running' && here.clusterUuid === clusterUuid);
   }
 
+  /** The voters and learners in the newest membership that this node or a recently heard server has. */
+  get members(): readonly string[] | undefined {
+    const heard = this.peerServers.map(({ here }) => ({ ...here, index: here.membershipIndex }));
+    const lists = [...heard, ...(this.#servers === undefined ? [] : [this.#servers])];
+    const [newest] = lists.sort((left, right) => right.index - left.index);
+    return newest === undefined ? undefined : [...(newest.voters ?? []), ...newest.learners];
+  }
+
   /** Sets the one listener that is called on each heartbeat while the node is running. */
   onBeat(listener: () => void): void {
     this.#onBeat = listener;
@@ -186,7 +200,9 @@ export class Presence {
   }
 
   #announce(asks: boolean): void {
-    const { discovery, isServer, knownLevel, life, expect, natsPeer, clock } = this.#options;
+    const { discovery, isServer, knownLevel, life, expect, clock } = this.#options;
+    const { natsPeer, links } = this;
+    const newAddress = this.newAddress();
     this.#answerTimer?.cancel();
     this.#answerTimer = undefined;
     const answers = [...this.#askers.values()];
@@ -213,6 +229,8 @@ export class Presence {
       wallMs: clock.now(),
       ...(natsPeer === undefined ? {} : { natsPeer }),
       ...(hadJobs === undefined ? {} : { hadJobs }),
+      ...(links === undefined ? {} : { links }),
+      ...(newAddress === undefined ? {} : { newAddress }),
     };
     this.#announcedMs = clock.monotonic();
     discovery.broadcast(encodeAnnouncement(here));

@@ -1,5 +1,5 @@
 /**
- * Decides when a node without a leader should switch NATS servers. If two NATS servers lose their route, nodes on one
+ * Decides when a node without a leader should switch between the servers of an external NATS. If two NATS servers lose their route, nodes on one
  * of them cannot hear the leader, although a third server reaches both. The wait doubles with each switch, because
  * usually there really is no leader.
  */

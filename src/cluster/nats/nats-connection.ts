@@ -13,8 +13,8 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
-import { describeDialError, dialNats } from './nats-dial.ts';
-import type { NatsEndpoint } from './nats-endpoint.ts';
+import { describeDialError, dialNats, steerNats } from './nats-dial.ts';
+import type { NatsEndpoint, NatsSteering } from './nats-endpoint.ts';
 import { BusyServers, REDIAL_MS } from './reconnect-backoff.ts';
 import { SendWindow } from './send-window.ts';
 
@@ -51,6 +51,7 @@ export class NatsConnection {
   readonly #log: Log;
   readonly #window = new SendWindow(WINDOW);
   readonly #subscriptions = new Set<PersistentSubscription>();
+  #door: NatsEndpoint;
   #client: Client | undefined;
   #status: 'connected' | 'away' = 'away';
   readonly #closing = new AbortController();
@@ -59,11 +60,12 @@ export class NatsConnection {
   #closeReason = '';
   #problem: string | null = null;
   #retry: Timer | undefined;
-  /** Set while `tryOther` reconnects. That deliberate disconnection counts as an outage only if this timer fires. */
+  /** Set while `tryOther` or `steer` reconnects. That deliberate disconnection counts as an outage only if this timer fires. */
   #switchTimer: Timer | undefined;
 
   constructor(options: NatsConnectionOptions) {
     this.#options = options;
+    this.#door = options.door;
     const { clock, log, purpose } = options;
     this.#log = rateLimited(log.with({ connection: purpose }), clock, LINES_PER_MINUTE);
     this.#gauge();
@@ -83,11 +85,33 @@ export class NatsConnection {
     return this.#status === 'connected' ? this.#client?.getServer() : undefined;
   }
 
+  /** The name of the connected NATS server; undefined while disconnected. */
+  get serverName(): string | undefined {
+    return this.#status === 'connected' ? this.#client?.info?.server_name : undefined;
+  }
+
+  /** How many addresses the connected NATS server advertises for its cluster. */
+  get advertisedCount(): number {
+    return this.#client?.info?.connect_urls?.length ?? 0;
+  }
+
+  steer(steering: NatsSteering): void {
+    const { first: _first, ...door } = this.#door;
+    this.#door = { ...door, ...steering };
+    if (this.#client !== undefined && !this.#isClosed && steerNats(this.#client, this.#door)) this.#reconnect();
+  }
+
   /** Reconnects to another NATS server, if there is one. */
   tryOther(): void {
     const { server } = this;
     if (server === undefined || this.#switchTimer !== undefined) return;
     this.#log.info('reconnecting to NATS: the other nodes may be reachable through another NATS server', { server });
+    this.#reconnect();
+  }
+
+  #reconnect(): void {
+    const { server } = this;
+    if (server === undefined || this.#switchTimer !== undefined) return;
     this.#switchTimer = this.#options.clock.after(SWITCH_MS, () => {
       this.#switchTimer = undefined;
       this.#log.warn('disconnected from NATS', { server });
@@ -149,10 +173,10 @@ export class NatsConnection {
   }
 
   #dial(): void {
-    const { door, nodeName, purpose } = this.#options;
+    const { nodeName, purpose } = this.#options;
     // Dial inside the promise chain, because malformed credentials throw synchronously.
     Promise.resolve()
-      .then(() => dialNats(door, `${nodeName}/${purpose}`, this.#closing.signal, this.#busy, this.#onDialFailed))
+      .then(() => dialNats(this.#door, `${nodeName}/${purpose}`, this.#closing.signal, this.#busy, this.#onDialFailed))
       .then(
         (client) => this.#adopt(client),
         (error: unknown) => this.#failed(error),
@@ -169,6 +193,9 @@ export class NatsConnection {
       return;
     }
     this.#client = client;
+    // The servers may have changed during the dial.
+    const { first: _first, ...door } = this.#door;
+    steerNats(client, door);
     for (const subscription of this.#subscriptions) subscription.attach(client);
     void this.#watch(client);
     this.#connected(client, 'connected to NATS');
@@ -176,8 +203,8 @@ export class NatsConnection {
 
   #failed(error: unknown): void {
     if (this.#isClosed) return;
-    const { clock, door } = this.#options;
-    this.#log.warn('NATS cannot be reached', { servers: door.servers.join(','), error: messageOf(error) });
+    const { clock } = this.#options;
+    this.#log.warn('NATS cannot be reached', { servers: this.#door.servers.join(','), error: messageOf(error) });
     // Keep the more specific reason from a failed dial, if there is one.
     if (this.#problem === null || this.#problem === NOT_YET) this.#setProblem(describeDialError(error));
     this.#retry = clock.after(REDIAL_MS, () => this.#dial());

@@ -38,6 +38,8 @@ export async function dialNats(
   protocol.busy = busy;
   protocol.onFailed = onFailed;
   client.protocol = protocol;
+  if (endpoint.only !== undefined) protocol.servers.setServers([endpoint.only]);
+  else if (endpoint.first !== undefined) setPool(protocol, endpoint.servers, endpoint.first);
   // The library calls only `start` and `cancel`.
   protocol.heartbeats = new Heartbeats(protocol) as unknown as ProtocolHandler['heartbeats'];
   // `close` throws if no socket has been opened yet.
@@ -45,15 +47,40 @@ export async function dialNats(
   signal?.addEventListener('abort', giveUp);
   await protocol.dialLoop().finally(() => signal?.removeEventListener('abort', giveUp));
   protocol.hasConnected = true;
-  // The library permanently drops servers that failed before the first successful dial, so add them back. If NATS has
-  // advertised one of them since, mark it as configured, or it would be dropped once NATS stops advertising it.
-  const pool = protocol.servers.getServers();
-  for (const server of endpoint.servers) {
-    const known = pool.find(({ src }) => src === server);
-    if (known === undefined) protocol.servers.addServer(server);
-    else known.gossiped = false;
-  }
+  // The library permanently drops servers that failed before the first successful dial, so add them back.
+  setPool(protocol, endpoint.only === undefined ? endpoint.servers : [endpoint.only]);
   return client as NatsConnection;
+}
+
+/** Applies a changed endpoint to a client from `dialNats`. Returns whether it must reconnect to reach `first`. */
+export function steerNats(client: NatsConnection, { servers, first, only, tls }: NatsEndpoint): boolean {
+  const { protocol } = client as NatsConnectionImpl;
+  protocol.options.servers = [...servers];
+  if (tls !== undefined) Object.assign(protocol.options.tls ?? {}, tlsOptions(tls, servers));
+  return only === undefined && setPool(protocol, servers, first);
+}
+
+/**
+ * Sets the configured servers in the library's pool, and makes `first` the next one to be dialled. Keeps the current
+ * server and the servers that NATS advertises. Returns whether `first` differs from the current server.
+ */
+function setPool({ servers: pool }: ProtocolHandler, servers: readonly string[], first?: string): boolean {
+  const entryOf = (address: string) => {
+    const find = () => pool.getServers().find(({ src, listen }) => src === address || listen === address);
+    if (find() === undefined) pool.addServer(address);
+    // The library drops an advertised server once NATS stops advertising it, and expects it to have the certificate of
+    // the last host that it dialled.
+    return Object.assign(find() ?? {}, { gossiped: false, tlsName: '' });
+  };
+  const wanted = servers.map(entryOf);
+  const next = first === undefined ? undefined : entryOf(first);
+  const current = pool.getCurrentServer();
+  for (const server of [...pool.getServers()])
+    if (!server.gossiped && ![...wanted, next, current].includes(server)) pool.removeServer(server);
+  if (next === undefined) return false;
+  // `reconnectToServer` picks the server that was dialled longest ago.
+  if (next !== current || !current.didConnect) Object.assign(next, { lastConnect: -1 });
+  return next !== current;
 }
 
 /**
@@ -319,5 +346,6 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
     /unable to verify the first|unable to get local issuer|self.signed certificate/,
     'its certificate is signed by an untrusted CA: install the CA on this machine, or set --nats-tls-ca',
   ],
+  [/does not match certificate's altnames/, 'its certificate is for another name'],
   [/timeout/i, 'it does not answer: the machine is down, or a firewall blocks the port'],
 ];

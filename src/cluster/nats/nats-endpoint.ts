@@ -9,6 +9,10 @@ import { BusyServers, RedialDelay } from './reconnect-backoff.ts';
 export interface NatsEndpoint {
   /** `host:port` of each configured server. The client discovers the others. */
   readonly servers: readonly string[];
+  /** The server to dial first. By default, the order is random. */
+  readonly first?: string;
+  /** Connect only to this server. Its certificate may still be for any of `servers`. */
+  readonly only?: string;
   readonly user?: string;
   readonly password?: string;
   /** The file that the password came from. Reread at each dial, to pick up a rotated password. */
@@ -27,6 +31,14 @@ export interface NatsEndpoint {
   };
 }
 
+/** Replaces a connection's servers. With `first`, it also reconnects, unless it is connected there. */
+export type NatsSteering = Pick<NatsEndpoint, 'servers' | 'first'>;
+
+/** Returns the host of `host:port`, without the brackets of an IPv6 address. */
+export function hostOf(address: string): string {
+  return address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
+}
+
 /** Returns client options that reconnect indefinitely. `name` is the connection name that NATS shows. */
 export function clientOptions(endpoint: NatsEndpoint, name: string, busy = new BusyServers()): ConnectionOptions {
   const { servers, user, password = '', passwordFile, token, creds, credsFile, tls } = endpoint;
@@ -36,6 +48,7 @@ export function clientOptions(endpoint: NatsEndpoint, name: string, busy = new B
     servers: [...servers],
     name,
     timeout: DIAL_MS,
+    ...(endpoint.only === undefined ? {} : { ignoreClusterUpdates: true }),
     // Keep retrying: an operator may fix the credentials.
     ignoreAuthErrorAbort: true,
     maxReconnectAttempts: -1,
@@ -93,7 +106,7 @@ export function tlsOptions(
   tls: NonNullable<NatsEndpoint['tls']>,
   servers: readonly string[],
 ): NonNullable<ConnectionOptions['tls']> {
-  const given = servers.map((server) => server.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''));
+  const given = servers.map(hostOf);
   const check = (host: string, certificate: PeerCertificate): Error | undefined => {
     const error = checkServerIdentity(host, certificate);
     if (error === undefined || (host !== 'localhost' && isIP(host) === 0)) return error;

@@ -190,6 +190,11 @@ export class Subjects {
       : [discovery, `${discovery}.${name}.*`, `${discovery}.*.${nodeId}`];
   }
 
+  /** Carries the beacons with which servers check the routes of the built-in NATS. */
+  get link(): string {
+    return `${this.#prefix}.link`;
+  }
+
   /** Prefix of the inboxes for "no responders" replies. */
   get unheard(): string {
     return `${this.#prefix}.unheard`;

@@ -1,6 +1,7 @@
 /** `carillon cluster status`, and the commands that change Raft membership or leadership. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
+import type { Links } from '../../../api/cluster/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { type ClientCall, parseReply } from '../../../client/client.ts';
 import { table } from '../common/output.ts';
@@ -29,9 +30,9 @@ export function addServerCommands(cluster: Command): void {
   requestAction(
     cluster
       .command('status')
-      .description("show each server's role and replication lag, and servers waiting to be added"),
+      .description("show each server's role and replication lag, servers waiting to be added, and broken links"),
     () => ({ operation: 'cluster' }),
-    (reply) => describeCluster(parseReply(reply)),
+    (reply) => describeCluster(parseReply(reply)) + describeLinks(parseReply(reply)['links'] as Links | undefined),
   );
   addMembershipChange(
     cluster
@@ -175,6 +176,21 @@ function describeCluster(view: Fields): string {
     waiting.length === 0 ? '' : `waiting to be added: ${waiting.join(', ')}\n`,
   ];
   return lines.join('');
+}
+
+/** Prints nothing for an older server or an external NATS, since nothing was checked. */
+function describeLinks(links: Links | undefined): string {
+  if (links === undefined || links.status === 'external') return '';
+  if (links.status === 'ok') return 'links: ok\n';
+  const lines = [
+    ...(links.status === 'broken' ? ['links: broken; the loss of a server may interrupt jobs'] : ['links: unknown']),
+    ...links.problems.map(({ detail }) => `  ${detail}`),
+    ...(links.omitted > 0 ? [`  and ${links.omitted} more`] : []),
+    ...(links.unknown.length > 0
+      ? [`  no report from ${links.unknown.join(', ')}: just started, or an older version`]
+      : []),
+  ];
+  return `${lines.join('\n')}\n`;
 }
 
 /** Formats a server's replication lag in log entries. It is unknown until the server responds to the current leader. */

@@ -3,12 +3,7 @@
  * cluster must include one of these servers. Connection errors are kept, to tell the operator why the node is waiting.
  */
 
-import { createSocket } from 'node:dgram';
-import { lookup } from 'node:dns/promises';
-import { once } from 'node:events';
-import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
 import type { JoinProbe } from '../../../cluster/formation/formation-rules.ts';
 import { describeDialError, dialNats } from '../../../cluster/nats/nats-dial.ts';
 import type { NatsEndpoint } from '../../../cluster/nats/nats-endpoint.ts';
@@ -16,7 +11,6 @@ import type { NodeSettings } from '../../settings/table.ts';
 import { ownerOf, splitHostPort } from './managed-nats-config.ts';
 
 const RETRY_MS = 1_000;
-const LOOKUP_MS = 2_000;
 
 export class JoinedServers {
   readonly #settings: Pick<NodeSettings, 'join' | 'nodeName' | 'cluster'>;
@@ -77,33 +71,4 @@ export function withJoinAdvice(problem: string, join: readonly string[]): string
   const hosts = [...new Set(join.map((address) => splitHostPort(address)[0]))];
   const gone = `${hosts.join(' and ')} ${hosts.length === 1 ? 'is' : 'are'} gone for good`;
   return `${problem}. If ${gone}, restart this node with --join set to any running server of the cluster; \`carillon cluster members\` lists them`;
-}
-
-/**
- * Returns the address at which other machines reach this one: its source address towards the `--join` hosts. The first
- * server joins itself, so it uses the name given there.
- */
-export async function ownHost({ join }: Pick<NodeSettings, 'join'>): Promise<string> {
-  const hosts = join.map((address) => splitHostPort(address)[0]);
-  for (const host of hosts) {
-    const own = await addressTowards(host).catch(() => undefined);
-    if (own !== undefined && !isLoopbackHost(own)) return own;
-  }
-  return hosts.find((host) => !isLoopbackHost(host)) ?? hostname();
-}
-
-/** Connecting a UDP socket selects the source address without sending a packet. */
-async function addressTowards(host: string): Promise<string> {
-  const late = pause(LOOKUP_MS, undefined, { ref: false }).then(() =>
-    Promise.reject(new Error('no name server answers')),
-  );
-  const { address, family } = await Promise.race([lookup(host.replace(/^\[|\]$/g, '')), late]);
-  const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
-  try {
-    socket.connect(9, address);
-    await once(socket, 'connect');
-    return socket.address().address;
-  } finally {
-    socket.close();
-  }
 }

@@ -3,13 +3,11 @@
  * key. During key rotation, a node connects with its own key and accepts both.
  */
 import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
+import { ROUTE_PORT_OFFSET } from '../../../cluster/links/route-probe.ts';
 import type { NatsEndpoint } from '../../../cluster/nats/nats-endpoint.ts';
 import type { Channel } from '../../../cluster/transport/transport.ts';
 import { account, publisherLogin } from '../../nats-logins.ts';
 import type { NodeSettings } from '../../settings/table.ts';
-
-/** NATS servers connect to each other ("routes") on the client port plus this offset, as with 6222 and 4222. */
-const ROUTE_PORT_OFFSET = 2_000;
 
 export interface ClusterKeys {
   readonly clusterKey: Uint8Array;
@@ -38,10 +36,7 @@ export function natsConfig(
   // A NATS server accepts only one route password, so the connecting side tries both keys.
   const routes = clusterKeys.flatMap((key) => {
     const { user, password } = account('route', key);
-    return natsPeers.map((peer) => {
-      const [host, clientPort] = splitHostPort(peer);
-      return `nats://${user}:${password}@${host}:${clientPort + ROUTE_PORT_OFFSET}`;
-    });
+    return natsPeers.map((peer) => `nats://${user}:${password}@${routeAddress(peer)}`);
   });
   const files = { cert_file: natsTlsCert, key_file: natsTlsKey, ...(natsTlsCa === '' ? {} : { ca_file: natsTlsCa }) };
   const tls = natsTlsCert === '' ? {} : { tls: files };
@@ -68,15 +63,21 @@ export function natsConfig(
   });
 }
 
+/** Returns the address of the route port of the `nats-server` at `peer`. */
+export function routeAddress(peer: string): string {
+  const [host, clientPort] = splitHostPort(peer);
+  return `${host}:${clientPort + ROUTE_PORT_OFFSET}`;
+}
+
 /** Returns the name of the node that manages this `nats-server`. */
 export function ownerOf(serverName: string): string {
   return serverName.replace(/\..*$/s, '');
 }
 
 /** The third part of every subject that nodes use among themselves. The type forces new channels to be listed here. */
-const NODE_TOKENS: Readonly<Record<Channel | 'unheard', true>> = {
+const NODE_TOKENS: Readonly<Record<Channel | 'unheard' | 'link', true>> = {
   ...{ raft: true, bulk: true, exec: true, alive: true },
-  ...{ leader: true, forward: true, report: true, unheard: true },
+  ...{ leader: true, forward: true, report: true, unheard: true, link: true },
 };
 const NODE_SUBJECTS = Object.keys(NODE_TOKENS).flatMap((token) => [`carillon.*.${token}`, `carillon.*.${token}.>`]);
 const NATS_SUBJECTS = ['_INBOX.>', '_R_.>', '$SYS.>', '$JS.>'];

@@ -15,9 +15,11 @@ import { rateLimited } from '../../../base/log/rate-limited.ts';
 import { trustedCas } from '../../../base/net/system-outgoing.ts';
 import { pauseFor, SystemClock } from '../../../base/system-clock.ts';
 import type { Log } from '../../../base/telemetry.ts';
+import { lacksClientAuth } from '../../../cluster/links/route-probe.ts';
 import type { NodeSettings } from '../../settings/table.ts';
 import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from './managed-nats-config.ts';
 import type { NatsPeers } from './nats-peers.ts';
+import { readCertificate } from './own-address.ts';
 import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats-server.ts';
 
 const RESTART_MS = 1_000;
@@ -80,16 +82,27 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<num
   };
   // Neither the child nor this timer keeps the process alive.
   const clock = new SystemClock({ unref: true });
-  const scheduleReload = (): void => {
-    const round = () =>
-      reloadIfChanged()
-        .catch((error: unknown) => log.warn(`nats-server keeps its old configuration: ${messageOf(error)}`))
-        .finally(scheduleReload);
-    clock.after(POLL_MS, () => void round(), POLL_MS / 10);
+  let reloading = Promise.resolve();
+  const reload = (): Promise<void> => {
+    reloading = reloading
+      .then(reloadIfChanged)
+      .catch((error: unknown) => log.warn(`nats-server keeps its old configuration: ${messageOf(error)}`));
+    return reloading;
   };
+  const scheduleReload = (): void => void clock.after(POLL_MS, () => void reload().then(scheduleReload), POLL_MS / 10);
   scheduleReload();
+  options.peers.onChange = () => void reload();
+  await warnOfCertificate(settings, log);
   log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
   return port;
+}
+
+async function warnOfCertificate({ natsTlsCert }: PeerSettings, log: Log): Promise<void> {
+  const certificate = natsTlsCert === '' ? undefined : await readCertificate(natsTlsCert);
+  if (certificate === undefined || !lacksClientAuth(certificate)) return;
+  log.warn(
+    `--nats-tls-cert ${natsTlsCert} lacks the extended key usage clientAuth, so this server cannot open routes to other servers: issue it for both serverAuth and clientAuth`,
+  );
 }
 
 interface DesiredConfig {

@@ -3,17 +3,17 @@
  * all the machines in `--nats-peers` may since have been replaced.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
-import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
 import { isPeerAddress } from '../../../cluster/discovery/announcement.ts';
 import type { Peer } from '../../../cluster/discovery/peers.ts';
 import type { NatsEndpoint } from '../../../cluster/nats/nats-endpoint.ts';
 import type { NodeSettings } from '../../settings/table.ts';
+import type { OwnAddress } from './own-address.ts';
 
 const FILE = 'nats-peers.json';
 
 export class NatsPeers {
+  onChange: () => void = () => {};
   readonly #file: string;
   readonly #configured: readonly string[];
   /** Keyed by the server's node ID. */
@@ -34,20 +34,35 @@ export class NatsPeers {
     return [...new Set([...Object.values(this.#announced), ...this.#configured])];
   }
 
-  /** Records announced addresses, and forgets nodes that are not in `servers` (the current voters and learners). */
-  update(peerServers: readonly Peer[], servers: readonly string[]): void {
+  /** Whether any server has announced an address to this node, in this or an earlier start. */
+  get hasAnnounced(): boolean {
+    return Object.keys(this.#announced).length > 0;
+  }
+
+  addressOf(nodeId: string): string | undefined {
+    return this.#announced[nodeId];
+  }
+
+  /**
+   * Records announced addresses, and forgets nodes that are not in `servers` (the current voters and learners). Returns
+   * whether the addresses have changed.
+   */
+  update(peerServers: readonly Peer[], servers: readonly string[]): boolean {
     const known = { ...this.#announced };
     for (const { nodeId, here } of peerServers) if (here.natsPeer !== undefined) known[nodeId] = here.natsPeer;
     const announced = Object.fromEntries(Object.entries(known).filter(([nodeId]) => servers.includes(nodeId)));
     const text = JSON.stringify(announced);
-    if (servers.length === 0 || text === this.#stored) return;
+    if (servers.length === 0) return false;
+    const isChanged = text !== JSON.stringify(this.#announced);
     this.#announced = announced;
     try {
-      writeFileSync(this.#file, text);
+      if (text !== this.#stored) writeFileSync(this.#file, text);
       this.#stored = text;
     } catch {
       // Only the next start needs the file, and the next update retries the write.
     }
+    if (isChanged) this.onChange();
+    return isChanged;
   }
 }
 
@@ -56,18 +71,13 @@ export function openPeers({ dataDir, natsPeers }: Pick<NodeSettings, 'dataDir' |
   return natsPeers.length === 0 ? null : new NatsPeers(dataDir, natsPeers);
 }
 
-/** A server lists its own `nats-server` first, so that a broken remote link cannot cost it the leadership. */
-export function withPeerAddresses(endpoint: NatsEndpoint, peers: NatsPeers | null, ownPort?: number): NatsEndpoint {
+/** A server dials its own `nats-server` first, so that a broken remote link cannot cost it the leadership. */
+export function withPeerAddresses(endpoint: NatsEndpoint, peers: NatsPeers | null, own?: OwnAddress): NatsEndpoint {
   if (peers === null) return endpoint;
-  const own = ownPort === undefined ? [] : [`127.0.0.1:${ownPort}`];
-  return { ...endpoint, servers: [...new Set([...own, ...peers.addresses])] };
-}
-
-/** Returns the address at which other machines reach the local `nats-server`. `given` is the `nats-peers` setting. */
-export function ownPeerAddress(port: number, given: readonly string[], advertised: string | undefined): string {
-  const isOneMachine = given.every((peer) => isLoopbackHost(peer.slice(0, peer.lastIndexOf(':'))));
-  const host = isOneMachine ? '127.0.0.1' : (advertised ?? hostname());
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  if (own === undefined) return { ...endpoint, servers: peers.addresses };
+  // On loopback, a certificate is accepted for the name of any listed server.
+  const certified = endpoint.tls === undefined ? [] : [own.announced];
+  return { ...endpoint, servers: [...new Set([own.loopback, ...peers.addresses, ...certified])], first: own.loopback };
 }
 
 /** A missing or corrupt file is ignored: the addresses are announced again. */

@@ -1,0 +1,44 @@
+/** The built-in NATS without routes. `test/systemd/links.test.ts` also covers firewalls, new addresses and power loss. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { issueCertificate, makeCertificates } from '../helpers/certificates.ts';
+import { until } from '../helpers/dev-node.ts';
+import { Machines, whyNoMachines } from '../helpers/machines.ts';
+
+const SERVERS = ['s1', 's2', 's3'];
+const PATIENCE_MS = 120_000;
+
+test('servers whose certificates lack clientAuth say so, and survive the loss of the --join server', {
+  skip: whyNoMachines(),
+}, async () => {
+  const machines = await Machines.start([...SERVERS, 'a1']);
+  const folder = (await machines.answer('s1', 'carillon cluster key key >/dev/null; pwd')).trim();
+  await makeCertificates(folder, 'DNS:unused');
+  for (const name of SERVERS) await issueCertificate(folder, name, { usage: 'serverAuth' });
+  const token = (await machines.answer('s1', 'carillon cluster token key')).trim();
+  const ask = (line: string) => machines.answer('s2', `export CARILLON_TOKEN=${token}; ${line}`);
+  const common = '--join s1 --cluster-key-file key --nats-tls-ca ca.crt';
+  const servers = SERVERS.map((name) =>
+    machines.type(name, `carillon server ${common} --slots 0 --nats-tls-cert ${name}.crt --nats-tls-key ${name}.key`),
+  );
+  const agent = machines.type('a1', `carillon agent ${common}`);
+  await agent.prints(/is up\n/);
+  const printed = (line: string, pattern: RegExp) => {
+    const look = async () => pattern.exec(await ask(line).catch(() => ''))?.[0];
+    return until(`${line} prints ${pattern}`, look, PATIENCE_MS);
+  };
+
+  await servers[1]?.prints(/s2 cannot reach s3 directly/);
+  const [warning, listed] = await Promise.all([
+    printed('carillon health', /links: .*clientAuth/),
+    printed('carillon cluster status', /s2 cannot reach s3 .*clientAuth/),
+  ]);
+  await servers[0]?.kill();
+  await printed('carillon exec hostname', /a1/);
+
+  assert.match(warning, /^links: s\d cannot reach s\d directly at s\d:6280: /);
+  assert.equal(
+    listed,
+    's2 cannot reach s3 directly at s3:6280: its own certificate (DNS:s2) lacks the extended key usage clientAuth',
+  );
+});
