@@ -4,7 +4,7 @@ import { setImmediate as settle } from 'node:timers/promises';
 import type { Msg } from 'nats';
 import { AgentLinks } from '../../src/cluster/links/agent-links.ts';
 import { linkWarning, readLinkReport, summarizeLinks } from '../../src/cluster/links/link-report.ts';
-import { chooseNatsServer, type Survey } from '../../src/cluster/links/rendezvous.ts';
+import { chooseNatsServer, type Scan } from '../../src/cluster/links/rendezvous.ts';
 import { type LinkPeer, ServerLinks } from '../../src/cluster/links/server-links.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
@@ -103,17 +103,19 @@ test('servers without a leader gather at the lowest ID, which moves only if nobo
   assert.equal(choose('a', 'n1', apart, true), 'n2');
 });
 
-test('a server moves to a NATS server that hears everyone, and stays if all hear the same', () => {
+test('a server joins a larger group whatever its ID, and stays if all NATS servers hear the same', () => {
+  assert.equal(choose('a', 'n1', [at('n1', 'a'), at('n2', 'b', 'c')]), 'n2');
+  assert.equal(choose('b', 'n2', [at('n1', 'a'), at('n2', 'b', 'c')]), undefined);
   assert.equal(choose('a', 'n1', [at('n1', 'a', 'b'), at('n2', 'a', 'b', 'c')]), 'n2');
   assert.equal(choose('b', 'n2', [at('n1', 'a', 'b'), at('n2', 'a', 'b')], true), undefined);
 });
 
-function at(address: string, ...servers: readonly string[]): Survey {
+function at(address: string, ...servers: readonly string[]): Scan {
   return { address, hasLeader: false, servers: new Set(servers) };
 }
 
-function choose(serverId: string | null, current: string, surveys: readonly Survey[], isYielding = false) {
-  return chooseNatsServer({ surveys, current, serverId, isYielding });
+function choose(serverId: string | null, current: string, scans: readonly Scan[], isYielding = false) {
+  return chooseNatsServer({ scans, current, serverId, isYielding });
 }
 
 function serverLinks() {

@@ -22,7 +22,7 @@ test('servers whose certificates lack clientAuth say so, and survive the loss of
     machines.type(name, `carillon server ${common} --slots 0 --nats-tls-cert ${name}.crt --nats-tls-key ${name}.key`),
   );
   const agent = machines.type('a1', `carillon agent ${common}`);
-  await agent.prints(/is up\n/);
+  for (const node of [...servers, agent]) await node.prints(/is up\n/);
   const printed = (line: string, pattern: RegExp) => {
     const look = async () => pattern.exec(await ask(line).catch(() => ''))?.[0];
     return until(`${line} prints ${pattern}`, look, PATIENCE_MS);

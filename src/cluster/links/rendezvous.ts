@@ -1,14 +1,14 @@
 /**
  * Brings nodes together on one built-in NATS server while routes are missing. A node without a leader listens briefly
  * at every NATS server that it knows, and moves to one where it hears the leader. If there is no leader anywhere, the
- * servers gather where the lowest node ID is. With all routes intact, every NATS server carries the same, so no node
- * moves.
+ * servers join the largest group or, among equal groups, the one with the lowest node ID. With all routes intact, every
+ * NATS server carries the same messages, so no node moves.
  */
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 
 /** What could be heard at one reachable NATS server. */
-export interface Survey {
+export interface Scan {
   readonly address: string;
   readonly hasLeader: boolean;
   /** The node IDs of the servers. */
@@ -20,8 +20,8 @@ export interface RendezvousOptions {
   readonly serverId: string | null;
   /** The address of the current NATS server; undefined while disconnected. */
   readonly current: () => string | undefined;
-  /** Surveys all known NATS servers, including the current one. */
-  readonly survey: (current: string) => Promise<readonly Survey[]>;
+  /** Scans all known NATS servers, including the current one. */
+  readonly scan: (current: string) => Promise<readonly Scan[]>;
   readonly moveTo: (address: string) => void;
   readonly clock: Clock;
   readonly random: Random;
@@ -41,17 +41,17 @@ export class Rendezvous {
   }
 
   observe(hasLeader: boolean): void {
-    const { serverId, survey, moveTo, clock, random } = this.#options;
+    const { serverId, scan, moveTo, clock, random } = this.#options;
     const nowMs = clock.monotonic();
     this.#search = hasLeader ? null : (this.#search ?? { round: 0, dueMs: nowMs + FIRST_WAIT_MS });
     const search = this.#search;
     const current = this.#options.current();
     if (search === null || current === undefined || nowMs < search.dueMs) return;
     search.dueMs = Number.POSITIVE_INFINITY;
-    void survey(current).then((surveys) => {
+    void scan(current).then((scans) => {
       if (search !== this.#search) return;
       const isYielding = search.round > 0 && random() < 0.5;
-      const target = chooseNatsServer({ surveys, current, serverId, isYielding });
+      const target = chooseNatsServer({ scans, current, serverId, isYielding });
       const waitMsMax = WAIT_MS_MAX[serverId === null ? 'agent' : 'server'];
       search.dueMs = clock.monotonic() + Math.min(FIRST_WAIT_MS * 2 ** search.round, waitMsMax);
       search.round += 1;
@@ -65,25 +65,23 @@ export class Rendezvous {
  * should come to it: a firewall may keep them out.
  */
 export function chooseNatsServer(choice: {
-  readonly surveys: readonly Survey[];
+  readonly scans: readonly Scan[];
   readonly current: string;
   readonly serverId: string | null;
   readonly isYielding: boolean;
 }): string | undefined {
-  const { surveys, current, serverId, isYielding } = choice;
-  const here = surveys.find(({ address }) => address === current);
+  const { scans, current, serverId, isYielding } = choice;
+  const here = scans.find(({ address }) => address === current);
   if (here?.hasLeader === true) return undefined;
-  const led = surveys.find(({ hasLeader }) => hasLeader);
+  const led = scans.find(({ hasLeader }) => hasLeader);
   if (led !== undefined || serverId === null) return led?.address;
-  const together = [...new Set([serverId, ...(here?.servers ?? [])])].sort();
-  const missing = surveys.flatMap(({ servers }) => [...servers]).filter((node) => !together.includes(node));
-  const [lowest] = missing.sort();
-  if (lowest === undefined) return undefined;
-  const largestFirst = surveys.toSorted((left, right) => right.servers.size - left.servers.size);
-  const hub = largestFirst.find(
-    ({ servers }) => servers.size > together.length && together.every((node) => servers.has(node)),
-  );
-  if (hub !== undefined) return hub.address;
-  const mustMove = isYielding || together.every((node) => lowest < node);
-  return mustMove ? largestFirst.find(({ servers }) => servers.has(lowest))?.address : undefined;
+  const together = new Set([serverId, ...(here?.servers ?? [])]);
+  const groups = scans.flatMap(({ address, servers }) => {
+    const [lowest] = [...servers].filter((node) => !together.has(node)).sort();
+    return lowest === undefined ? [] : [{ address, size: servers.size, lowest }];
+  });
+  const [best] = groups.sort((left, right) => right.size - left.size || (left.lowest < right.lowest ? -1 : 1));
+  if (best === undefined) return undefined;
+  const isLower = [...together].every((node) => best.lowest < node);
+  return isYielding || best.size > together.size || (best.size === together.size && isLower) ? best.address : undefined;
 }

@@ -87,7 +87,8 @@ export class ServerLinks {
     const fresh = { peer, expectedMs: nowMs, heardMs: NEVER, probedMs: NEVER, diagnosis: undefined };
     const link: Link = this.#links.get(peer.nodeId) ?? fresh;
     // A new address needs time for its route, and may change the cause.
-    if (peer.address !== link.peer.address) Object.assign(link, { expectedMs: nowMs, probedMs: NEVER, diagnosis: undefined });
+    if (peer.address !== link.peer.address)
+      Object.assign(link, { expectedMs: nowMs, probedMs: NEVER, diagnosis: undefined });
     link.peer = peer;
     if (peer.isExempt) return Object.assign(link, fresh, { heardMs: link.heardMs });
     if (nowMs - link.expectedMs < MISSING_MS || nowMs - link.probedMs < PROBE_MS) return link;

@@ -8,7 +8,7 @@ import type { LocalParticipant } from '../../../cluster/discovery/discovery.ts';
 import type { Presence } from '../../../cluster/discovery/presence.ts';
 import { AgentLinks } from '../../../cluster/links/agent-links.ts';
 import { type LinkReport, readLinkReport } from '../../../cluster/links/link-report.ts';
-import { identifyNats, type SurveyOptions, surveyNats } from '../../../cluster/links/nats-survey.ts';
+import { identifyNats, type ScanOptions, scanNats } from '../../../cluster/links/nats-scan.ts';
 import { Rendezvous } from '../../../cluster/links/rendezvous.ts';
 import { probeRoute } from '../../../cluster/links/route-probe.ts';
 import { type LinkPeer, ServerLinks } from '../../../cluster/links/server-links.ts';
@@ -60,7 +60,7 @@ export class NatsMesh {
     this.#rendezvous = new Rendezvous({
       serverId: speaker.isServer ? speaker.nodeId : null,
       current: () => connection.server,
-      survey: (current) => surveyNats([...new Set([current, ...this.#endpoint.servers])], this.#surveyOptions),
+      scan: (current) => scanNats([...new Set([current, ...this.#endpoint.servers])], this.#scanOptions),
       moveTo: (server) => {
         log.info('moving to another NATS server: the other nodes are reachable only there', { server });
         this.#movedMs = clock.monotonic();
@@ -106,7 +106,7 @@ export class NatsMesh {
     return withPeerAddresses(door, peers, own);
   }
 
-  get #surveyOptions(): SurveyOptions {
+  get #scanOptions(): ScanOptions {
     const { speaker } = this.#options;
     return { endpoint: this.#endpoint, speaker, subjects: this.#subjects, signal: this.#closing.signal };
   }
@@ -119,7 +119,7 @@ export class NatsMesh {
         const { server: address, serverName: name } = connection;
         return address === undefined || name === undefined ? undefined : { name, address };
       },
-      identify: (address) => identifyNats(address, this.#surveyOptions),
+      identify: (address) => identifyNats(address, this.#scanOptions),
       clock,
     });
     return (members) => links.check(peers.addresses, members.length);

@@ -11,7 +11,7 @@ import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
 import { hostOf } from '../../../cluster/nats/nats-endpoint.ts';
 import type { NodeSettings } from '../../settings/table.ts';
 
-type AddressSettings = Pick<NodeSettings, 'join' | 'natsPeers' | 'advertise' | 'natsTlsCert' | 'nodeName'>;
+type AddressSettings = Pick<NodeSettings, 'join' | 'natsPeers' | 'advertise' | 'natsTlsCert'>;
 
 const LOOKUP_MS = 2_000;
 const NAMES_MAX = 16;

@@ -5,9 +5,9 @@ import { decodeDiscoveryMessage, type LocalParticipant } from '../discovery/disc
 import { describeDialError, dialNats } from '../nats/nats-dial.ts';
 import type { NatsEndpoint } from '../nats/nats-endpoint.ts';
 import type { Subjects } from '../nats/nats-transport.ts';
-import type { Survey } from './rendezvous.ts';
+import type { Scan } from './rendezvous.ts';
 
-export interface SurveyOptions {
+export interface ScanOptions {
   readonly endpoint: NatsEndpoint;
   readonly speaker: LocalParticipant;
   readonly subjects: Subjects;
@@ -16,11 +16,12 @@ export interface SurveyOptions {
 
 /** Covers an announcement of every server, and two beacons of the leader. */
 const LISTEN_MS = 2_500;
+const VISIT_MS = 10_000;
 
 /** Listens at all addresses at once. Unreachable addresses are omitted. */
-export async function surveyNats(addresses: readonly string[], options: SurveyOptions): Promise<Survey[]> {
+export async function scanNats(addresses: readonly string[], options: ScanOptions): Promise<Scan[]> {
   const { speaker, subjects, signal } = options;
-  const listen = (address: string): Promise<Survey> =>
+  const listen = (address: string): Promise<Scan> =>
     visit(address, options, async (client) => {
       const found = { address, hasLeader: false, servers: new Set<string>() };
       client.subscribe(subjects.of('leader', speaker.nodeId), {
@@ -42,13 +43,19 @@ export async function surveyNats(addresses: readonly string[], options: SurveyOp
 }
 
 /** Returns the name of the NATS server at the address. */
-export function identifyNats(address: string, options: SurveyOptions): Promise<string> {
+export function identifyNats(address: string, options: ScanOptions): Promise<string> {
   return visit(address, options, (client) => Promise.resolve(client.info?.server_name ?? ''));
 }
 
-async function visit<Value>(
+/** Gives up after `VISIT_MS`, so that one stuck connection cannot end all later checks. */
+function visit<Value>(address: string, options: ScanOptions, use: (client: Client) => Promise<Value>): Promise<Value> {
+  const late = pause(VISIT_MS, undefined, { ref: false }).then(() => Promise.reject(new Error('it does not answer')));
+  return Promise.race([connectAndUse(address, options, use), late]);
+}
+
+async function connectAndUse<Value>(
   address: string,
-  { endpoint, speaker, signal }: SurveyOptions,
+  { endpoint, speaker, signal }: ScanOptions,
   use: (client: Client) => Promise<Value>,
 ): Promise<Value> {
   let failure: unknown;
