@@ -3,7 +3,7 @@
 import type { Clock } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
-import type { LinkSummary } from '../cluster/links/link-report.ts';
+import type { LinkSummary } from '../cluster/discovery/link-report.ts';
 import type { Survey } from '../cluster/nats/nats-survey.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
 import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';

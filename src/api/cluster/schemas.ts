@@ -12,7 +12,7 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { LINK_CAUSES } from '../../cluster/links/link-report.ts';
+import { LINK_CAUSES } from '../../cluster/discovery/link-report.ts';
 import { EXECUTION } from '../runs/schemas.ts';
 
 const MEMBER_FIELDS = {

@@ -2,7 +2,7 @@
 import type { Check } from '../../api/health-checks.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { SeriesSets } from '../../base/telemetry.ts';
-import { type LinkSummary, linkWarning, summarizeLinks } from '../../cluster/links/link-report.ts';
+import { type LinkSummary, linkWarning, summarizeLinks } from '../../cluster/discovery/link-report.ts';
 import type { Member } from './cluster-member.ts';
 
 /** Health is polled often, and there may be thousands of agents. */

@@ -1,9 +1,9 @@
 /** Announcements are the messages in which nodes describe themselves, to find each other and detect conflicts. */
 import { sha256Hex } from '../../base/hash.ts';
 import { areVoters, type GenesisPromise, type Identity, isPromise } from '../identity.ts';
-import { type LinkReport, readLinkReport } from '../links/link-report.ts';
 import { isId } from '../transport/envelope.ts';
 import { decodeFrame, encodeFrame } from '../transport/json-frame.ts';
+import { type LinkReport, readLinkReport } from './link-report.ts';
 
 /**
  * The start-up stage of an incarnation (one process of a node). `starting`: checking for conflicts. `forming`: waiting

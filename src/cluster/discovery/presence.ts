@@ -13,7 +13,6 @@ import { CodedError } from '../../base/errors.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Identity } from '../identity.ts';
-import type { LinkReport } from '../links/link-report.ts';
 import {
   ANSWERS_MAX,
   type Announcement,
@@ -25,6 +24,7 @@ import {
 import type { BootHistory } from './boot-history.ts';
 import { checkRunning, type LocalIncarnation } from './conflict-rules.ts';
 import type { Discovery, DiscoveryMessage } from './discovery.ts';
+import type { LinkReport } from './link-report.ts';
 import { type Peer, Peers } from './peers.ts';
 
 export interface PresenceOptions {

@@ -1,6 +1,6 @@
 /** Checks that an agent could use a second server, by logging in to a `nats-server` other than its current one. */
 import type { Clock } from '../../base/clock.ts';
-import type { LinkProblem, LinkReport } from './link-report.ts';
+import type { LinkProblem, LinkReport } from '../discovery/link-report.ts';
 
 export interface AgentLinksOptions {
   readonly name: string;

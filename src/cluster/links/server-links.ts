@@ -4,9 +4,9 @@
  * only over a direct route, wherever the nodes' other connections are.
  */
 import type { Clock } from '../../base/clock.ts';
+import type { LinkProblem, LinkReport } from '../discovery/link-report.ts';
 import type { NatsConnection } from '../nats/nats-connection.ts';
-import type { LinkProblem, LinkReport } from './link-report.ts';
-import type { Diagnosis } from './route-probe.ts';
+import type { Diagnosis } from './system-route-probe.ts';
 
 /** Another server of the cluster. */
 export interface LinkPeer {

@@ -3,7 +3,7 @@
  * key. During key rotation, a node connects with its own key and accepts both.
  */
 import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
-import { ROUTE_PORT_OFFSET } from '../../../cluster/links/route-probe.ts';
+import { ROUTE_PORT_OFFSET } from '../../../cluster/links/system-route-probe.ts';
 import type { NatsEndpoint } from '../../../cluster/nats/nats-endpoint.ts';
 import type { Channel } from '../../../cluster/transport/transport.ts';
 import { account, publisherLogin } from '../../nats-logins.ts';

@@ -15,7 +15,7 @@ import { rateLimited } from '../../../base/log/rate-limited.ts';
 import { trustedCas } from '../../../base/net/system-outgoing.ts';
 import { pauseFor, SystemClock } from '../../../base/system-clock.ts';
 import type { Log } from '../../../base/telemetry.ts';
-import { lacksClientAuth } from '../../../cluster/links/route-probe.ts';
+import { lacksClientAuth } from '../../../cluster/links/system-route-probe.ts';
 import type { NodeSettings } from '../../settings/table.ts';
 import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from './managed-nats-config.ts';
 import type { NatsPeers } from './nats-peers.ts';

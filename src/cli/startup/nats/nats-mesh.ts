@@ -5,13 +5,13 @@
 import type { Clock, Timer } from '../../../base/clock.ts';
 import type { Log, Metrics } from '../../../base/telemetry.ts';
 import type { LocalParticipant } from '../../../cluster/discovery/discovery.ts';
+import { type LinkReport, readLinkReport } from '../../../cluster/discovery/link-report.ts';
 import type { Presence } from '../../../cluster/discovery/presence.ts';
 import { AgentLinks } from '../../../cluster/links/agent-links.ts';
-import { type LinkReport, readLinkReport } from '../../../cluster/links/link-report.ts';
 import { identifyNats, type ScanOptions, scanNats } from '../../../cluster/links/nats-scan.ts';
 import { Rendezvous } from '../../../cluster/links/rendezvous.ts';
-import { probeRoute } from '../../../cluster/links/route-probe.ts';
 import { type LinkPeer, ServerLinks } from '../../../cluster/links/server-links.ts';
+import { probeRoute } from '../../../cluster/links/system-route-probe.ts';
 import { type NatsConnection, openNatsConnection } from '../../../cluster/nats/nats-connection.ts';
 import type { NatsEndpoint, NatsSteering } from '../../../cluster/nats/nats-endpoint.ts';
 import { Subjects } from '../../../cluster/nats/nats-transport.ts';

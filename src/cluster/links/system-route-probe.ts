@@ -6,8 +6,8 @@ import { createConnection, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect } from 'node:tls';
 import { messageOf } from '../../base/errors.ts';
 import { trustedCas } from '../../base/net/system-outgoing.ts';
+import type { LinkCause } from '../discovery/link-report.ts';
 import { DIAL_MS, hostOf, type NatsEndpoint } from '../nats/nats-endpoint.ts';
-import type { LinkCause } from './link-report.ts';
 
 export interface Diagnosis {
   readonly cause: LinkCause;
