@@ -1,6 +1,6 @@
 /** Minimal Debian roots to install packages into. An arm64 root on an x64 machine runs under QEMU. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { projectRoot } from '../helpers/project-root.ts';
@@ -13,6 +13,7 @@ export class DebianRoot {
 
   constructor(architecture: Architecture) {
     this.#architecture = architecture;
+    chmodSync(this.path, 0o755);
   }
 
   /** The first root of an architecture is cached, because `debootstrap` takes minutes under emulation. */

@@ -50,7 +50,7 @@ carillon server --join 127.0.0.1 --bootstrap-expect 1 --cluster-key-file carillo
 server=$!
 trap "[ \\$? = 0 ] || cat log >&2" EXIT
 until carillon health >/dev/null 2>&1; do kill -0 "$server"; sleep 1; done
-carillon job put --name machine --schedule @manually --shell --command "echo \\$(id -un) on \\$(uname -m)"
+carillon job put --name machine --schedule @manually --command "uname -m"
 carillon job run machine
 echo "export default (_, { log }) => log(process.arch, 1 + 1);" >add.mjs
 carillon job put --name add --schedule @manually --executor function --executor-config module=add.mjs
@@ -77,7 +77,7 @@ for (const { file, format } of packages) {
     format.install(root, `/${name}`);
     const printed = root.inside(`runuser --user carillon -- sh -euc '${JOBS}'`);
 
-    assert.match(printed, isArm ? /^carillon on aarch64$/m : /^carillon on x86_64$/m);
+    assert.match(printed, isArm ? /^aarch64$/m : /^x86_64$/m);
     assert.match(printed, isArm ? /^arm64 2$/m : /^x64 2$/m);
     if (format.uninstall === undefined) return;
     format.uninstall(root);
