@@ -99,6 +99,8 @@ function addImage(architecture) {
   // Fails if the base image and the package are for different architectures.
   run('docker', 'run', '--rm', ...isolated, image, '--version');
   run('docker', 'save', '--output', file, image);
+  // Docker makes the file readable only by its owner.
+  run('chmod', '644', file);
   run('xz', '--threads=2', file);
 }
 
