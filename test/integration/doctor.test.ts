@@ -45,6 +45,9 @@ test('doctor finds what is wrong on other nodes, and says what a token may not c
   for (const expected of [
     /any one machine\? No\./,
     /FAILED +machines +s1, s2, s3 share a machine/,
+    /UNKNOWN +links +Carillon cannot see the routes/,
+    /FAILED +agents +nats-url has only one address on a1/,
+    /FAILED +nats +only one external NATS server/,
     /FAILED +jobs +only a1 can run: report/,
     /FAILED +clocks .*a1 \(\d\d\.\d s behind\)/,
     / disks +a synced write takes /,

@@ -6,8 +6,7 @@ import { about, type Result, unknown } from './findings.ts';
 import type { NodeReport, ServerReport } from './node-report.ts';
 
 export interface Facts {
-  readonly cluster: Pick<Cluster, 'leader' | 'settled' | 'feature_level' | 'issues'> & {
-    readonly links?: Links;
+  readonly cluster: Pick<Cluster, 'leader' | 'settled' | 'feature_level' | 'issues' | 'links'> & {
     readonly servers: readonly Pick<Cluster['servers'][number], 'name' | 'node' | 'role' | 'alive' | 'wounded'>[];
   };
   /** The highest feature level of the responding server. */
@@ -23,14 +22,6 @@ export interface Facts {
   readonly undelivered: number;
   /** The number of valid tokens; null if the caller may not list them. */
   readonly tokens: number | null;
-}
-
-export interface Links {
-  readonly status: 'ok' | 'broken' | 'unknown' | 'external';
-  readonly problems: readonly { readonly from: string; readonly cause: string; readonly detail: string }[];
-  readonly omitted: number;
-  readonly unknown: readonly string[];
-  readonly nats_servers?: number;
 }
 
 export interface NodeFacts

@@ -1,5 +1,6 @@
 /** The rules that decide whether a cluster would survive the loss of any one machine. */
 import { pluralize } from '../../base/text/pluralize.ts';
+import type { LinkCause } from '../../cluster/links/link-report.ts';
 import { isCandidate } from '../../jobs/placement/placement.ts';
 import { majority } from '../../raft/model/configuration.ts';
 import { type Facts, type JobFacts, type NodeFacts, reportingNodes, silentNodes, unreadJobs } from './facts.ts';
@@ -70,17 +71,19 @@ function checkMachines(facts: Facts): readonly Result[] {
   return unlessAny(problems, `the ${working.length} working voters run on ${pluralize(groups.length, 'machine')}`);
 }
 
-const UPGRADE = 'Upgrade nodes that run an older version. If a node has just started, run carillon doctor again.';
+const UPGRADE =
+  'Start nodes that are down, and upgrade those that run an older version. If a node has just started, try again.';
 
 function machineOf({ reply }: NodeFacts): string | null {
   return reply?.report.machine ?? null;
 }
 
-const LINK_ADVICE: Readonly<Record<string, string>> = {
+const LINK_ADVICE: Readonly<Record<LinkCause, string>> = {
   port: 'Start that server if it is down. Otherwise open that port in the firewalls of both machines.',
-  dns: 'Make that name resolve on every machine, or set advertise-addr on that server.',
-  certificate: 'Fix the certificate in nats-tls-cert, or install its CA.',
-  'one-server': 'List several servers in --join on that agent, and let it reach their NATS port.',
+  dns: 'Add that name to DNS or /etc/hosts on all nodes.',
+  certificate: "Issue nats-tls-cert for the server's name and for both serverAuth and clientAuth, and trust its CA.",
+  route: 'Look for "nats-server:" in the logs of both servers, and check that they have the same cluster and key.',
+  'one-server': 'Open the NATS port of all servers to that agent, or fix the name or certificate in the message.',
 };
 
 /** The broken and unchecked links that start at servers, or those that start at agents. */
@@ -90,9 +93,7 @@ function linkProblems({ cluster: { links }, nodes, cluster }: Facts, isFromServe
   const isOwn = (name: string): boolean => servers.has(name) === isFromServer;
   const others = 'Fix the listed links, and run carillon doctor again.';
   return [
-    ...links.problems
-      .filter(({ from }) => isOwn(from))
-      .map(({ detail, cause }) => failed(detail, LINK_ADVICE[cause] ?? 'Read the log of both nodes for the cause.')),
+    ...links.problems.filter(({ from }) => isOwn(from)).map(({ detail, cause }) => failed(detail, LINK_ADVICE[cause])),
     ...(links.omitted > 0 ? [unknown(`${pluralize(links.omitted, 'more broken link')} not listed`, others)] : []),
     ...about(
       links.unknown.filter(isOwn).map((name) => ({ name })),
