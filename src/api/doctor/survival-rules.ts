@@ -1,6 +1,6 @@
 /** The rules that decide whether a cluster would survive the loss of any one machine. */
 import { pluralize } from '../../base/text/pluralize.ts';
-import type { LinkCause } from '../../cluster/links/link-report.ts';
+import type { LinkCause } from '../../cluster/discovery/link-report.ts';
 import { isCandidate } from '../../jobs/placement/placement.ts';
 import { majority } from '../../raft/model/configuration.ts';
 import { type Facts, type JobFacts, type NodeFacts, reportingNodes, silentNodes, unreadJobs } from './facts.ts';
