@@ -26,7 +26,7 @@ function guarded() {
   const { instance } = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0', apiToken: TOKEN });
   const call = (url: string, headers: Record<string, string> = {}, method: 'GET' | 'POST' = 'GET') =>
     instance.inject({ url, headers, method });
-  return { backend, clock, counted, lines, call };
+  return { backend, clock, counted, lines, call, instance };
 }
 
 for (const [what, authorization] of [
@@ -57,6 +57,14 @@ for (const [what, authorization] of [
     assert.doesNotMatch(`${lines.join()} ${reply.body}`, /nobody-guesses|another-token/i);
   });
 }
+
+test('a refused IPv4 client of a dual-stack server is logged with its IPv4 address', async () => {
+  const { instance, lines } = guarded();
+
+  await instance.inject({ url: '/v1/jobs', remoteAddress: '::ffff:192.0.2.7' });
+
+  assert.match(lines.join(), /a request was refused \{"peer":"192\.0\.2\.7"/);
+});
 
 for (const authorization of [`Bearer ${TOKEN}`, `bearer ${TOKEN}`, `BEARER   ${TOKEN} `]) {
   test(`'${authorization.replace(TOKEN, '…')}' opens the door`, async () => {

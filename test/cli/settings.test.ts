@@ -62,6 +62,13 @@ test('with --join and a key, all else follows', () => {
   assert.deepEqual([explicit.bootstrapExpect, explicit.http], [5, { host: '10.0.0.1', port: 80 }]);
 });
 
+test('without authentication, a server listens on IPv6 only on request', () => {
+  const flags = { join: 's1', 'cluster-key-file': 'key', 'insecure-no-auth': true };
+
+  assert.deepEqual(settingsOf('server', { flags }).http, { host: '0.0.0.0', port: 8080 });
+  assert.deepEqual(settingsOf('server', { flags: { ...flags, 'http-addr': ':80' } }).http, { host: '::', port: 80 });
+});
+
 test('--join takes names and addresses, and no other way to NATS beside it', () => {
   const joining = (text: string, others = {}) => ({ flags: { join: text, 'cluster-key-file': 'key', ...others } });
 

@@ -320,7 +320,7 @@ export async function listen(
     });
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    const place = `${host}:${port}`;
+    const place = `${host.includes(':') ? `[${host}]` : host}:${port}`;
     switch (code) {
       case 'EADDRINUSE':
         throw new CodedError('address-in-use', `${place} is in use by another program: choose another --http-addr`, {

@@ -6,6 +6,7 @@ import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { AuthFailure } from '../access/authenticate.ts';
 import { type AuthPolicy, authenticateCaller, type CallerPermissions } from '../access/authenticate.ts';
 import { shorten } from '../json.ts';
+import { unmapped } from './read-caller.ts';
 
 interface GuardOptions {
   readonly lock: AuthPolicy;
@@ -26,7 +27,7 @@ export function createGuard({ lock, clock, metrics, ...options }: GuardOptions) 
     const found = await authenticateCaller(lock, authorization, clock.now());
     if ('role' in found) return found;
     metrics.count('carillon_http_unauthorized_total');
-    log.warn('a request was refused', { peer: peer ?? 'unknown', reason: found.reason });
+    log.warn('a request was refused', { peer: unmapped(peer ?? 'unknown'), reason: found.reason });
     return found;
   };
 }

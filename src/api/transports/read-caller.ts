@@ -16,10 +16,14 @@ export function readHttpCaller(
   return {
     door: 'http',
     ...known('name', ...names),
-    // A dual-stack socket reports IPv4 addresses in IPv6-mapped form.
-    ...known('address', clean((address ?? '').replace(/^::ffff:(?=\d+\.)/i, ''))),
+    ...known('address', clean(unmapped(address ?? ''))),
     ...known('behind', clean(lastHop(header('x-forwarded-for'), header('forwarded')))),
   };
+}
+
+/** A dual-stack socket reports IPv4 addresses in IPv6-mapped form. */
+export function unmapped(address: string): string {
+  return address.replace(/^::ffff:(?=\d+\.)/i, '');
 }
 
 /** `info` is the `Nats-Request-Info` header, which NATS adds to cross-account requests if the import has `share`. */

@@ -63,6 +63,10 @@ export function checkSettings(
     if (result.fault === undefined) settings[row.key] = result.value;
     else faults.push(result.fault);
   }
+  const { http, insecureNoAuth }: Partial<NodeSettings> = settings;
+  // An API without authentication may rely on an IPv4 firewall or NAT, so it listens on IPv6 only on request.
+  if (insecureNoAuth === true && http?.host === '::' && !names.has('http-addr'))
+    settings['http'] = { ...http, host: '0.0.0.0' };
   faults.push(...checkRules(node, settings));
   const { join: joined = [], natsPeers = [], proxy = '', proxyBypass = '' }: Partial<NodeSettings> = settings;
   faults.push(...readProxyConfig({ proxy, proxyBypass }, given.environment).faults);

@@ -63,7 +63,7 @@ export const SETTINGS = {
       'host:port, :port for all addresses, port 0 for a free one; non-loopback hosts need --join, --api-token-file or --insecure-no-auth',
     help: 'HTTP listen address; agents serve only probes and metrics',
     meaning:
-      'HTTP listen address. Agents serve only `/livez`, `/readyz` and `/metrics`. `localhost` means `127.0.0.1`. Servers with `join` listen on all IPv4 and IPv6 addresses by default',
+      'HTTP listen address. Agents serve only `/livez`, `/readyz` and `/metrics`. `localhost` means `127.0.0.1`. Servers with `join` listen on all IPv4 and IPv6 addresses by default, or only on IPv4 with `insecure-no-auth`',
     read: readAddress,
     none: null,
   },
