@@ -135,7 +135,7 @@ function checkNats({ cluster: { links, servers } }: Facts): readonly Result[] {
   }
   if (links.status !== 'external') return [ok('each server runs its own NATS server')];
   const { nats_servers: count = 0 } = links;
-  if (count > 1) return [ok(`the external NATS has ${count} servers`)];
+  if (count > 1) return [ok(`${count} addresses of the external NATS are known; only one was contacted`)];
   const advice =
     'Run a NATS cluster on three machines and list them all in nats-url, or use --join. If the address is a load balancer for a NATS cluster, use --skip nats.';
   return [failed('only one external NATS server is known, and no job starts without it', advice)];

@@ -90,7 +90,7 @@ const CASES: readonly (readonly [keyof typeof SURVIVAL_RULES, string, Facts, Reg
   ],
   ['nats', 'the bundled NATS passes', factsOf(), /^ok/],
   ['nats', 'one external server fails', factsOf({}, external(1)), /^failed/],
-  ['nats', 'two external servers pass', factsOf({}, external(2)), /^ok/],
+  ['nats', 'two external addresses pass', factsOf({}, external(2)), /^ok: 2 addresses .* only one was contacted/],
   ['nats', 'no report is unknown', withoutLinks(factsOf()), /^unknown/],
   ['jobs', 'two machines pass', factsOf(), /^ok: every job/],
   ['jobs', 'servers without slots are no spare', factsOf({ a2: null }), /^failed: only a1 can run: report$/],
