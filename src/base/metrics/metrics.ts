@@ -299,7 +299,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ),
   carillon_nats_connected: gauge(
     '1 if the NATS connection is up, otherwise 0.',
-    '`api` serves the NATS API; `raft`, `bulk` and `exec` carry traffic between nodes; `link` checks the routes of the built-in NATS',
+    '`api` serves the NATS API; `raft`, `bulk` and `exec` carry traffic between nodes',
     'connection',
   ),
   carillon_nats_messages_buffered: gauge(

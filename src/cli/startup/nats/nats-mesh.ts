@@ -3,7 +3,7 @@
  * its connections on one from which the leader is reachable.
  */
 import type { Clock, Timer } from '../../../base/clock.ts';
-import type { Log, Metrics } from '../../../base/telemetry.ts';
+import { type Log, noMetrics } from '../../../base/telemetry.ts';
 import type { LocalParticipant } from '../../../cluster/discovery/discovery.ts';
 import { type LinkReport, readLinkReport } from '../../../cluster/discovery/link-report.ts';
 import type { Presence } from '../../../cluster/discovery/presence.ts';
@@ -30,7 +30,6 @@ export interface NatsMeshOptions {
   readonly connection: NatsConnection;
   readonly clock: Clock;
   readonly log: Log;
-  readonly metrics: Metrics;
 }
 
 const CHECK_MS = 1_000;
@@ -126,11 +125,12 @@ export class NatsMesh {
   }
 
   #watchServer(own: OwnAddress, presence: Presence): (members: readonly string[]) => LinkReport {
-    const { speaker, peers, clock, log, metrics } = this.#options;
+    const { speaker, peers, clock, log } = this.#options;
     let ownProblem: string | null = null;
     this.#beacons = openNatsConnection({
       ...{ door: { ...this.#endpoint, only: own.loopback }, nodeName: speaker.name, purpose: 'link' },
-      ...{ clock, log, metrics },
+      // Alerts on `carillon_nats_connected` mean that jobs cannot be scheduled, which does not depend on this connection.
+      ...{ clock, log, metrics: noMetrics },
       onProblem: (problem) => {
         ownProblem = problem;
       },
