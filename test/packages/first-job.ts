@@ -4,6 +4,7 @@
  * of `test:all`.
  */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, lstatSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
@@ -67,6 +68,13 @@ assert.ok(packages.length > 0, 'usage: npm run test:packages -- FILE… (.deb, .
 for (const { file, format } of packages) {
   const name = basename(file);
   const isArm = /arm64|aarch64/.test(name);
+
+  if (name.endsWith('.deb'))
+    test(`lintian finds no error in ${name}`, () => {
+      const { status, stdout, stderr, error } = spawnSync('lintian', ['--fail-on=error', file], { encoding: 'utf8' });
+
+      assert.equal(status, 0, error?.message ?? `${stdout}${stderr}`);
+    });
 
   test(`${name} installs and runs a first job`, (t) => {
     const root = new DebianRoot(isArm ? 'arm64' : 'x64');
