@@ -125,7 +125,9 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     async drain(timeoutMs, onEnding = () => {}, isRestart = false) {
       if (server !== null) server.isDraining = true;
       const stateActor = consensus?.stateActor ?? null;
-      const survivable = [...new Set(executors.values())].filter((one) => one.survivors !== undefined);
+      // Detached jobs are terminated after `outlivedMs`, which must not shorten the drain timeout.
+      const mayDetachEarly = timeoutMs <= (config.outlivedMs ?? 0);
+      const survivable = mayDetachEarly ? [...new Set(executors.values())].filter((one) => one.survivors) : [];
       const { executor } = work;
       const isDrained = await drain({ executor, stateActor, clock, timeoutMs, isRestart, survivable, onEnding });
       consensus?.calls.send({ type: 'let-go' });

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 import { listProcesses } from '../../src/executors/hosts/system-processes.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { type DevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
@@ -126,6 +127,18 @@ describe('agents that are started again', { concurrency: true }, () => {
     await until('it has ended by itself', async () => (isRunning(lost.run) ? undefined : true));
   });
 
+  test('a job gets the whole drain-timeout if that is longer than restart-timeout', async () => {
+    const flags = ['--drain-timeout', '1m', '--restart-timeout', '1s'];
+    const { run, gate } = await startJob('patient', { lines: 1, flags });
+
+    const stopped = cluster.stop('patient');
+    await pause(2_000);
+    await gate.open();
+
+    assert.equal((await stopped).code, 0);
+    assert.equal((await untilEnded('patient', run)).exitCode, 7);
+  });
+
   test('Ctrl-C ends what runs', async () => {
     const { run } = await startJob('ended');
 
@@ -141,8 +154,9 @@ function outputOf(lines: number): string {
 }
 
 /** On an agent of that name, in the middle of a job that goes on until the gate is opened. */
-async function startJob(name: string, { lines = LINES, fields = {} }: { lines?: number; fields?: Shown } = {}) {
-  const { directory } = await startAgent(name, name);
+async function startJob(name: string, options: { lines?: number; fields?: Shown; flags?: readonly string[] } = {}) {
+  const { lines = LINES, fields = {}, flags } = options;
+  const { directory } = await startAgent(name, name, flags);
   const [begun, gate, done] = [await newMark(), await newGate(), await newMark()];
   const command = `seq -f 'before %.0f' ${lines}; ${begun.command}; ${gate.command}; echo after; ${done.command}; exit 7`;
   const body = { name, schedule: '@manually', tags: { on: `${name}:1` }, command, grace: '1s', ...fields };
@@ -152,8 +166,12 @@ async function startJob(name: string, { lines = LINES, fields = {} }: { lines?: 
   return { run: String((reply.body['run'] as Shown)['id']), gate, done, directory };
 }
 
-async function startAgent(name: string, tag: string): Promise<DevNode> {
-  const agent = await cluster.startAgent(name, ['--tag', `on=${tag}`, '--survive-restarts', '--drain-timeout', '0s']);
+async function startAgent(
+  name: string,
+  tag: string,
+  flags: readonly string[] = ['--drain-timeout', '0s'],
+): Promise<DevNode> {
+  const agent = await cluster.startAgent(name, ['--tag', `on=${tag}`, '--survive-restarts', ...flags]);
   await until(`${name} is alive`, async () => {
     const { items } = await cluster.anyServer.call('GET', '/v1/members');
     return items.some((member) => member['Name'] === name && member['is_alive'] === true) ? true : undefined;

@@ -52,7 +52,7 @@ test('jobs get their grace period when restart-timeout expires', async (t) => {
 
 test('a restart does not wait for a job that survives it, and no scheduled time is missed', async (t) => {
   // A node that waited for the long job would be killed by systemd.
-  const machine = await singleServer(t, { 'drain-timeout': '1h' });
+  const machine = await singleServer(t, { 'drain-timeout': '4m' });
   const run = await startLongJob(machine, 'long');
   await machine.run(`carillon job put --name tick --schedule '@every 1s' --command 'echo >>${TRACES}/ticks'`);
   await machine.until(`[ -e ${TRACES}/ticks ]`);
