@@ -46,8 +46,9 @@ const starter = `${folder}/dist/starter-linux-${architecture}`;
 run(`${machine.triple}-gcc`, '-O2', '-s', '-static', '-o', starter, 'src/executors/shell/starter.c');
 cpSync('web/dist', `${folder}/web/dist`, { recursive: true, filter: (file) => !file.endsWith('/built') });
 addManual();
-// Not the secrets that `deploy/make-secrets.sh` may have generated.
-cpSync('deploy', `${folder}/deploy`, { recursive: true, filter: (file) => !/^deploy\/(secrets|\.git)/.test(file) });
+// Tracked files only, because the folder may also hold generated secrets.
+for (const file of run('git', 'ls-files', 'deploy', ':!deploy/.gitignore').trim().split('\n'))
+  cpSync(file, `${folder}/${file}`);
 writeJson(`${folder}/package.json`, { name, version, description, license, type: 'module' });
 cpSync('deploy/package/carillon', `${folder}/bin/carillon`);
 process.env.SOURCE_DATE_EPOCH ??= run('git', 'log', '-1', '--format=%ct').trim();

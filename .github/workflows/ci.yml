@@ -25,7 +25,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: "1.26"
           cache: false
       # The runner's user owns the checkout, but the container runs as root.
       - run: git config --system --add safe.directory '*'

@@ -277,12 +277,22 @@ tests:
       - eval_time: 9m
         alertname: CarillonLinkBroken
         exp_alerts:
-          - exp_labels: {job: carillon, cluster_name: prod, severity: warning, from: s2, to: s3, cause: port, address: "s3:6280"}
+          - exp_labels:
+              {
+                job: carillon,
+                cluster_name: prod,
+                severity: warning,
+                from: s2,
+                to: s3,
+                cause: port,
+                address: "s3:6280",
+              }
             exp_annotations:
               summary: "s2 cannot reach s3: port s3:6280"
               description: "The loss of a server may interrupt jobs. `carillon cluster status` shows the port or certificate at fault."
               runbook: docs/troubleshooting.md#broken-links
-          - exp_labels: {job: carillon, cluster_name: prod, severity: warning, from: a1, cause: one-server, address: "s2:4280"}
+          - exp_labels:
+              { job: carillon, cluster_name: prod, severity: warning, from: a1, cause: one-server, address: "s2:4280" }
             exp_annotations:
               summary: "a1 cannot reach a second server: one-server s2:4280"
               description: "The loss of a server may interrupt jobs. `carillon cluster status` shows the port or certificate at fault."
