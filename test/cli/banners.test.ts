@@ -6,7 +6,10 @@ import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 
 const ZONES = createIntlZones();
 
-function linesWith(flags: Readonly<Record<string, string>>): { readonly search: string; readonly up: string } {
+function linesWith(
+  flags: Readonly<Record<string, string>>,
+  isService = false,
+): { readonly search: string; readonly up: string } {
   const given = { join: 's1', 'cluster-key-file': 'key', 'node-name': 's1', 'data-dir': '/data', ...flags };
   const settings = readSettings('server', { flags: given, environment: {}, file: undefined }, ZONES);
   const { host, port } = settings.http;
@@ -14,7 +17,7 @@ function linesWith(flags: Readonly<Record<string, string>>): { readonly search: 
   const node = { url, address: `10.0.0.1:${port}`, directory: '/data', nats: 's2:4280' };
   return {
     search: describeSearch(settings, '0.1.0', '/data'),
-    up: describeUp('server', settings, '0.1.0', node),
+    up: describeUp('server', settings, '0.1.0', node, isService),
   };
 }
 
@@ -55,4 +58,9 @@ test('a server that is alone, or only to be found on this machine, sends nobody 
 
 test('a node shows the NATS server that it has reached, and not the one that it was told to join', () => {
   assert.match(linesWith({ join: 's1' }).up, /^ {2}NATS {3}s2:4280$/m);
+});
+
+test('the journal is not told to press Ctrl-C', () => {
+  assert.match(linesWith({}).up, /Ctrl-C/);
+  assert.doesNotMatch(linesWith({}, true).up, /Ctrl-C/);
 });

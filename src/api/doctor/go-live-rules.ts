@@ -206,7 +206,7 @@ function checkEncryption(facts: Facts): readonly Result[] {
       (names) =>
         failed(
           `NATS is used without requiring TLS on ${names}`,
-          `Set nats-tls-cert and nats-tls-key, or use tls:// in nats-url. ${unless}`,
+          `Set nats-tls-cert and nats-tls-key on all servers and restart them together, or use tls:// in nats-url. ${unless}`,
         ),
     ),
     ...silentServers(facts),

@@ -27,6 +27,7 @@ export function describeUp(
   settings: Shown,
   version: string,
   { url, address, directory, nats }: Omit<ClusterNode, 'ended'>,
+  isService = false,
 ): string {
   const { nodeName, cluster, natsUrl, natsPeers } = settings;
   const isJoined = settings.join.length > 0;
@@ -42,7 +43,7 @@ export function describeUp(
     '',
     // With HTTPS, suggest the advertised address, because the certificate is not valid for loopback.
     ...(isJoined && kind === 'server' ? firstSteps(settings, url.startsWith('https:') ? shownUrl : url) : []),
-    'Ctrl-C stops it.',
+    ...(isService ? [] : ['Ctrl-C stops it.']),
   );
 }
 
@@ -67,9 +68,7 @@ function firstSteps(settings: Shown, url: string): readonly string[] {
   return [
     'The cluster is ready. Begin here with:',
     ...(here === URL_DEFAULT ? [] : [`  export CARILLON_URL=${here}`]),
-    ...(file === ''
-      ? []
-      : [`  export CARILLON_TOKEN=$(${command} ${shellQuote(file)})     # the page asks for it, too`]),
+    ...(file === '' ? [] : [`  export CARILLON_TOKEN=$(${command} ${shellQuote(file)})     # also for the web UI`]),
     '  carillon cluster status',
     "  carillon job put --name first --schedule '@every 5s' --command date",
     '',

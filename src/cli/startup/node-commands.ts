@@ -134,7 +134,7 @@ async function runUntilStopped(
 ): Promise<void> {
   const node = await starting;
   if (node === null) return;
-  printBanner(describeUp(kind, settings, version, node));
+  printBanner(describeUp(kind, settings, version, node, isJournal(STDOUT)));
   await node.ended;
 }
 

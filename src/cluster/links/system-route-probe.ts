@@ -26,7 +26,7 @@ export async function probeRoute(address: string, endpoint: NatsEndpoint, signal
   try {
     await once(socket, 'connect', { signal: deadline });
     const why = await certificateProblem(socket, hostOf(address), endpoint, deadline).catch(
-      (error: unknown) => `the TLS handshake fails (${messageOf(error).trim()}): do all servers have nats-tls-cert?`,
+      (error: unknown) => `the TLS handshake fails (${tlsReason(error)}): do all servers have nats-tls-cert?`,
     );
     if (why !== undefined) return { cause: 'certificate', why };
     return { cause: 'route', why: `port ${port} is open, but NATS has no route: see the logs of both servers` };
@@ -78,4 +78,10 @@ async function certificateProblem(
   } finally {
     secure.destroy();
   }
+}
+
+/** OpenSSL's full message has a thread ID and a source path; `reason` is its readable part. */
+function tlsReason(error: unknown): string {
+  const reason = error instanceof Error && 'reason' in error ? error.reason : undefined;
+  return typeof reason === 'string' ? reason : messageOf(error).trim();
 }

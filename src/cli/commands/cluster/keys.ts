@@ -50,8 +50,8 @@ function createKey(file: string | undefined): string {
     throw new CodedError('invalid', `${file} ${why}`, { cause });
   }
   return (
-    `${file} is the key of your cluster. Copy it to all machines, and keep a copy: no backup has it.\n` +
-    `Then start three servers, each by:  carillon server --join HOST --cluster-key-file ${file}\n` +
+    `${file} is your cluster key. Copy it to all machines, and keep a safe copy: backups do not contain it.\n` +
+    `Then start three servers, each with:  carillon server --join HOST --cluster-key-file ${file}\n` +
     'HOST is the name or address of the first one, the same on all machines.\n'
   );
 }
