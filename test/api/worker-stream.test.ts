@@ -162,6 +162,28 @@ test('many large results are passed on in calls that NATS can carry', async () =
   }
 });
 
+test('at the limit of open calls, an answer is followed by a call only if a line is waiting', async () => {
+  const { open, nextCall, calls } = await startServer();
+  const { send, held } = await open([task('a')]);
+  const sendLine = (seq: number) => {
+    send({ seq });
+    return nextCall();
+  };
+  const second = await sendLine(8);
+  for (let seq = 9; seq < 15; seq += 1) await sendLine(seq);
+
+  held.answer();
+  for (let turns = 0; turns < 20; turns += 1) await turn();
+  assert.equal(calls.length, 0);
+  await sendLine(15);
+  send({ seq: 16, runs: [{ execution: 'a', ended: true }] });
+  for (let turns = 0; turns < 20; turns += 1) await turn();
+  assert.equal(calls.length, 0);
+  second.answer();
+
+  assert.notEqual((await nextCall()).call.runs[0]?.end ?? null, null);
+});
+
 test('the calls for a silent worker state the age of its last line, and stop after five seconds', async () => {
   const { open, nextCall, clock, abandoned } = await startServer();
   const { read } = await open();

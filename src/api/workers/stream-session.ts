@@ -70,6 +70,8 @@ export class StreamSession {
   /** The newest line that a call has carried. */
   #applied: ReceivedLine;
   readonly #openCalls = new Set<WorkerCall>();
+  /** A call was due while `OPEN_CALLS_MAX` were open, so the next answer must be followed by one. */
+  #isCallDeferred = false;
   #lastCall: WorkerCall;
   #callCount = 0;
   /** No call may overtake this one: it is the first or the last, or it carries output. */
@@ -151,8 +153,9 @@ export class StreamSession {
   }
 
   #call(): void {
-    if (this.#state === 'ended' || this.#exclusive !== null || this.#openCalls.size >= OPEN_CALLS_MAX) return;
-    if (this.#isCongested && this.#state === 'open') return;
+    if (this.#state === 'ended' || this.#exclusive !== null) return;
+    this.#isCallDeferred = this.#openCalls.size >= OPEN_CALLS_MAX;
+    if (this.#isCallDeferred || (this.#isCongested && this.#state === 'open')) return;
     const { clock, id, first, isLeader, call: send } = this.#options;
     this.#pauseTimer?.cancel();
     const { reports, bytes } = this.#takeLines();
@@ -244,11 +247,10 @@ export class StreamSession {
     const { clock } = this.#options;
     const nowMs = clock.monotonic();
     const isExclusive = this.#exclusive === call;
-    const wasLimited = this.#openCalls.size >= OPEN_CALLS_MAX;
     this.#openCalls.delete(call);
     if (isExclusive) this.#exclusive = null;
     // An answer that was overtaken may offer attempts that are done by now.
-    if (number < (this.#newest?.number ?? 0)) return wasLimited ? this.#call() : undefined;
+    if (number < (this.#newest?.number ?? 0)) return this.#isCallDeferred ? this.#call() : undefined;
     const hasMoved = this.#newest !== null && this.#newest.answer.place !== answer.place;
     const isRenewal = this.#validUntilMs <= nowMs && receivedMs + answer.validMs > nowMs;
     if (this.#newest === null) this.#validUntilMs = nowMs;
@@ -269,7 +271,7 @@ export class StreamSession {
     if (hasNews || isOver || isRenewal || nowMs - this.#writtenMs >= QUIET_MS) this.#write(start, stop);
     if (isOver) return this.#end(null);
     if (hasMoved && this.#state === 'open') return this.close();
-    if (isExclusive || wasLimited) return this.#call();
+    if (isExclusive || this.#isCallDeferred) return this.#call();
     if (call !== this.#lastCall) return;
     if (hasNews || isRenewal) this.#call();
     else this.#pauseTimer = clock.after(PAUSE_MS, () => this.#call());
