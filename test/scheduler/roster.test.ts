@@ -34,6 +34,23 @@ test('a job finds a node by what it is, as its members show it', () => {
   assert.deepEqual(placed, { type: 'placed', targets: [{ node: agent.node, session: agent.session }] });
 });
 
+test('a run with a stored payload passes over a node of an older build, although that has more free slots', () => {
+  const roster = new Roster();
+  const [older, current] = rowsOf('n1', 'n2') as [NodeRow, NodeRow];
+  for (const row of [
+    { ...older, slots: 100, knownLevel: 9 },
+    { ...current, slots: 1, knownLevel: 10 },
+  ]) {
+    roster.register({ ...row, isOpen: true });
+    roster.setLive(row.node, true);
+  }
+  const job = { ...makeJob({}), storedPayload: { id: 'p', bytes: 70_000 } };
+
+  const placed = roster.placeOne(job, null, () => 0);
+
+  assert.deepEqual(placed, { type: 'placed', targets: [{ node: current.node, session: current.session }] });
+});
+
 test('a job that finds no free node is told how many match, and how many of these are full or drained', () => {
   const roster = new Roster();
   const [full, drained, other] = rowsOf('n1', 'n2', 'n3') as [NodeRow, NodeRow, NodeRow];

@@ -141,7 +141,8 @@ export class StartChecks {
     if (isDelayed(run, nowMs)) yield 'time';
     if (this.#isInBackoff(run.id)) yield 'backoff';
     const { paused } = statusRow(state, uid);
-    const isHeldSince = (sinceMs: number): boolean => job.onPause === 'hold' || run.createdMs < sinceMs;
+    const isHeldSince = (sinceMs: number): boolean =>
+      job.onPause === 'hold' || run.createdMs < sinceMs || run.afterBatch !== undefined;
     if (paused !== null && (paused.untilMs ?? NEVER_MS) > nowMs && isHeldSince(paused.sinceMs)) yield 'paused';
     if (job.disabled && isHeldSince(openedMs)) yield 'disabled';
     if (job.blackout !== null && nowMs < this.blackoutUntilMs) yield 'blackout';
