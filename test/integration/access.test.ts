@@ -22,6 +22,8 @@ test('a token for some jobs shows nothing of others on any server, and ends ever
   ]) {
     const body = { ...FAILING, name, metadata: { team } };
     assert.equal((await one.call('POST', '/v1/jobs', { body })).status, 201);
+    const alarm = { name: `${name}-alarm`, after: ['mine failed'], command: 'true', metadata: { team } };
+    assert.equal((await one.call('POST', '/v1/jobs', { body: alarm })).status, 201);
     assert.equal((await one.call('POST', `/v1/jobs/${name}/run`)).status, 200);
   }
   assert.equal((await one.call('PUT', '/v1/calendars/holidays', { body: { closed: ['12-25'] } })).status, 200);
@@ -30,13 +32,17 @@ test('a token for some jobs shows nothing of others on any server, and ends ever
   const headers = { Authorization: `Bearer ${token}` };
   const run = (await one.call('GET', '/v1/jobs/mine/runs')).items[0]?.['id'];
   assert.equal((await one.call('POST', '/v1/queues/mine/purge', { headers })).status, 202);
-  const many = await one.call('POST', '/v1/jobs/mine/runs', { body: { runs: [{}] } });
-  const execution = (await one.call('GET', '/v1/jobs/mine/executions')).items[0]?.['id'];
+  const many = await one.call('POST', '/v1/jobs/mine/runs', { body: '{"runs": [{}], "then": "mine-alarm"}' });
+  const ids = Object.entries({
+    executions: (await one.call('GET', '/v1/jobs/mine/executions')).items[0]?.['id'],
+    batches: many.body['batch'],
+    workflows: JSON.parse((await one.call('GET', '/v1/workflows')).text).items[0].id,
+  });
 
   for (const { name, http, isRead, isStream } of API) {
     if (isRead !== true || isStream === true || ['token-list', 'version'].includes(name)) continue;
     for (const route of http) {
-      const id = route.includes('executions') ? execution : route.includes('batches') ? many.body['batch'] : run;
+      const id = ids.find(([resource]) => route.includes(resource))?.[1] ?? run;
       const path = route
         .replace('GET ', '')
         .replace(':job', 'mine')
