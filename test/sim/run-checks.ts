@@ -1,6 +1,7 @@
 /** What was accepted is done, late rather than never; and whoever has seen the fence of an attempt meets no older one that begins later. */
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import { forbidsOverlap } from '../../src/jobs/job.ts';
+import { runsOnAllNodes } from '../../src/jobs/placement/placement.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
@@ -35,8 +36,12 @@ export class RunChecks {
     // Its job may have got another schedule.
     const untilMs = Math.min(this.#patientUntilMs.get(run) ?? 0, this.#patienceOf(run));
     this.#patientUntilMs.delete(run);
+    // A run on all nodes skips the nodes that can no longer take their part, which after an edit may be all of them.
+    const { job } = jobRow(state, partsOfRun(run)[0]) ?? {};
+    const { targets = 0 } = state.get<RunRow>(keys.run(...partsOfRun(run))) ?? event.finished?.run ?? {};
+    const isSkipped = targets > 0 && job !== undefined && runsOnAllNodes(job, state.meta.settings.defaultTargets);
     check(
-      end !== 'missed' || state.meta.loggedMs >= untilMs,
+      end !== 'missed' || isSkipped || state.meta.loggedMs >= untilMs,
       () =>
         `${run} of ${event.job} was accepted, and is missed at ${state.meta.loggedMs}: it had time until ${untilMs}`,
     );

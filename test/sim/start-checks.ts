@@ -22,6 +22,8 @@ import type { World } from './world.ts';
 export const START_MS_MAX = 15_000;
 /** After a refusal or a snooze. */
 const FREE_BACKOFF_MS_MAX = 10_000;
+/** From the start of a read until its result is checked. */
+const READ_MS_MAX = 500;
 /** A rate counts a start for up to 5% longer than its period. */
 const RATE_SLACK = 1.1;
 
@@ -124,6 +126,9 @@ export class StartChecks {
     // Between the end of its backoff and the entry that assigns it, a retry waits for nothing but its slot.
     const isDue = causes.size === 1 && causes.has('backoff') && !this.#isInBackoff(run);
     if (claim === 'slot' && isDue) return;
+    // The same holds from the release of a limit until the next run takes it, which may be just after the read.
+    const isJustTaken = (this.#limitStartsMs.at(-1) ?? 0) > this.#world.clock.now() - READ_MS_MAX;
+    if (claim === 'slot' && isJustTaken && (causes.has('limit') || causes.has('rate'))) return;
     const heldMs = this.#lastHeldMs.get(`${run} ${claim}`) ?? Number.NEGATIVE_INFINITY;
     check(
       this.#world.clock.monotonic() - heldMs <= START_MS_MAX,
