@@ -78,6 +78,7 @@ export function createPool(protocol: string, options: AgentOptions): Agent {
     if (wanted.viaProxy === undefined) return connect(wanted, done);
     const secure = (socket: Socket): Socket | undefined => {
       try {
+        delayHandshake(socket);
         return connect({ ...wanted, socket });
       } catch (error) {
         socket.destroy();
@@ -91,6 +92,17 @@ export function createPool(protocol: string, options: AgentOptions): Agent {
     return undefined;
   };
   return agent;
+}
+
+/**
+ * Presents a tunnel as still connecting, so that TLS starts only once the request has its socket, as on a direct
+ * connection. Node 26 fails a request if data is waiting on its socket, which a fast server's handshake would be.
+ */
+function delayHandshake(socket: Socket): void {
+  Object.assign(socket, { connecting: true });
+  setImmediate(() => {
+    if (!socket.destroyed) Object.assign(socket, { connecting: false }).emit('connect');
+  });
 }
 
 /** Adds the proxy to every error, and turns the proxy's own responses into errors: a job may accept any status. */
