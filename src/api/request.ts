@@ -77,7 +77,7 @@ export interface ApiContext {
   readonly listening: { count: number; readonly countMax: number };
 }
 
-/** What a server knows from the other nodes' announcements, and not from the replicated state. */
+/** Data from discovery announcements, which is not in the replicated state. */
 export interface DiscoveredFacts {
   links(): LinkSummary;
   /** Returns a server's API address if it has changed since the start with this boot number. */

@@ -44,7 +44,7 @@ export interface Reply {
 
 export interface JobFacts extends Pick<Job, 'name' | 'tags' | 'executor'> {
   readonly hasTimeLimit: boolean;
-  /** Who is notified of a failure. `chosen`: nobody, because the job's own `notify` says so. */
+  /** Whether a failure causes a notification. `chosen`: the job's `notify` opts out. */
   readonly onFailure: 'notified' | 'chosen' | 'nobody' | 'unknown-channel';
 }
 

@@ -1,4 +1,4 @@
-/** What each node reports about itself to `carillon doctor`. Reports cross builds: add only optional fields. */
+/** A node's report for `carillon doctor`. Other versions read it, so new fields must be optional. */
 
 export interface NodeReport {
   /** The same for all nodes that share a kernel, including those in containers. Null if the system does not tell. */

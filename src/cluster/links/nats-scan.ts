@@ -1,4 +1,4 @@
-/** Short connections to single NATS servers, to find out who is there. */
+/** Short connections to individual NATS servers, to identify them and the nodes that they reach. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { NatsConnection as Client } from 'nats';
 import { decodeDiscoveryMessage, type LocalParticipant } from '../discovery/discovery.ts';

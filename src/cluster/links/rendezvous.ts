@@ -7,7 +7,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 
-/** What could be heard at one reachable NATS server. */
+/** The leader and servers whose messages arrive at one reachable NATS server. */
 export interface Scan {
   readonly address: string;
   readonly hasLeader: boolean;
