@@ -391,6 +391,10 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Days until the HTTPS certificate expires; negative once it has expired.',
     'only with `--http-tls-cert`. Alert below 7: the certificate has not been renewed',
   ),
+  carillon_cluster_certificate_days: gauge(
+    "Days until this server's certificate from the cluster's CA expires.",
+    'between 89 and 90, because it is renewed daily. Alert below 80: renewals fail, and the log says why',
+  ),
   carillon_http_unauthorized_total: counter(
     'HTTP requests rejected for a missing or invalid token.',
     'a few suggest a client with an outdated token, whose address is in the log. Many suggest token guessing',

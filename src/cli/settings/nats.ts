@@ -1,3 +1,4 @@
+import { ENCRYPTION_MODES } from '../../cluster/tls/cluster-ca.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES } from '../nats-logins.ts';
 import { forAllNodes, forClusterNodes, forServers, REQUIRED, type SettingDefinition, text } from './definition.ts';
@@ -34,6 +35,16 @@ export const NATS_SETTINGS = {
     meaning:
       'host names of all servers, as an alternative to `nats-url`. Each server runs its own `nats-server`, and agents connect to any of them. Credentials are derived from the cluster key; clients log in as user `client` with the API token. Uses port 4222, and 6222 between servers',
     read: readPeers,
+  },
+  encryption: {
+    key: 'encryption',
+    placeholder: 'MODE',
+    standards: forClusterNodes('off'),
+    allowed: 'off, optional or required',
+    help: 'with --join or --nats-peers: TLS with certificates that the servers issue themselves',
+    meaning:
+      'with `join` or `nats-peers`: TLS with certificates that the servers issue themselves. Use `required` for a new cluster. `optional` also accepts plain text, for migrating a running cluster',
+    read: oneOf(ENCRYPTION_MODES),
   },
   'nats-publishers': {
     key: 'natsPublishers',

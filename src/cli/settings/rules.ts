@@ -16,6 +16,7 @@ export function checkRules(node: NodeCommand, settings: Partial<NodeSettings>): 
     ...checkAdvertiseAddress(settings),
     ...checkNatsMode(node, settings),
     ...checkNatsAuth(node, settings),
+    ...checkEncryption(settings),
     ...checkPairs(settings),
     ...checkReservedTags(settings),
     ...checkOtherKey(settings),
@@ -28,6 +29,12 @@ function checkOtherKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<Nod
   return [
     { field: 'cluster-key-file', value: undefined, allowed: 'the key with which this node authenticates', message },
   ];
+}
+
+function checkEncryption({ encryption = 'off', natsUrl = '' }: Partial<NodeSettings>): ValidationError[] {
+  if (encryption === 'off' || natsUrl === '') return [];
+  const message = 'applies only to the built-in NATS: for an external NATS, use tls:// in --nats-url';
+  return [{ field: 'encryption', value: encryption, allowed: 'off, with --nats-url', message }];
 }
 
 function checkReservedTags({ tags = {} }: Partial<NodeSettings>): ValidationError[] {

@@ -10,6 +10,7 @@ import type { CertificatePair } from '../../api/transports/fastify-https.ts';
 import { parseNatsAddress } from '../../api/transports/nats-address.ts';
 import { messageOf, type ValidationError } from '../../base/errors.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
+import { caCertificateOf } from '../../cluster/tls/worker-issuer.ts';
 import {
   deriveApiToken,
   type ParseResult,
@@ -29,6 +30,8 @@ export interface Secrets {
   readonly clusterKey: Uint8Array;
   /** Also accepted during key rotation. */
   readonly otherClusterKey?: Uint8Array;
+  /** The CAs of `clusterKey` and `otherClusterKey`, in PEM. Empty without the key or with an external NATS. */
+  readonly authorities: readonly string[];
   /** Has no servers if `dev` was started without a NATS URL. */
   readonly nats: NatsEndpoint;
   readonly certificate?: CertificatePair;
@@ -61,8 +64,11 @@ export async function checkSecrets(
   const address: NatsEndpoint = natsUrl === '' ? { servers: [] } : parseNatsAddress(natsUrl);
   const isTls = address.tls !== undefined || caFile !== undefined || certFile !== undefined;
   const peers = natsPeers.length === 0 ? {} : peerEndpoint(natsPeers, clusterKey ?? NO_KEY);
+  const caKeys = natsPeers.length === 0 ? [] : [clusterKey, otherKey].filter((key) => key !== undefined);
+  const authorities = await Promise.all(caKeys.map(caCertificateOf));
   const nats: NatsEndpoint = {
     servers: address.servers,
+    ...(authorities.length === 0 ? {} : { tls: { ca: authorities, isOptional: settings.encryption !== 'required' } }),
     ...(isTls ? { tls: present({ caFile, certFile, keyFile }) } : {}),
     ...present({ user: natsUser === '' ? address.user : natsUser, password: password ?? address.password }),
     ...present({ token: address.token, creds }),
@@ -72,7 +78,7 @@ export async function checkSecrets(
   };
   const { warnings, faults } = files;
   const keys = { clusterKey: clusterKey ?? NO_KEY, ...present({ otherClusterKey: otherKey }) };
-  const secrets: Secrets = { apiToken: apiToken ?? null, ...keys, nats, warnings };
+  const secrets: Secrets = { apiToken: apiToken ?? null, ...keys, authorities, nats, warnings };
   return { secrets: { ...secrets, ...present({ certificate }) }, faults };
 }
 

@@ -19,6 +19,7 @@ import { serversOf } from '../../raft/model/membership.ts';
 import { readMeta } from '../../scheduler/state/core/state.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
+import { startClusterCertificate } from './cluster-certificate.ts';
 import {
   heardName,
   heardNodes,
@@ -32,6 +33,7 @@ import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts'
 import type { LoadedConfig } from './config-reload.ts';
 import { LinkHealth } from './link-health.ts';
 import { startManagedNats } from './nats/managed-nats.ts';
+import { openNatsEncryption } from './nats/nats-encryption.ts';
 import { openPeers, withPeerAddresses } from './nats/nats-peers.ts';
 import { OwnAddress } from './nats/own-address.ts';
 import { advertisedAddress, clusterSecretKey } from './node-parts.ts';
@@ -57,7 +59,10 @@ export async function startServerNode(
   const { cluster } = settings;
   const { apiToken, certificate } = renewal;
   const peers = openPeers(settings);
-  const peerPort = peers === null ? undefined : await startManagedNats({ settings, peers, secrets, apiToken, log });
+  const issued = await startClusterCertificate(settings, secrets.clusterKey, { log, metrics });
+  const encryption = openNatsEncryption(settings, issued, secrets.authorities, log);
+  const managed = { settings, secrets, apiToken, encryption, log };
+  const peerPort = peers === null ? undefined : await startManagedNats({ ...managed, peers });
   const own = peerPort === undefined ? undefined : await OwnAddress.find(settings, peerPort, peers?.addresses ?? []);
   const door = withPeerAddresses(secrets.nats, peers, own);
   const startNats = ({ context, ...rest }: Waiting) =>

@@ -9,6 +9,7 @@ import {
   ProtocolHandler,
   type ServerInfo,
   setTransportFactory,
+  type TlsOptions,
 } from 'nats';
 import { NodeTransport } from 'nats/lib/node_transport.js';
 import type { Timer } from '../../base/clock.ts';
@@ -56,7 +57,7 @@ export async function dialNats(
 export function steerNats(client: NatsConnection, { servers, first, only, tls }: NatsEndpoint): boolean {
   const { protocol } = client as NatsConnectionImpl;
   protocol.options.servers = [...servers];
-  if (tls !== undefined) Object.assign(protocol.options.tls ?? {}, tlsOptions(tls, servers));
+  if (tls !== undefined) protocol.options.tls = { ...protocol.options.tls, ...tlsOptions(tls, servers) };
   return only === undefined && setPool(protocol, servers, first);
 }
 
@@ -246,6 +247,10 @@ async function isSilent(socket: Socket): Promise<boolean> {
 
 const SILENT_MS = 500;
 
+function firstLine(bytes: Buffer): Buffer {
+  return bytes.subarray(0, bytes.indexOf('\r\n') + 2);
+}
+
 /** Whether TLS failed because the server was only slow to greet: its INFO arrived instead of the handshake reply. */
 function isLateGreeting(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
@@ -257,6 +262,8 @@ const SLOW_MS = 1_000;
 class PatchedTransport extends NodeTransport {
   /** True once the server has sent INFO. */
   isAnswered = false;
+  /** True if TLS is optional and the server does not offer it. */
+  #isPlain = false;
 
   /** A server at its connection limit sends an error and hangs up before the error can be read. */
   explain(error: unknown): unknown {
@@ -287,21 +294,35 @@ class PatchedTransport extends NodeTransport {
     if (tls && tls.handshakeFirst !== false && (await isSilent(this.socket))) this.socket = await this.startTLS();
     const info = await super.peekInfo();
     this.isAnswered = true;
-    if (this.options.tls !== undefined) return info;
+    // NATS sends nothing else before the handshake. The library would treat injected bytes as if they were encrypted.
+    if (info.tls_required || info.tls_available) this.yields = [firstLine(Buffer.concat(this.yields))];
+    if (tls && 'isOptional' in tls && tls.isOptional === true) return this.#useTlsIfOffered(info, tls);
+    if (tls !== undefined) return info;
     // The server can require TLS from a client that has no TLS settings. The library then skips `loadClientCerts`.
     if (info.tls_required) this.options = { ...this.options, tls: tlsOptions({}, [this.options.servers ?? []].flat()) };
     return { ...info, tls_available: false };
   }
 
+  /** Changes the options of this dial only. */
+  #useTlsIfOffered(info: ServerInfo, tls: TlsOptions): ServerInfo {
+    // A server with the operator's own certificate always requires TLS.
+    const ca = [tls.ca ?? '', ...(info.tls_required ? trustedCas().certificates : [])].join('\n');
+    this.options = { ...this.options, tls: { ...tls, ca } };
+    this.#isPlain = !info.tls_required && !info.tls_available;
+    // The library refuses a server that offers no TLS.
+    return { ...info, tls_available: true };
+  }
+
   /** By default the library trusts only Node's bundled CAs, not the system's. */
   override async loadClientCerts(): Promise<SecureContextOptions> {
-    return { ca: trustedCas().certificates, ...(await super.loadClientCerts()) };
+    const given: SecureContextOptions = (await super.loadClientCerts()) ?? {};
+    return { ...given, ca: given.ca ?? trustedCas().certificates };
   }
 
   /** The library has no error listener while it reads certificates, so a broken connection would crash the process. */
   override startTLS(): Promise<TLSSocket> {
     const { socket } = this;
-    if (socket instanceof TLSSocket) return Promise.resolve(socket);
+    if (socket instanceof TLSSocket || this.#isPlain) return Promise.resolve(socket as TLSSocket);
     const broken = new Promise<never>((_resolve, reject) => void socket.on('error', reject));
     return Promise.race([super.startTLS(), broken]);
   }
@@ -344,8 +365,9 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/authorization/i, 'it refuses the credentials of this node: do all nodes have the same key?'],
   [
     /unable to verify the first|unable to get local issuer|self.signed certificate/,
-    'its certificate is signed by an untrusted CA: install the CA on this machine, or set --nats-tls-ca',
+    'its certificate is signed by an untrusted CA: install the CA on this machine, or set --nats-tls-ca. With --encryption, check that all nodes have the same key',
   ],
+  [/does not support 'tls'/, 'it offers no TLS, which this node requires'],
   [/does not match certificate's altnames/, 'its certificate is for another name'],
   [/timeout/i, 'it does not answer: the machine is down, or a firewall blocks the port'],
 ];

@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { type ConnectionOptions, credsAuthenticator, type Server, usernamePasswordAuthenticator } from 'nats';
 import { decodeText } from '../../base/text/decode.ts';
+import { isSignedBy } from '../tls/cluster-ca.ts';
 import { BusyServers, RedialDelay } from './reconnect-backoff.ts';
 
 /** NATS addresses and credentials. Plain data, so that it can be passed to another thread. */
@@ -22,8 +23,12 @@ export interface NatsEndpoint {
   readonly creds?: Uint8Array;
   /** The path of the credentials file. Reread at each dial. */
   readonly credsFile?: string;
-  /** If present, TLS is required. The PEM files are reread at each dial, to pick up renewed certificates. */
+  /** If present, TLS is required unless `isOptional`. The PEM files are reread at each dial, to pick up renewed certificates. */
   readonly tls?: {
+    /** Cluster CAs in PEM, instead of `caFile`. They sign only servers, so the host name is not checked. */
+    readonly ca?: readonly string[];
+    /** Use TLS only if the server offers it. A server that requires it may also have a certificate of a system CA. */
+    readonly isOptional?: boolean;
     /** The CA of the server's certificate. Default: the system's CAs. */
     readonly caFile?: string;
     readonly certFile?: string;
@@ -32,7 +37,10 @@ export interface NatsEndpoint {
 }
 
 /** Replaces a connection's servers. With `first`, it also reconnects, unless it is connected there. */
-export type NatsSteering = Pick<NatsEndpoint, 'servers' | 'first'>;
+export interface NatsSteering extends Pick<NatsEndpoint, 'servers' | 'first'> {
+  /** Replaces `tls.ca` from the next dial on. */
+  readonly ca?: readonly string[];
+}
 
 /** Returns the host of `host:port`, without the brackets of an IPv6 address. */
 export function hostOf(address: string): string {
@@ -106,14 +114,18 @@ export function tlsOptions(
   tls: NonNullable<NatsEndpoint['tls']>,
   servers: readonly string[],
 ): NonNullable<ConnectionOptions['tls']> {
+  const { ca, ...files } = tls;
   const given = servers.map(hostOf);
   const check = (host: string, certificate: PeerCertificate): Error | undefined => {
+    if (ca !== undefined && isSignedBy(certificate.raw, ca)) return undefined;
     const error = checkServerIdentity(host, certificate);
     if (error === undefined || (host !== 'localhost' && isIP(host) === 0)) return error;
     return given.some((name) => checkServerIdentity(name, certificate) === undefined) ? undefined : error;
   };
   // The client passes all options on to Node, although its types list only some.
-  return { ...tls, ...{ checkServerIdentity: check } };
+  const options = { ...files, ...{ checkServerIdentity: check } };
+  // The built-in NATS always sends INFO before the handshake.
+  return ca === undefined ? options : { ...options, ca: ca.join('\n'), handshakeFirst: false };
 }
 
 export const DIAL_MS = 3_000;

@@ -19,6 +19,18 @@ export type PeerSettings = Pick<
   'natsPeers' | 'natsPublishers' | 'nodeName' | 'cluster' | 'natsTlsCa' | 'natsTlsCert' | 'natsTlsKey'
 >;
 
+/** TLS with the server's certificate from the cluster's CA. */
+export interface ClusterTls {
+  /** Holds the certificate chain and its key. */
+  readonly pairFile: string;
+  readonly caFile: string;
+  readonly allowsPlainClients: boolean;
+  readonly encryptsRoutes: boolean;
+}
+
+/** Longer than the default of 2 s, because all agents of a failed server shake hands at once. */
+const HANDSHAKE_SECONDS = 5;
+
 export function peerEndpoint(peers: readonly string[], clusterKey: Uint8Array): NatsEndpoint {
   return { servers: peers, ...account('node', clusterKey) };
 }
@@ -30,6 +42,7 @@ export function natsConfig(
   apiToken: string | null,
   port: number,
   instanceId: string,
+  clusterTls?: ClusterTls,
 ): string {
   const { natsPeers, natsPublishers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
   const clusterKeys = otherClusterKey === undefined ? [clusterKey] : [clusterKey, otherClusterKey];
@@ -39,7 +52,8 @@ export function natsConfig(
     return natsPeers.map((peer) => `nats://${user}:${password}@${routeAddress(peer)}`);
   });
   const files = { cert_file: natsTlsCert, key_file: natsTlsKey, ...(natsTlsCa === '' ? {} : { ca_file: natsTlsCa }) };
-  const tls = natsTlsCert === '' ? {} : { tls: files };
+  const ownTls = natsTlsCert === '' ? {} : { tls: files };
+  const [tls, routeTls] = clusterTls === undefined ? [ownTls, ownTls] : tlsSections(clusterTls);
   const host = natsPeers.every((peer) => isLoopbackHost(splitHostPort(peer)[0])) ? '127.0.0.1' : '0.0.0.0';
   const client = apiToken === null ? [] : [{ user: 'client', password: apiToken, permissions: CLIENT_PERMISSIONS }];
   const publishers = clusterKeys.flatMap((key) =>
@@ -59,8 +73,14 @@ export function natsConfig(
     ping_max: 2,
     ...tls,
     authorization: { users: [...clusterKeys.map((key) => account('node', key)), ...client, ...publishers] },
-    cluster: { name: cluster, listen: `${host}:${port + ROUTE_PORT_OFFSET}`, authorization, routes, ...tls },
+    cluster: { name: cluster, listen: `${host}:${port + ROUTE_PORT_OFFSET}`, authorization, routes, ...routeTls },
   });
+}
+
+/** Returns the TLS options of the client port and of the routes. On routes, NATS verifies both ends. */
+function tlsSections({ pairFile, caFile, allowsPlainClients, encryptsRoutes }: ClusterTls): readonly [object, object] {
+  const tls = { cert_file: pairFile, key_file: pairFile, ca_file: caFile, timeout: HANDSHAKE_SECONDS };
+  return [{ tls, ...(allowsPlainClients ? { allow_non_tls: true } : {}) }, encryptsRoutes ? { tls } : {}];
 }
 
 /** Returns the address of the route port of the `nats-server` at `peer`. */

@@ -18,6 +18,7 @@ import type { Log } from '../../../base/telemetry.ts';
 import { lacksClientAuth } from '../../../cluster/links/system-route-probe.ts';
 import type { NodeSettings } from '../../settings/table.ts';
 import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from './managed-nats-config.ts';
+import type { NatsEncryption } from './nats-encryption.ts';
 import type { NatsPeers } from './nats-peers.ts';
 import { readCertificate } from './own-address.ts';
 import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats-server.ts';
@@ -38,6 +39,8 @@ interface ManagedNatsOptions {
   readonly secrets: ClusterKeys;
   /** Returns the current API token. Null disables the client login. */
   readonly apiToken: (() => string) | null;
+  /** Null if NATS does not use the cluster's CA. */
+  readonly encryption: NatsEncryption | null;
   readonly log: Log;
 }
 
@@ -92,6 +95,7 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<num
   const scheduleReload = (): void => void clock.after(POLL_MS, () => void reload().then(scheduleReload), POLL_MS / 10);
   scheduleReload();
   options.peers.onChange = () => void reload();
+  options.encryption?.onChange(() => void reload());
   await warnOfCertificate(settings, log);
   log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
   return port;
@@ -112,12 +116,13 @@ interface DesiredConfig {
 }
 
 async function readDesired(
-  { settings, peers, secrets, apiToken }: ManagedNatsOptions,
+  { settings, peers, secrets, apiToken, encryption }: ManagedNatsOptions,
   port: number,
 ): Promise<DesiredConfig> {
   const { natsTlsCert, natsTlsKey } = settings;
   const natsTlsCa = settings.natsTlsCa === '' && natsTlsCert !== '' ? await exportCas(settings) : settings.natsTlsCa;
-  const paths = [natsTlsCa, natsTlsCert, natsTlsKey].filter((path) => path !== '');
+  const clusterTls = await encryption?.writeFiles();
+  const paths = [natsTlsCa, natsTlsCert, natsTlsKey, clusterTls?.pairFile ?? ''].filter((path) => path !== '');
   const files = await Promise.all(paths.map((path) => readFile(path, 'latin1')));
   return {
     config: natsConfig(
@@ -126,6 +131,7 @@ async function readDesired(
       apiToken?.() ?? null,
       port,
       INSTANCE_ID,
+      clusterTls,
     ),
     certificate: files.join('\n'),
   };

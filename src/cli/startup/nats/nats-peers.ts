@@ -76,7 +76,7 @@ export function withPeerAddresses(endpoint: NatsEndpoint, peers: NatsPeers | nul
   if (peers === null) return endpoint;
   if (own === undefined) return { ...endpoint, servers: peers.addresses };
   // On loopback, a certificate is accepted for the name of any listed server.
-  const certified = endpoint.tls === undefined ? [] : [own.announced];
+  const certified = endpoint.tls === undefined || endpoint.tls.ca !== undefined ? [] : [own.announced];
   return { ...endpoint, servers: [...new Set([own.loopback, ...peers.addresses, ...certified])], first: own.loopback };
 }
 

@@ -1,0 +1,101 @@
+/**
+ * TLS for a server's `nats-server`, with the certificate from the cluster's CA.
+ *
+ * The client port can accept both TLS and plain text, but the route port cannot. With `optional`, a server therefore
+ * encrypts new routes only once all members can. Open routes survive that switch, so the cluster stays connected.
+ */
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { rename, writeFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import type { ServerCertificate } from '../../../api/transports/fastify-https.ts';
+import { messageOf } from '../../../base/errors.ts';
+import type { Log } from '../../../base/telemetry.ts';
+import type { Encryption } from '../../../cluster/tls/cluster-ca.ts';
+import type { NodeSettings } from '../../settings/table.ts';
+import type { ClusterTls } from './managed-nats-config.ts';
+
+const PAIR_FILE = 'nats-certificate.pem';
+const CA_FILE = 'cluster-ca.pem';
+/** Exists while routes are encrypted, so that a server with `optional` restarts in the same mode as its peers. */
+const ROUTES_FILE = 'nats-routes-encrypted';
+
+type EncryptionSettings = Pick<NodeSettings, 'encryption' | 'dataDir' | 'natsTlsCert'>;
+
+/** Returns null if encryption is off, or if NATS uses the operator's certificate. */
+export function openNatsEncryption(
+  settings: EncryptionSettings,
+  certificate: ServerCertificate | null,
+  authorities: readonly string[],
+  log: Log,
+): NatsEncryption | null {
+  if (certificate !== null && settings.encryption !== 'off' && settings.natsTlsCert === '')
+    return new NatsEncryption(settings, certificate, authorities, log);
+  rememberRoutes(settings, false, log);
+  return null;
+}
+
+export class NatsEncryption {
+  readonly #settings: EncryptionSettings;
+  readonly #certificate: ServerCertificate;
+  readonly #authorities: readonly string[];
+  readonly #log: Log;
+  #encryptsRoutes: boolean;
+  #written = '';
+  #onChange: () => void = () => {};
+
+  constructor(settings: EncryptionSettings, certificate: ServerCertificate, authorities: readonly string[], log: Log) {
+    this.#settings = settings;
+    this.#certificate = certificate;
+    this.#authorities = authorities;
+    this.#log = log;
+    this.#encryptsRoutes = settings.encryption === 'required' || existsSync(resolve(settings.dataDir, ROUTES_FILE));
+    if (this.#encryptsRoutes) rememberRoutes(settings, true, log);
+    certificate.onRenewed(() => this.#onChange());
+  }
+
+  get encryptsRoutes(): boolean {
+    return this.#encryptsRoutes;
+  }
+
+  onChange(reload: () => void): void {
+    this.#onChange = reload;
+  }
+
+  /** Takes the setting of each other member, or undefined for one that has not been heard. */
+  observe(members: readonly (Encryption | undefined)[]): void {
+    if (this.#settings.encryption === 'required') return;
+    const isWanted = !members.includes('off') && (this.#encryptsRoutes || !members.includes(undefined));
+    if (isWanted === this.#encryptsRoutes) return;
+    this.#encryptsRoutes = isWanted;
+    if (isWanted) this.#log.info('all servers support encryption: new routes use TLS');
+    else this.#log.warn('a server has encryption off: new routes use plain text');
+    rememberRoutes(this.#settings, isWanted, this.#log);
+    this.#onChange();
+  }
+
+  /** Writes the current certificate for `nats-server`, which may read it at any time. */
+  async writeFiles(): Promise<ClusterTls> {
+    const { dataDir, encryption } = this.#settings;
+    const [pairFile, caFile] = [resolve(dataDir, PAIR_FILE), resolve(dataDir, CA_FILE)];
+    const { cert, key } = this.#certificate.pair;
+    if (this.#written === '') await replaceFile(caFile, this.#authorities.join(''));
+    if (this.#written !== cert) await replaceFile(pairFile, `${cert}${key}`);
+    this.#written = cert;
+    return { pairFile, caFile, allowsPlainClients: encryption !== 'required', encryptsRoutes: this.#encryptsRoutes };
+  }
+}
+
+async function replaceFile(file: string, text: string): Promise<void> {
+  await writeFile(`${file}.new`, text, { mode: 0o600 });
+  await rename(`${file}.new`, file);
+}
+
+/** A failure is not fatal: a server that starts in the wrong mode still hears its peers at their client ports. */
+function rememberRoutes({ dataDir }: EncryptionSettings, areEncrypted: boolean, log: Log): void {
+  try {
+    if (areEncrypted) writeFileSync(resolve(dataDir, ROUTES_FILE), '');
+    else rmSync(resolve(dataDir, ROUTES_FILE), { force: true });
+  } catch (error) {
+    log.warn(`cannot record whether routes are encrypted: ${messageOf(error)}`);
+  }
+}
