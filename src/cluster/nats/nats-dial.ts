@@ -296,7 +296,7 @@ class PatchedTransport extends NodeTransport {
     this.isAnswered = true;
     // NATS sends nothing else before the handshake. The library would treat injected bytes as if they were encrypted.
     if (info.tls_required || info.tls_available) this.yields = [firstLine(Buffer.concat(this.yields))];
-    if (tls && 'isOptional' in tls && tls.isOptional === true) return this.#useTlsIfOffered(info, tls);
+    if (tls && 'isOptional' in tls && tls.isOptional === true) return this.#upgradeIfOffered(info, tls);
     if (tls !== undefined) return info;
     // The server can require TLS from a client that has no TLS settings. The library then skips `loadClientCerts`.
     if (info.tls_required) this.options = { ...this.options, tls: tlsOptions({}, [this.options.servers ?? []].flat()) };
@@ -304,7 +304,7 @@ class PatchedTransport extends NodeTransport {
   }
 
   /** Changes the options of this dial only. */
-  #useTlsIfOffered(info: ServerInfo, tls: TlsOptions): ServerInfo {
+  #upgradeIfOffered(info: ServerInfo, tls: TlsOptions): ServerInfo {
     // A server with the operator's own certificate always requires TLS.
     const ca = [tls.ca ?? '', ...(info.tls_required ? trustedCas().certificates : [])].join('\n');
     this.options = { ...this.options, tls: { ...tls, ca } };
