@@ -11,6 +11,7 @@ import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { stalenessHeaders, stalenessWarning } from '../jobs/staleness.ts';
 import { authorizeRequest, redactSecrets, whileValid } from './access/authorize.ts';
 import { ACCESS_HANDLERS } from './access/handlers.ts';
+import { AGENT_HANDLERS } from './agents/handlers.ts';
 import { AUDIT_HANDLERS } from './audit/handlers.ts';
 import { BACKUP_HANDLERS } from './backup/handlers.ts';
 import { CALENDAR_HANDLERS } from './calendars/handlers.ts';
@@ -102,6 +103,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...BACKUP_HANDLERS,
   ...NOTIFICATION_HANDLERS,
   ...ACCESS_HANDLERS,
+  ...AGENT_HANDLERS,
   ...AUDIT_HANDLERS,
   ...SECRET_HANDLERS,
   ...CALENDAR_HANDLERS,

@@ -70,6 +70,7 @@ const TAGS = [
   { name: 'secret', description: 'encrypted values for jobs' },
   { name: 'cluster', description: 'the servers, and the cluster as a whole' },
   { name: 'token', description: 'client tokens and permissions' },
+  { name: 'join-token', description: 'tokens with which agents join' },
 ];
 
 interface RouteContext {

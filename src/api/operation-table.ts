@@ -4,6 +4,7 @@
  */
 
 import { ACCESS_OPERATIONS } from './access/definitions.ts';
+import { AGENT_OPERATIONS } from './agents/definitions.ts';
 import { AUDIT_OPERATIONS } from './audit/definitions.ts';
 import { BACKUP_OPERATIONS } from './backup/definitions.ts';
 import { CALENDAR_OPERATIONS } from './calendars/definitions.ts';
@@ -29,6 +30,7 @@ export const OPERATIONS = {
   ...DOCTOR_OPERATIONS,
   ...MESSAGE_OPERATIONS,
   ...ACCESS_OPERATIONS,
+  ...AGENT_OPERATIONS,
   ...AUDIT_OPERATIONS,
   ...BACKUP_OPERATIONS,
   ...SECRET_OPERATIONS,

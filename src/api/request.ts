@@ -67,6 +67,8 @@ export interface ApiContext {
   readonly secrets?: SecretKey;
   /** Absent on a single-node cluster. */
   readonly discovered?: DiscoveredFacts;
+  /** Absent if agents cannot join this node. */
+  readonly joinTerms?: () => JoinTerms;
   /** Shuts this node down gracefully once in-flight requests have been answered. */
   readonly leave: () => void;
   /** For requests that carry no request ID. */
@@ -76,6 +78,9 @@ export interface ApiContext {
   /** Open change streams, across all transports. */
   readonly listening: { count: number; readonly countMax: number };
 }
+
+/** What a join token needs: the pin of the cluster's CA, and the flags with which an agent finds the cluster. */
+export type JoinTerms = { readonly pin: string | undefined; readonly flags: string } | { readonly refusal: string };
 
 /** Data from discovery announcements, which is not in the replicated state. */
 export interface DiscoveredFacts {

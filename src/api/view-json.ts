@@ -169,7 +169,8 @@ export function readResult(text: string | null): JsonOut {
 }
 
 export function writeMember(view: NodeView): Readonly<Record<string, JsonOut>> {
-  return { ...writeLeader(view), id: view.node, statusText: STATUS_TEXTS[statusOf(view)] };
+  const { node: id, credential = 'cluster-key' } = view;
+  return { ...writeLeader(view), id, statusText: STATUS_TEXTS[statusOf(view)], credential };
 }
 
 /** A member without `id` and `statusText`, as Dkron's `/v1/leader`. */

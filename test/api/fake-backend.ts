@@ -56,10 +56,8 @@ export class FakeBackend implements Backend {
   /** Of jobs that change at the same time as a list. */
   readonly busyNames = new Set<string>();
   clusterSettings = DEFAULT_CLUSTER_SETTINGS;
-  /** Tokens by name. */
   readonly records = new Map<string, RecordRow<'token'>>();
   fireItems: FireView[] = [];
-  /** By name of the job. */
   readonly missedTimes = new Map<string, MissedTimes>();
   missedRange: MissedRange | undefined;
   nodeItems: NodeView[] = [
@@ -93,6 +91,7 @@ export class FakeBackend implements Backend {
     { isServer: false, tags: { my_role: 'web', a: 'b' } },
   ];
   knownServers: KnownServers = { known: [], waiting: [], level: { featureLevel: 1 } };
+  readonly agents = { identities: async () => [], joinTokens: async () => [] };
   readonly membershipRequests: MembershipRequest[] = [];
   membershipAnswer: MembershipAnswer = { type: 'failed', code: 'no-leader', message: 'no server leads' };
   readonly listeners = new Set<ChangeListener>();
@@ -179,6 +178,7 @@ export class FakeBackend implements Backend {
       case 'set-pause':
       case 'set-limit':
       case 'restore':
+      case 'change-agents':
       case 'cancel-workflow':
       case 'retry-workflow':
         return { type: 'refused', code: 'invalid', message: 'not here' };

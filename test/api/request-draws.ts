@@ -37,6 +37,7 @@ export class RequestDraws {
   readonly #random: Random;
   readonly #cluster: VirtualCluster;
   readonly #batches = ['m1'];
+  readonly #joinTokens: string[] = [];
   /** From the last response to a worker. */
   #work = { place: null as unknown, executions: [] as unknown[] };
   readonly #sent: ApiRequest[] = [];
@@ -88,6 +89,7 @@ export class RequestDraws {
   learn(response: unknown): void {
     const [batch, place, start] = ['batch', 'place', 'start'].map((field) => at(response, field));
     if (typeof batch === 'string') this.#batches.push(batch);
+    if (at(response, 'max_uses') !== undefined) this.#joinTokens.push(String(at(response, 'id')));
     if (!Array.isArray(start)) return;
     this.#work = {
       place,
@@ -145,6 +147,9 @@ export class RequestDraws {
       [2, () => this.#calendar(this.#name())],
       [1, () => ({ method: 'DELETE', url: `/v1/${this.#one('limits', 'calendars')}/${this.#name()}` })],
       [2, () => post(`/v1/nodes/${this.#one(...NODES)}/${this.#one('drain', 'undrain', 'undrain')}`)],
+      [1, () => post(`/v1/nodes/${this.#one(...NODES, AGENT_ID)}/revoke`)],
+      [1, () => post('/v1/join-tokens', { tags: { [this.#name()]: 'a' }, expires: this.#duration(), uses: 2 })],
+      [1, () => ({ method: 'DELETE', url: `/v1/join-tokens/${this.#one(this.#name(), ...this.#joinTokens)}` })],
       [1, () => post('/v1/results', [{ name: this.#name(), success_count: 3, status: 'failed' }])],
       [
         1,
@@ -192,6 +197,7 @@ export class RequestDraws {
       `/v1/runs?key=${encodeURIComponent(this.#id())}`,
       `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
       `/v1/runs/${this.#runId()}`,
+      `/v1/${this.#one('join-tokens', 'identities')}`,
       `/v1/batches/${pick(this.#random, this.#batches)}${this.#one('', '/results', '/results?limit=1&cursor=1')}`,
       `/v1/workflows?steps=true${this.#one('', `&job=${this.#name()}`, '&state=waiting,failed&since=1m')}`,
       `/v1/workflows/${this.#runId()}${this.#one('', '?wait=100ms', `?limit=1&cursor=${this.#name()}`)}`,

@@ -89,6 +89,7 @@ export class VirtualCluster {
       executors: ['shell', 'worker'],
       workers: work.workers,
       log: new SimLog({}, (level, message, fields) => this.#noteLine(level, message, fields)),
+      joinTerms: () => ({ pin: undefined, flags: '--join s1' }),
       access: { tokens: new TokenCache(backend), apiToken: null, natsRole: null },
       makeRequestId: () => `generated-${++this.#requestIds}`,
     });

@@ -40,7 +40,12 @@ test('a token for some jobs shows nothing of others on any server, and ends ever
   });
 
   for (const { name, http, isRead, isStream } of API) {
-    if (isRead !== true || isStream === true || ['token-list', 'version'].includes(name)) continue;
+    if (
+      isRead !== true ||
+      isStream === true ||
+      ['token-list', 'join-token-list', 'node-identities', 'version'].includes(name)
+    )
+      continue;
     for (const route of http) {
       const id = ids.find(([resource]) => route.includes(resource))?.[1] ?? run;
       const path = route

@@ -7,6 +7,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { CHILDREN_MAX } from '../../src/scheduler/state/jobs/apply-jobs.ts';
+import { JOIN_TOKENS_MAX } from '../../src/scheduler/state/model/agent-rows.ts';
 import { COMMAND_ITEMS_MAX, type Command, FINISHES_MAX, type Target } from '../../src/scheduler/state/model/command.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
@@ -89,6 +90,14 @@ export const LARGEST: Entries = {
   },
   'set-record': (machine) =>
     completed(machine, { type: 'set-record', kind: 'secret', name: 'password', value: { sealed: 'x'.repeat(10_000) } }),
+  'change-agents': (machine) => {
+    const create = (place: number): Extract<Intent, { type: 'change-agents' }> => {
+      const token = { id: String(place).padStart(12, '0'), hash: 'f'.repeat(64), tags: null, expiresMs: 1 };
+      return { type: 'change-agents', action: 'create-token', token };
+    };
+    many(JOIN_TOKENS_MAX, (place) => machine.submit(create(place)));
+    return completed(machine, create(JOIN_TOKENS_MAX));
+  },
   note: (machine) => {
     const notes = many(61, () => ({ operation: 'put', about: 'job', isRefused: true }) as const);
     return completed(machine, { type: 'note', notes });

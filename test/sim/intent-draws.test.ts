@@ -9,6 +9,7 @@ test('clients of the simulated world get done whatever the product can be asked 
   const workload = new Workload(world);
 
   workload.start();
+  workload.changeAgents(500);
   await world.runFor(120_000);
 
   // Only a new cluster takes a backup: `way-back.test.ts`.

@@ -24,6 +24,7 @@ import type { FinishedRow, JobRow, NameRow, RunRow } from '../../src/scheduler/s
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { findWorkflow, stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
+import { drawAgentChange } from './agent-draws.ts';
 import { chance, pick } from './draw.ts';
 import {
   drawClosure,
@@ -254,6 +255,12 @@ const INTENTS: IntentDraws = {
       } & RecordChange;
     },
   },
+  /** Drawn only on request (`Workload.changeAgents`), so that the recorded seeds keep their traces. */
+  'change-agents': {
+    weight: 0,
+    level: 10,
+    draw: ({ random, nowMs, nodes }) => ({ type: 'change-agents', ...drawAgentChange(random, nowMs, nodes) }),
+  },
   note: {
     weight: 1,
     level: 8,
@@ -367,6 +374,8 @@ const RECORDS: { readonly [Kind in RecordKind]: (random: Random, nowMs: number) 
 };
 
 export const INTENT_TYPES = Object.keys(INTENTS) as readonly Intent['type'][];
+
+export const drawAgentIntent = INTENTS['change-agents'].draw;
 
 export function drawIntent(drawing: Drawing): Intent | undefined {
   const known = Object.values(INTENTS).filter(({ level }) => isAtLevel(drawing.state, level));

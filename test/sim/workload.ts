@@ -14,7 +14,7 @@ import type { Intent, JobResult, Result, Submission } from '../../src/scheduler/
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
-import { drawIntent } from './intent-draws.ts';
+import { drawAgentIntent, drawIntent } from './intent-draws.ts';
 import type { Effect } from './invariants.ts';
 import { withPayloads } from './payload-checks.ts';
 import { Player } from './player.ts';
@@ -74,6 +74,11 @@ export class Workload extends Player {
     };
   }
 
+  /** Also changes join tokens and agent identities, which `start` does not. */
+  changeAgents(everyMs: number): void {
+    this.repeat(everyMs, () => this.#operate(drawAgentIntent));
+  }
+
   /** Hands a call to a server; `done` hears the answer, unless the server dies before. */
   submit(server: SimNode, submission: Submission, done: (answer: SubmitAnswer | null) => void = () => {}): void {
     const consensus = server.running?.consensus;
@@ -107,7 +112,7 @@ export class Workload extends Player {
     return this.make(withPayloads(intent, `${this.#prefix}${this.#requests + 1}`, executorOf));
   }
 
-  #operate(): void {
+  #operate(draw = drawIntent): void {
     const servers = this.world.servers.filter((node) => node.running !== undefined);
     if (servers.length === 0) return;
     const server = pick(this.random, servers);
@@ -115,7 +120,7 @@ export class Workload extends Player {
     this.#recent = this.#recent.filter(({ atMs }) => nowMs - atMs < REPEATABLE_MS).slice(-REPEATABLE_MAX);
     if (this.#recent.length > 0 && chance(this.random, 0.2))
       return this.#repeat(servers, pick(this.random, this.#recent));
-    const submission = this.#draw(server);
+    const submission = this.#draw(server, draw);
     if (submission === undefined) return;
     const recent: Recent = { submission, atMs: nowMs };
     this.#recent.push(recent);
@@ -140,13 +145,13 @@ export class Workload extends Player {
   }
 
   /** Something that the cluster knows, as far as the server has heard. */
-  #draw(server: SimNode): Submission | undefined {
+  #draw(server: SimNode, draw = drawIntent): Submission | undefined {
     const state = readableState(server);
     if (state === null) return undefined;
     const { clock, nodes, plan } = this.world;
     const { hasAllFields } = plan;
     const names = nodes.map(({ name }) => name);
-    const intent = drawIntent({ random: this.random, nowMs: clock.now(), state, nodes: names, hasAllFields });
+    const intent = draw({ random: this.random, nowMs: clock.now(), state, nodes: names, hasAllFields });
     if (intent === undefined) return undefined;
     return hasAllFields ? this.makeWithPayloads(intent, state) : this.make(intent);
   }

@@ -101,6 +101,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'put-jobs':
     case 'set-limit':
     case 'set-record':
+    case 'change-agents':
     case 'note':
     case 'note-deliveries':
     case 'stage-payload':

@@ -13,12 +13,14 @@ import type { SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import type { Blocker } from '../../jobs/runs/blockers.ts';
 import type { Staleness } from '../../jobs/staleness.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
+import type { AgentRow, JoinTokenRow } from '../../scheduler/state/model/agent-rows.ts';
 import type { ClusterLevel } from '../../scheduler/state/model/feature-level.ts';
 import type { FinishedRun, Result, Submission } from '../../scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Check } from '../health-checks.ts';
+import type { BatchRange, FoundBatch } from '../reads/batch-results.ts';
 import type { ChangeListener } from '../reads/change-feed.ts';
 import type { FinishedCount, StartsRange } from '../reads/count-starts.ts';
 import type { RunsWanted } from '../reads/job-runs.ts';
@@ -33,7 +35,6 @@ import type { RunFilter, RunsPage } from '../reads/list-runs.ts';
 import type { MissedRange, MissedTimes } from '../reads/missed-times.ts';
 import type { FireRange } from '../reads/read-fires.ts';
 import type { ScheduledTime } from '../reads/scheduled-time.ts';
-import type { BatchRange, FoundBatch } from '../reads/batch-results.ts';
 import type { WorkflowReads } from '../reads/workflow-runs.ts';
 
 export type Failed = {
@@ -92,9 +93,15 @@ export interface FoundRun extends FinishedRun, Indexed {
 
 export type JobToRun = Pick<JobView, 'job' | 'zone' | 'modifiedIndex'>;
 
+export interface AgentReads {
+  identities(): Promise<readonly AgentRow[]>;
+  joinTokens(): Promise<readonly JoinTokenRow[]>;
+}
+
 export interface Backend {
   readonly schedules: Schedules;
   readonly workflows: WorkflowReads;
+  readonly agents: AgentReads;
   /**
    * Proposes the submission and waits until this server has applied it. Without a leader, waits up to 4.5 s and then
    * fails with `no-leader`. With `waitMs`, also waits for the started run to finish.

@@ -18,6 +18,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow, NameRow, NodeRow, RunRow } from '../../scheduler/state/model/rows.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
 import type { Progress } from '../../scheduler/storage/state-actor.ts';
+import { type BatchRange, readBatch } from '../reads/batch-results.ts';
 import type { ChangeFeed, ChangeListener, JobNames } from '../reads/change-feed.ts';
 import { countFinished, countStarts, type StartsRange } from '../reads/count-starts.ts';
 import type { DiskReader } from '../reads/disk-reader.ts';
@@ -36,7 +37,6 @@ import { type FireRange, readFires, unplannedRuns } from '../reads/read-fires.ts
 import { readBlocker } from '../reads/run-blocker.ts';
 import { readScheduledTime } from '../reads/scheduled-time.ts';
 import { WaitingRuns } from '../reads/waiting-runs.ts';
-import { type BatchRange, readBatch } from '../reads/batch-results.ts';
 import { WorkflowReader } from '../reads/workflow-runs.ts';
 import { readJob } from './await-stored.ts';
 import type {
@@ -55,6 +55,7 @@ import { ClusterInfoCache } from './cluster-info.ts';
 import { Freshness } from './freshness.ts';
 import { ReadableState, type ReadableStateOptions } from './readable-state.ts';
 import { whyNoLeader } from './state-checks.ts';
+import { StoredAgents } from './stored-agents.ts';
 
 interface ServerBackendOptions extends ReadableStateOptions {
   readonly cluster: string;
@@ -91,6 +92,7 @@ const BACKUP_SEARCH = { forMs: 1_000, waitMs: 0 };
 
 export class ServerBackend implements Backend {
   readonly workflows: WorkflowReader;
+  readonly agents: StoredAgents;
   readonly #options: ServerBackendOptions;
   readonly #reader: DiskReader;
   readonly #state: ReadableState;
@@ -121,6 +123,7 @@ export class ServerBackend implements Backend {
     });
     this.#waiting = new WaitingRuns(reader, clock);
     this.workflows = new WorkflowReader(reader, () => this.#stored());
+    this.agents = new StoredAgents(reader, this, () => this.#stored());
     this.#queues = new QueueReader(reader, clock);
     this.#backups = new BackupStreams({
       ...{ uuid: options.clusterUuid, version: options.version, clock },

@@ -39,7 +39,15 @@ const MEMBER_FIELDS = {
 };
 /** Compatible with Dkron's `/v1/leader`. */
 export const LEADER = object(MEMBER_FIELDS, 'Leader');
-const LISTED_MEMBER = { ...MEMBER_FIELDS, id: text('the node ID'), statusText: word(['alive', 'left', 'failed']) };
+const LISTED_MEMBER = {
+  ...MEMBER_FIELDS,
+  id: text('the node ID'),
+  statusText: word(['alive', 'left', 'failed']),
+  credential: word(
+    ['cluster-key', 'identity', 'revoked', 'api'],
+    'how it authenticates: with the cluster key, with an identity of its own (or one that was `revoked`), or as a worker through the API',
+  ),
+};
 export const MEMBER = object(LISTED_MEMBER, 'Member');
 export type Member = ValueOf<typeof MEMBER>;
 export const DRAINED_MEMBER = object({

@@ -121,6 +121,7 @@ export async function listNodes(reader: DiskReader, leader: string | null): Prom
     nodes.push({
       ...{ node, name, boot, isServer, session, tags, slots, version, address, hasLeft },
       ...(drainedBy === undefined ? {} : { drainedBy }),
+      ...credentialOf(reader, row),
       slotsUsed: used.get(node) ?? 0,
       executors: executorsOf(row),
       isAlive: isOpen,
@@ -129,6 +130,12 @@ export async function listNodes(reader: DiskReader, leader: string | null): Prom
     });
   });
   return nodes.sort((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+function credentialOf(reader: DiskReader, { node, via, revokedMs }: NodeRow): Pick<NodeView, 'credential'> {
+  if (reader.get(keys.agent(node)) !== undefined) return { credential: 'identity' };
+  if (revokedMs !== undefined) return { credential: 'revoked' };
+  return via === undefined ? {} : { credential: 'api' };
 }
 
 /** Active executions, in order of assignment. */

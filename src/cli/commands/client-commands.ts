@@ -23,6 +23,7 @@ const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> =
   audit: async () => (await import('./audit-command.ts')).auditCommand(),
   restore: async () => (await import('./backup/restore-command.ts')).restoreCommand(),
   token: async () => (await import('./token-commands.ts')).tokenCommands(),
+  'join-token': async () => (await import('./cluster/join-tokens.ts')).joinTokenCommands(),
   whoami: async () => (await import('./token-commands.ts')).whoamiCommand(),
   health: async () => (await import('./health-command.ts')).healthCommand(),
   doctor: async () => (await import('./doctor-command.ts')).doctorCommand(),

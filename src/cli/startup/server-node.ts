@@ -31,6 +31,7 @@ import {
 } from './cluster-member.ts';
 import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { LoadedConfig } from './config-reload.ts';
+import { joinTermsOf } from './join-terms.ts';
 import { LinkHealth } from './link-health.ts';
 import { startManagedNats } from './nats/managed-nats.ts';
 import { openNatsEncryption } from './nats/nats-encryption.ts';
@@ -111,6 +112,7 @@ export async function startServerNode(
     member,
     findNats: () => Promise.resolve(natsAccess.door),
     discovered: { links: () => links.summary(), newAddress: (id, boot) => newAddressOf(member, id, boot) },
+    joinTerms: () => joinTermsOf(settings, secrets),
     refreshMetrics: () => links.report(metrics),
     config: { ...clusterConfig(settings, member, version), address },
     platform: {

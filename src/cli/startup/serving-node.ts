@@ -11,6 +11,7 @@ import {
   type ApiContext,
   CHANGE_STREAMS_MAX,
   type DiscoveredFacts,
+  type JoinTerms,
   type SecretKey,
   WAITING_REQUESTS_MAX,
 } from '../../api/request.ts';
@@ -68,6 +69,8 @@ export interface ServingOptions {
   readonly findNats: () => Promise<NatsEndpoint | null>;
   /** Absent on a single-node cluster. */
   readonly discovered?: DiscoveredFacts;
+  /** Absent for `dev`. */
+  readonly joinTerms?: () => JoinTerms;
   /** Updates further metrics before each scrape. */
   readonly refreshMetrics?: () => void;
   readonly config: Omit<NodeConfig, 'isServer'>;
@@ -181,6 +184,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     deliveries: new DeliveryRecorder({ backend, clock: node.system.clock, makeRequestId: randomUUID }),
     ...(secretKey === undefined ? {} : { secrets: secretKey }),
     ...(options.discovered === undefined ? {} : { discovered: options.discovered }),
+    ...(options.joinTerms === undefined ? {} : { joinTerms: options.joinTerms }),
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },

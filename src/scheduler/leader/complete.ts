@@ -111,6 +111,12 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'retry-workflow':
     case 'restore':
       return command({ ...intent, nowMs, request });
+    case 'change-agents': {
+      if (intent.action !== 'join') return command({ ...intent, nowMs, request });
+      // `apply` cannot look nodes up by name. Revoked nodes never block a name.
+      const named = completing.roster.rows.filter((row) => row.name === intent.name && row.revokedMs === undefined);
+      return command({ ...intent, nowMs, request, namesakes: named.slice(0, NAMES_MAX).map(({ node }) => node) });
+    }
     case 'set-settings':
       return command({ type: 'set-settings', nowMs, request, settings: intent.settings });
     default:

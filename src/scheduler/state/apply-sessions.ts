@@ -10,11 +10,15 @@ import type { Command } from './model/command.ts';
 import { keys } from './model/row-keys.ts';
 import type { NodeRow } from './model/rows.ts';
 
+/** A revoked agent may still get a hello through. One that comes later than this is from a node with the cluster key. */
+const REVOCATION_MS = 60_000;
+
 export function openSession(applying: ApplyContext, command: Extract<Command, { type: 'open-session' }>): void {
   const { state, index, loggedMs, events } = applying;
   const { node, boot, name, isServer, tags, slots, version, knownLevel = 1, address } = command;
   const { executors, outlivedMs, via } = command;
   const known = state.get<NodeRow>(keys.node(node));
+  const revokedMs = known?.revokedMs;
   const machine = command.machine ?? known?.machine;
   if (known !== undefined && !isNewSession(known, boot)) return;
   const row: NodeRow = {
@@ -39,6 +43,7 @@ export function openSession(applying: ApplyContext, command: Extract<Command, { 
     ...(machine === undefined ? {} : { machine }),
     ...(outlivedMs === undefined ? {} : { outlivedMs }),
     ...(via === undefined ? {} : { via }),
+    ...(revokedMs === undefined || loggedMs - revokedMs > REVOCATION_MS ? {} : { revokedMs }),
   };
   state.put(keys.node(node), row);
   events.push({ type: 'session-opened', node, boot, session: index });

@@ -1,6 +1,7 @@
 /** Applies one committed entry to the state. Deterministic: it uses no clock, randomness or locale. */
 import { CodedError } from '../../base/errors.ts';
 import { parseRunId, partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
+import { changeAgents } from './agents/apply-agents.ts';
 import { closeSession, drainNode, forgetNodes, openSession, updateExecutors } from './apply-sessions.ts';
 import { addAuditNotes, audited, dropOldAudit } from './audit/audit.ts';
 import { idIndex, newLeaderMeta } from './cluster/id-index.ts';
@@ -169,6 +170,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return setLimit(applying, command);
     case 'set-record':
       return setRecord(applying, command);
+    case 'change-agents':
+      return changeAgents(applying, command);
     case 'note':
       return addAuditNotes(applying, command.notes);
     case 'note-deliveries':

@@ -26,7 +26,7 @@ export function unflushedChanges(state: State, before: MetaRow): Changes {
   let nodes = false;
   for (const key of state.unflushedKeys()) {
     const job = JOB_KEY.exec(key)?.[1];
-    if (job === undefined) nodes ||= key.startsWith('node/');
+    if (job === undefined) nodes ||= key.startsWith('node/') || key.startsWith('agent/');
     else if (jobs.size <= CHANGED_JOBS_MAX) jobs.add(job);
   }
   return {
@@ -62,5 +62,6 @@ const CLUSTER_FIELDS = [
   'featureLevel',
   'shortage',
   'records',
+  'agents',
   'subjectsIndex',
 ] as const;

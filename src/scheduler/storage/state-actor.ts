@@ -191,11 +191,11 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   #work(): void {
     if (this.#isContinuing) return;
     const { state } = this.#options;
-    const { records } = state.meta;
+    const { records, agents } = state.meta;
     const events = this.#applySlice();
     this.#readBehind();
-    // Flush immediately, or a revoked token would keep working until the next flush.
-    if (state.meta.records !== records) this.#storing.hurry();
+    // Flush immediately, or a revoked token or agent would keep working until the next flush.
+    if (state.meta.records !== records || state.meta.agents !== agents) this.#storing.hurry();
     if (this.#next < this.#queue.length) {
       // If the disk is behind, the end of the current flush resumes applying.
       if (!this.#storing.isBehind) this.#continue();

@@ -1,8 +1,9 @@
 /** The `carillon cluster`, `node` and `limit` command groups. */
 import type { Command } from 'commander';
 import { type Client, type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
-import { table } from '../common/output.ts';
+import { relativeTime, table } from '../common/output.ts';
 import { type ClientFlags, cellText, clientGroup, definedFields, requestAction } from '../common/session.ts';
+import { grantedTagsText } from './join-tokens.ts';
 import { addKeyCommands } from './keys.ts';
 import { addServerCommands } from './membership.ts';
 import { addRecoverCommand } from './recover.ts';
@@ -18,7 +19,7 @@ export function clusterCommands(): Command {
       const unreachable = await unreachableServers(client, members);
       const rows = members.map((member) => [
         cellText(member['Name']),
-        member['is_server'] === true ? (member['is_leader'] === true ? 'leader' : 'server') : 'agent',
+        member['is_server'] === true ? (member['is_leader'] === true ? 'leader' : 'server') : agentText(member),
         statusText(member, unreachable),
         `${cellText(member['slots_used'])}/${cellText(member['slots'])}`,
         tagsText(member['Tags']),
@@ -59,6 +60,10 @@ async function unreachableServers(client: Client, members: readonly Fields[]): P
   if (reply?.status !== 200) return [];
   const servers = parseReply(reply)['servers'] as readonly Fields[];
   return servers.filter(({ alive }) => alive === false).map(({ node }) => node);
+}
+
+function agentText({ credential }: Fields): string {
+  return credential === 'identity' || credential === 'revoked' ? `agent (${credential})` : 'agent';
 }
 
 function statusText(
@@ -122,7 +127,7 @@ function limitsText(reply: ClientReply): string {
 }
 
 export function nodeAdminCommands(): Command {
-  const node = clientGroup('node', 'list, drain and undrain nodes');
+  const node = clientGroup('node', 'list, drain, undrain and revoke nodes');
   requestAction(
     node.command('list').description('list nodes and the executors they support'),
     () => ({ operation: 'members' }),
@@ -150,7 +155,32 @@ export function nodeAdminCommands(): Command {
     (_flags, name) => ({ operation: 'node-undrain', name }),
     (reply) => `${nameIn(reply)} takes work\n`,
   );
+  requestAction(
+    node.command('identities').description('list the agents that joined with a join token'),
+    () => ({ operation: 'node-identities' }),
+    identitiesText,
+  );
+  requestAction(
+    node
+      .command('revoke')
+      .description('revoke the identity of an agent, which disconnects it; to return, it needs a new join token')
+      .argument('<node>', 'agent name or node ID, as shown by carillon node identities'),
+    (_flags, name) => ({ operation: 'node-revoke', name }),
+    (reply) => `agent ${cellText(parseReply(reply)['name'])} is revoked\n`,
+  );
   return node;
+}
+
+function identitiesText(reply: ClientReply): string {
+  const nowMs = Date.now();
+  const rows = parseItems(reply).map((agent) => [
+    cellText(agent['name']),
+    cellText(agent['node']),
+    grantedTagsText(agent['tags']),
+    relativeTime(agent['joined_at'], nowMs),
+    cellText(agent['join_token']),
+  ]);
+  return table(['NAME', 'ID', 'TAGS', 'JOINED', 'JOIN TOKEN'], rows, 'no agent has an identity');
 }
 
 /** Older servers do not report executors. */

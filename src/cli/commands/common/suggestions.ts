@@ -19,6 +19,8 @@ const LISTS: Readonly<Record<string, string>> = {
   limit: 'carillon limit list',
   secret: 'carillon secret list',
   token: 'carillon token list',
+  'join token': 'carillon join-token list',
+  'agent identity': 'carillon node identities',
 };
 
 const NO_SUCH = new RegExp(`^${noSuch(`(${Object.keys(LISTS).join('|')})`, '(.+)')}$`);

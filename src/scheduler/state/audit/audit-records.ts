@@ -228,6 +228,7 @@ function operationOf(command: ClientCommand): string {
     case 'put-jobs':
     case 'toggle-job':
     case 'delete-job':
+    case 'change-agents':
     case 'note':
     case 'note-deliveries':
     case 'stage-payload':

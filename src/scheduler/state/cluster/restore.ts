@@ -7,6 +7,7 @@
  * Until then nothing runs and other changes are refused. An interrupted restore resumes after the last row received.
  */
 
+import { restoreAgentRow } from '../agents/apply-agents.ts';
 import { addAuditNotes } from '../audit/audit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -72,6 +73,11 @@ const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   workflows: true,
   'workflow-start': true,
   'ended-workflow': true,
+  agent: true,
+  'join-token': true,
+  // Rebuilt from the two above.
+  'agent-index': false,
+  'join-tokens': false,
   node: false,
   request: false,
   message: false,
@@ -115,6 +121,7 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   wishes: 'own',
   messages: 'own',
   records: 'own',
+  agents: 'own',
   calendarsChanged: 'own',
   calendarsPlanned: 'own',
   calendarJobs: 'backup',
@@ -200,6 +207,7 @@ function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
   const row = readRow(written);
   if (row.type === 'meta') restoreMeta(applying, row);
   else if (row.type === 'record') restoreRecord(applying, key, row);
+  else if (row.type === 'agent' || row.type === 'join-token') restoreAgentRow(applying, row);
   else if (RESTORED_TYPES[row.type]) state.put(key, row);
   state.meta = { ...state.meta, restoring: { ...restoring, after: key, rows: restoring.rows + 1 } };
 }

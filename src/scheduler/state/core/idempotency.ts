@@ -263,5 +263,6 @@ function nameOf(intent: Intent): string {
   if (intent.type === 'set-pause') return JSON.stringify(intent.of);
   if (intent.type === 'restore') return intent.backup;
   if (intent.type === 'set-record') return `${intent.kind}/${intent.name}`;
+  if (intent.type === 'change-agents') return intent.action;
   return 'name' in intent ? intent.name : '';
 }

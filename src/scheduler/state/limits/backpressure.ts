@@ -63,6 +63,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'unquarantine-job':
     case 'set-limit':
     case 'set-record':
+    case 'change-agents':
     case 'note':
     case 'note-deliveries':
     case 'note-results':

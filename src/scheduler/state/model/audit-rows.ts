@@ -51,8 +51,8 @@ export type AuditCounts = Readonly<Partial<Record<AuditList, ListEnds>>> & {
   };
 };
 
-/** An audit record of something that `apply` does not see: a refused request or a membership change. */
-export interface AuditNote extends Attributed {
+/** An audit record that is not derived from changed rows, such as a refused request or a membership change. */
+export interface AuditNote extends Attributed, Pick<AuditRow, 'before' | 'after'> {
   readonly operation: string;
   readonly about: string;
   readonly isRefused?: true;

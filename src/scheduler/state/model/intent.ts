@@ -12,6 +12,7 @@ import type { RunOverrides, RunState } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
+import type { AgentChange } from './agent-rows.ts';
 import type { AuditNote } from './audit-rows.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { RecordChange } from './record-rows.ts';
@@ -71,6 +72,8 @@ export type DirectIntent =
   | ({ readonly type: 'set-limit' } & LimitChange)
   /** Since feature level 8. */
   | ({ readonly type: 'set-record' } & RecordChange)
+  /** Changes a join token or an agent identity. Since feature level 10. */
+  | ({ readonly type: 'change-agents' } & AgentChange)
   /** Only adds records to the audit log. Since feature level 8. */
   | { readonly type: 'note'; readonly notes: readonly AuditNote[] }
   /** Since feature level 10. */

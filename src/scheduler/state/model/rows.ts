@@ -14,10 +14,11 @@ import type { MachineStart } from '../../../jobs/machine-boot.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit, Units } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
-import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { EndedBatch } from '../../../jobs/runs/ended-batch.ts';
+import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
+import type { AgentCounts, AgentRows } from './agent-rows.ts';
 import type { AuditCounts, AuditRow, ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
 import type { ErrorsRow, FailureRow } from './failure-rows.ts';
 import type { ClusterLevel } from './feature-level.ts';
@@ -99,6 +100,8 @@ export interface MetaRow extends ClusterLevel {
   readonly messages?: MessageCounts;
   /** Absent until first used. Since feature level 8. */
   readonly records?: RecordCounts;
+  /** Absent until the first join token. Since feature level 10. */
+  readonly agents?: AgentCounts;
   /** Index of the last entry that put or deleted a job with `nats_subjects`, if any. */
   readonly subjectsIndex?: number;
   /** Absent until first used. Since feature level 8. */
@@ -363,6 +366,8 @@ export interface NodeRow {
   readonly outlivedMs?: number;
   /** The server that proxies the node's messages. Absent if it connects directly. Since feature level 9. */
   readonly via?: string;
+  /** Cluster time at which its identity was revoked. Since feature level 10. */
+  readonly revokedMs?: number;
 }
 
 /** `due/<next ms>/<uid>`: indexes jobs by their next scheduled time. */
@@ -418,6 +423,7 @@ export type StateRow =
   | MessageRow
   | CheckRow
   | RecordRow
+  | AgentRows
   | AuditRow
   | VersionsRow
   | VersionRow

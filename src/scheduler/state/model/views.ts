@@ -174,6 +174,8 @@ export interface NodeView {
   /** An operator has stopped new work from being assigned to it. */
   readonly isDrained: boolean;
   readonly drainedBy?: Caller;
+  /** Absent if the node has the cluster key. `api`: a worker, which connects through the API. */
+  readonly credential?: 'identity' | 'revoked' | 'api';
   readonly session: number;
   readonly tags: Readonly<Record<string, string>>;
   readonly slots: number;

@@ -1,0 +1,74 @@
+/** The `carillon join-token` command group. */
+import type { Command } from 'commander';
+import { type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
+import { pairs } from '../common/name-values.ts';
+import { relativeTime, table } from '../common/output.ts';
+import { type ClientFlags, cellText, clientGroup, collect, requestAction, sessionAction } from '../common/session.ts';
+
+interface CreateFlags extends ClientFlags {
+  readonly tag?: readonly string[];
+  readonly anyTags?: boolean;
+  readonly expires?: string;
+  readonly uses?: string;
+  readonly description?: string;
+}
+
+export function joinTokenCommands(): Command {
+  const group = clientGroup('join-token', 'create, list and revoke join tokens for agents');
+  const create = group
+    .command('create')
+    .description('create a join token and print it; it cannot be shown again')
+    .option('--tag <name=value>', 'a tag of the agents that join with it (repeatable; default: none)', collect)
+    .option('--any-tags', 'let agents choose their own tags')
+    .option('--expires <time>', 'expiry, such as 30m, 7d or 2027-12-24T18:00:00Z, or never (default: 1h)')
+    .option('--uses <count>', 'how many agents may join with it, or unlimited (default: 1)')
+    .option('--description <text>', 'what it is for')
+    .addHelpText('after', '\nExample:\n  carillon join-token create --tag role=web --uses 3');
+  sessionAction<CreateFlags>(create, async ({ ask, print, note, isJson }, flags) => {
+    const { tag, anyTags, expires, uses, description } = flags;
+    const body = JSON.stringify({ tags: tag && pairs('--tag', tag), any_tags: anyTags, expires, uses, description });
+    const reply = await ask({ operation: 'join-token-create', body });
+    const { token, command } = parseReply(reply);
+    print(`${isJson ? reply.text : String(token)}\n`);
+    note(`this token cannot be shown again. On the agent's machine, run:\n  ${String(command)}`);
+    return 0;
+  });
+  requestAction(
+    group.command('list').description('list join tokens, including used and expired ones'),
+    () => ({ operation: 'join-token-list' }),
+    tokensText,
+  );
+  requestAction(
+    group
+      .command('revoke')
+      .description('revoke a join token; agents that have joined with it stay')
+      .argument('<id>', 'token ID, as shown by carillon join-token list'),
+    (_flags, id) => ({ operation: 'join-token-revoke', id }),
+    () => 'the join token is revoked\n',
+  );
+  return group;
+}
+
+function tokensText(reply: ClientReply): string {
+  const nowMs = Date.now();
+  const rows = parseItems(reply).map((token) => [
+    cellText(token['id']),
+    cellText(token['state']),
+    `${cellText(token['uses'])}/${cellText(token['max_uses'] ?? 'unlimited')}`,
+    token['expires_at'] === null ? 'never' : relativeTime(token['expires_at'], nowMs),
+    grantedTagsText(token['tags']),
+    cellText(token['by']),
+    cellText(token['description']),
+  ]);
+  return table(
+    ['ID', 'STATE', 'USES', 'EXPIRES', 'TAGS', 'CREATED BY', 'DESCRIPTION'],
+    rows,
+    'there are no join tokens',
+  );
+}
+
+export function grantedTagsText(tags: unknown): string {
+  if (tags === null) return 'any';
+  const shown = Object.entries(Object(tags)).map(([name, value]) => `${name}=${String(value)}`);
+  return cellText(shown.join(' '));
+}

@@ -1,0 +1,28 @@
+/** Decides whether this server may create join tokens, and how an agent uses one. */
+import type { JoinTerms } from '../../api/request.ts';
+import { caPinOf } from '../../cluster/tls/cluster-ca.ts';
+import { JOIN_PORT } from '../settings/parsers.ts';
+import type { NodeSettings } from '../settings/table.ts';
+import type { Secrets } from './secrets.ts';
+
+type Settings = Pick<NodeSettings, 'natsPeers' | 'natsTlsCert' | 'encryption' | 'cluster'>;
+
+const EXTERNAL =
+  "join tokens need the built-in NATS (--join), and this server uses an external one: give agents that NATS's credentials and the cluster key";
+const PLAIN =
+  'join tokens need encryption, or they would cross the network in clear text: restart each server with --encryption optional, or with --encryption required in a new cluster';
+
+export function joinTermsOf(settings: Settings, { clusterKey }: Pick<Secrets, 'clusterKey'>): JoinTerms {
+  const { natsPeers, natsTlsCert, encryption, cluster } = settings;
+  if (natsPeers.length === 0) return { refusal: EXTERNAL };
+  const hasOwnCertificate = natsTlsCert !== '';
+  if (encryption === 'off' && !hasOwnCertificate) return { refusal: PLAIN };
+  const hosts = natsPeers.map((peer) => peer.replace(new RegExp(`:${JOIN_PORT}$`), '')).join();
+  const flags = [
+    // Shells expand the brackets of an IPv6 address.
+    `--join ${hosts.includes('[') ? `'${hosts}'` : hosts}`,
+    ...(cluster === 'carillon' ? [] : [`--cluster ${cluster}`]),
+    ...(hasOwnCertificate ? ['--nats-tls-ca CA_FILE'] : []),
+  ];
+  return { pin: hasOwnCertificate ? undefined : caPinOf(clusterKey), flags: flags.join(' ') };
+}

@@ -1,0 +1,160 @@
+/** Applies changes to join tokens and agent identities, and audits all of them except key renewals. */
+import { noSuch, unreachable } from '../../../base/errors.ts';
+import { addAuditNotes } from '../audit/audit.ts';
+import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import {
+  type AgentChange,
+  type AgentIndexRow,
+  type AgentJoin,
+  type AgentRow,
+  IDENTITIES_MAX,
+  JOIN_TOKENS_MAX,
+  type JoinTokenGrant,
+  type JoinTokenRow,
+  type JoinTokensRow,
+} from '../model/agent-rows.ts';
+import { isAtLevel } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
+import { NEVER_MS, type NodeRow } from '../model/rows.ts';
+import { checkJoin, checkRenewal } from './admission.ts';
+
+export function changeAgents(applying: ApplyContext, change: AgentChange): Applied {
+  if (!isAtLevel(applying.state, 10))
+    return refused('conflict', 'not every server supports join tokens yet: upgrade the others first');
+  switch (change.action) {
+    case 'create-token':
+      return createToken(applying, change.token);
+    case 'revoke-token':
+      return revokeToken(applying, change.id);
+    case 'join':
+      return join(applying, change);
+    case 'renew':
+      return renew(applying, change.node, change.keys);
+    case 'revoke':
+      return revoke(applying, change.name);
+    default:
+      return unreachable(change);
+  }
+}
+
+/** Adds a row of a backup, unless this cluster has given its ID, name or key to another, or has no room for it. */
+export function restoreAgentRow(applying: ApplyContext, row: AgentRow | JoinTokenRow): void {
+  const { state } = applying;
+  if (row.type === 'join-token') {
+    if (!state.has(keys.joinToken(row.id)) && makeRoom(applying)) putToken(applying, row);
+    return;
+  }
+  const isTaken = [keys.agent(row.node), ...indexKeys(row)].some((key) => state.has(key));
+  if (!isTaken && (state.meta.agents?.identities ?? 0) < IDENTITIES_MAX) putIdentity(applying, row);
+}
+
+const DONE: Applied = { result: { type: 'record' }, answer: { type: 'record' } };
+
+function createToken(applying: ApplyContext, grant: JoinTokenGrant): Applied {
+  const { state, loggedMs, signature } = applying;
+  const { id, hash: _hash, tags, usesMax, ...shown } = grant;
+  if (state.has(keys.joinToken(id))) return refused('conflict', `there is a join token ${id} already`);
+  if (!makeRoom(applying))
+    return refused('overloaded', `there are ${JOIN_TOKENS_MAX} active join tokens already: revoke one first`);
+  putToken(applying, { type: 'join-token', ...grant, uses: 0, createdMs: loggedMs, ...signature });
+  const after = { ...shown, tags: tags ?? 'any', uses: usesMax ?? 'unlimited' };
+  addAuditNotes(applying, [{ operation: 'join-token-create', about: id, after }]);
+  return DONE;
+}
+
+function revokeToken(applying: ApplyContext, id: string): Applied {
+  if (!applying.state.has(keys.joinToken(id))) return refused('not-found', noSuch('join token', id));
+  deleteToken(applying, id);
+  addAuditNotes(applying, [{ operation: 'join-token-revoke', about: id }]);
+  return DONE;
+}
+
+function join(applying: ApplyContext, request: AgentJoin): Applied {
+  const found = checkJoin(applying.state, request);
+  if (found.type === 'refused') return refused(found.code, found.message);
+  if (found.type === 'agent') return DONE;
+  const { node, name, key } = request;
+  const { id: token, tags } = found;
+  putToken(applying, { ...found, uses: found.uses + 1 });
+  putIdentity(applying, { type: 'agent', node, name, tags, keys: [key], token, joinedMs: applying.loggedMs });
+  const after = { node, join_token: token, tags: tags ?? 'any' };
+  addAuditNotes(applying, [{ operation: 'node-join', about: name, after }]);
+  return DONE;
+}
+
+function renew(applying: ApplyContext, node: string, wanted: readonly string[]): Applied {
+  const found = checkRenewal(applying.state, node, wanted);
+  if (found.type === 'refused') return refused(found.code, found.message);
+  deleteIdentity(applying, found);
+  putIdentity(applying, { ...found, keys: wanted, renewedMs: applying.loggedMs });
+  return DONE;
+}
+
+/** The node's session is left to time out, because its attempts may still be running. */
+function revoke(applying: ApplyContext, nameOrId: string): Applied {
+  const { state, loggedMs, events } = applying;
+  const node = state.get<AgentIndexRow>(keys.agentName(nameOrId))?.node ?? nameOrId;
+  const row = state.get<AgentRow>(keys.agent(node));
+  if (row === undefined) return refused('not-found', noSuch('agent identity', nameOrId));
+  deleteIdentity(applying, row);
+  const known = state.get<NodeRow>(keys.node(node));
+  if (known !== undefined) {
+    state.put(keys.node(node), { ...known, revokedMs: loggedMs });
+    events.push({ type: 'node-changed', node });
+  }
+  addAuditNotes(applying, [{ operation: 'node-revoke', about: row.name, before: { node } }]);
+  const answer = { type: 'node', node, name: row.name } as const;
+  return { result: answer, answer };
+}
+
+function putIdentity(applying: ApplyContext, row: AgentRow): void {
+  applying.state.put(keys.agent(row.node), row);
+  for (const key of indexKeys(row)) applying.state.put(key, { type: 'agent-index', node: row.node });
+  markChanged(applying, 1);
+}
+
+function deleteIdentity(applying: ApplyContext, row: AgentRow): void {
+  for (const key of [keys.agent(row.node), ...indexKeys(row)]) applying.state.delete(key);
+  markChanged(applying, -1);
+}
+
+function indexKeys(row: AgentRow): readonly string[] {
+  return [keys.agentName(row.name), ...row.keys.map(keys.agentKey)];
+}
+
+function putToken(applying: ApplyContext, row: JoinTokenRow): void {
+  const { state } = applying;
+  const untilMs = row.uses === row.usesMax ? 0 : (row.expiresMs ?? NEVER_MS);
+  const others = listedTokens(state).filter(([id]) => id !== row.id);
+  state.put(keys.joinToken(row.id), row);
+  state.put(keys.joinTokens, { type: 'join-tokens', tokens: [...others, [row.id, row.createdMs, untilMs]] });
+  markChanged(applying, 0);
+}
+
+function deleteToken(applying: ApplyContext, deleted: string): void {
+  const { state } = applying;
+  state.delete(keys.joinToken(deleted));
+  state.put(keys.joinTokens, { type: 'join-tokens', tokens: listedTokens(state).filter(([id]) => id !== deleted) });
+  markChanged(applying, 0);
+}
+
+/** At the limit, deletes the oldest token that is used up or has expired. Returns false if there is none. */
+function makeRoom(applying: ApplyContext): boolean {
+  const tokens = listedTokens(applying.state);
+  if (tokens.length < JOIN_TOKENS_MAX) return true;
+  const ended = tokens.filter(([, , untilMs]) => untilMs <= applying.loggedMs);
+  if (ended.length === 0) return false;
+  const [oldest] = ended.reduce((left, right) => (right[1] < left[1] ? right : left));
+  deleteToken(applying, oldest);
+  return true;
+}
+
+function listedTokens(state: State): JoinTokensRow['tokens'] {
+  return state.get<JoinTokensRow>(keys.joinTokens)?.tokens ?? [];
+}
+
+function markChanged({ state, index }: ApplyContext, addedIdentities: number): void {
+  const identities = (state.meta.agents?.identities ?? 0) + addedIdentities;
+  state.meta = { ...state.meta, agents: { identities, index } };
+}
