@@ -17,6 +17,8 @@ export interface OptionNames {
   readonly url: string;
   readonly cluster: string;
   readonly natsCreds: string;
+  /** Absent if the CA cannot be pinned. */
+  readonly caPin?: string;
   /** A full sentence that explains how to supply the token. */
   readonly token: string;
 }
@@ -26,6 +28,8 @@ export interface ClientOptions extends Target {
   readonly cluster?: string | undefined;
   readonly token?: string | undefined;
   readonly natsCreds?: Uint8Array | undefined;
+  /** Trust only the cluster CA with this pin, or with one of several that are separated by commas. */
+  readonly caPin?: string | undefined;
   readonly note?: ((text: string) => void) | undefined;
   /** Called for each response from a server that has no leader or lags. */
   readonly onStale?: (staleness: Staleness) => void;
@@ -237,8 +241,14 @@ function parseAny(reply: ClientReply, parse: Parse = JSON.parse): unknown {
 
 /** The error for a request that never reached the server: what failed, at which address, and what to try. */
 export function unreachable({ url, names }: Target, cause: unknown, timeoutMs: number): CodedError {
+  // The server answered, but not with the pinned CA.
+  if (cause instanceof CodedError && cause.code === 'settings') return new CodedError('no-leader', cause.message);
   const isUntrusted = UNTRUSTED_CERTIFICATE.has((cause as NodeJS.ErrnoException).code ?? '');
-  const advice = isUntrusted ? 'set SSL_CERT_FILE to the CA certificate' : `is a node running there? Set ${names.url}`;
+  const pin =
+    names.caPin === undefined ? '' : `, or ${names.caPin} to the output of carillon cluster ca --pin KEY_FILE`;
+  const advice = isUntrusted
+    ? `set SSL_CERT_FILE to the CA certificate${pin}`
+    : `is a node running there? Set ${names.url}`;
   const text = `cannot reach ${redactUrl(url)}: ${reasonOf(cause, timeoutMs)}; ${advice}`;
   return new CodedError('no-leader', text, { cause });
 }

@@ -15,6 +15,7 @@ import {
   unanswered,
   unreachable,
 } from './client.ts';
+import { pinAgent } from './pinned-ca.ts';
 
 export interface HttpRequest {
   readonly method: string;
@@ -32,7 +33,7 @@ export class HttpTarget implements Target {
   readonly #isHttps: boolean;
   readonly #server: RequestOptions;
 
-  constructor(url: string, { names, token, userAgent, caller }: ClientOptions) {
+  constructor(url: string, { names, token, userAgent, caller, caPin }: ClientOptions) {
     const base = parseUrl(url);
     this.url = url;
     this.names = names;
@@ -47,13 +48,14 @@ export class HttpTarget implements Target {
     if (userAgent !== undefined) headers['User-Agent'] = userAgent;
     // Node.js sends headers as Latin-1, so pass the UTF-8 bytes that way.
     if (caller !== undefined) headers[CALLER_HEADER] = Buffer.from(caller).toString('latin1');
-    const trust = this.#isHttps ? { ca: trustedCas().certificates } : {};
+    const trust = this.#isHttps && caPin === undefined ? { ca: trustedCas().certificates } : {};
     const agent = new (this.#isHttps ? https() : http).Agent({
       keepAlive: true,
       keepAliveMsecs: KEEP_ALIVE_PROBE_MS,
       autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
       ...trust,
     });
+    if (caPin !== undefined) pinAgent(agent, base, caPin);
     this.endpoint = { url: base.origin + this.#prefix, headers, agent, ...trust };
   }
 

@@ -37,10 +37,11 @@ import {
 } from './client.ts';
 import { LazyNatsConnection } from './nats-lazy-connection.ts';
 import { runAndWait, type SendOnce } from './nats-run.ts';
+import { pinnedCaOf } from './pinned-ca.ts';
 
 export async function openNatsClient(options: ClientOptions): Promise<Client> {
   const wire = await LazyNatsConnection.open(() =>
-    dialNats(endpointOf(options), 'carillon client').catch((cause: unknown) => {
+    dial(options).catch((cause: unknown) => {
       throw cause instanceof AuthorizationError
         ? authorizationError(options, cause)
         : unreachable(options, cause, DIAL_MS);
@@ -159,6 +160,13 @@ function replyOf(message: Msg): ClientReply {
     header: (name) => headers?.get(name) || undefined,
     text: message.string(),
   };
+}
+
+async function dial(options: ClientOptions): Promise<NatsConnection> {
+  const endpoint = endpointOf(options);
+  const { caPin } = options;
+  const pinned = caPin === undefined ? {} : { tls: { ca: [await pinnedCaOf(endpoint.servers, caPin, 'nats')] } };
+  return await dialNats({ ...endpoint, ...pinned }, 'carillon client');
 }
 
 /** The API token is also sent to NATS, unless NATS has credentials of its own, because the two may share a token. */

@@ -16,7 +16,7 @@ describe('machines that join', { skip: obstacle !== undefined }, () => {
   test('three servers and two agents need one command each, in any order, also after a restart and a loss', async () => {
     const machines = await Machines.start(['s1', 's2', 's3', 'a1', 'a2']);
     const made = await machines.answer('s2', 'carillon cluster key key');
-    const begin = made.match(/carillon server --join HOST --cluster-key-file key/)?.[0].replace('HOST', 's1') ?? '';
+    const begin = made.match(/carillon server --join HOST --cluster-key-file key .*/)?.[0].replace('HOST', 's1') ?? '';
 
     // The first to start is neither a server nor the one that all others join.
     const a1 = machines.type('a1', 'carillon agent --join s1 --cluster-key-file key');

@@ -193,20 +193,45 @@ function checkTokens(facts: Facts): readonly Result[] {
 }
 
 function checkEncryption(facts: Facts): readonly Result[] {
-  // Agents serve only probes and metrics, and use TLS whenever their NATS server requires it.
   const servers = serverReports(facts);
   const unless = 'If the network is private, use --skip encryption.';
+  const plain = servers.filter(({ http, nats }) => http === 'plain' || nats === 'plain');
+  const others = plain.filter(({ encryption }) => encryption !== 'off' && encryption !== 'optional');
+  const isRequired = servers.length > 0 && servers.every(({ encryption }) => encryption === 'required');
+  // Agents serve only probes and metrics, and use TLS whenever their NATS server requires it.
+  const lenientAgents = reportingNodes(facts).filter(
+    ({ isServer, reply }) => isRequired && !isServer && reply?.report.nats === 'plain' && reply.report.encryption,
+  );
   const problems = [
     ...about(
-      servers.filter(({ http }) => http === 'plain'),
+      plain.filter(({ encryption }) => encryption === 'off'),
+      (names) =>
+        failed(
+          `encryption is off on ${names}`,
+          `Restart all nodes one by one with --encryption optional, then with --encryption required. ${unless}`,
+        ),
+    ),
+    ...about(
+      plain.filter(({ encryption }) => encryption === 'optional'),
+      (names) =>
+        failed(
+          `plain text is still accepted on ${names}`,
+          'Once no server has encryption off and all clients use TLS, restart all nodes one by one with --encryption required.',
+        ),
+    ),
+    ...about(lenientAgents, (names) =>
+      failed(`a false server could obtain the NATS password of ${names}`, 'Set --encryption required on agents too.'),
+    ),
+    ...about(
+      others.filter(({ http }) => http === 'plain'),
       (names) => failed(`the API uses plain HTTP on ${names}`, `Set http-tls-cert and http-tls-key. ${unless}`),
     ),
     ...about(
-      servers.filter(({ nats }) => nats === 'plain'),
+      others.filter(({ nats }) => nats === 'plain'),
       (names) =>
         failed(
           `NATS is used without requiring TLS on ${names}`,
-          `Set nats-tls-cert and nats-tls-key on all servers and restart them together, or use tls:// in nats-url. ${unless}`,
+          `Use tls:// in nats-url, or --encryption required with the built-in NATS. ${unless}`,
         ),
     ),
     ...silentServers(facts),

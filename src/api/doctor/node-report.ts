@@ -7,6 +7,8 @@ export interface NodeReport {
   readonly nats: Protection;
   /** The number of addresses in `nats-url`; 0 without an external NATS. */
   readonly natsUrls: number;
+  /** The `encryption` setting of a node that has the cluster key and uses the built-in NATS without own certificates. */
+  readonly encryption?: string;
   /** Absent on agents. */
   readonly server?: ServerReport;
 }

@@ -5,6 +5,7 @@ import type { FastifyRequest } from 'fastify';
 import { shorten } from '../json.ts';
 import { problem } from '../problem.ts';
 import type { ApiResponse } from '../request.ts';
+import { isLoopbackHost } from './http-guard.ts';
 import { OPEN_PATHS } from './http-status-routes.ts';
 
 /** PEM-encoded. `cert` includes any intermediate certificates. */
@@ -16,6 +17,8 @@ export interface CertificatePair {
 /** This node's certificate, which can be renewed while the server is running. */
 export interface ServerCertificate {
   readonly pair: CertificatePair;
+  /** Which clients may still use plain HTTP. Default: none. */
+  readonly plainFrom?: 'anywhere' | 'loopback';
   onRenewed(use: (pair: CertificatePair) => void): void;
 }
 
@@ -55,11 +58,12 @@ export function enableHttps(server: Server, certificate: ServerCertificate): () 
 }
 
 /** Returns the response to a disallowed unencrypted request, or undefined. Browsers are redirected to HTTPS. */
-export function refusePlainHttp(request: FastifyRequest): ApiResponse | undefined {
+export function refusePlainHttp(request: FastifyRequest, { plainFrom }: ServerCertificate): ApiResponse | undefined {
   const { socket, headers } = request.raw;
   // In-process requests have no socket.
   const isSafe = !(socket instanceof Socket) || 'encrypted' in socket;
   if (isSafe || OPEN_PATHS.has(request.routeOptions.url ?? '')) return undefined;
+  if (plainFrom === 'loopback' && isLoopbackHost(socket.remoteAddress?.replace(/^::ffff:/, '') ?? '')) return undefined;
   const there = `https://${headers.host ?? ''}`;
   const answer = problem('invalid', `this node speaks HTTPS: ask ${shorten(there, 200)}, not http://`);
   const isBrowser = request.method === 'GET' && headers.accept?.includes('text/html') === true;

@@ -114,9 +114,9 @@ export function createBaseServer(
       if (typeof value === 'string' && value.length > HEADER_BYTES_MAX) reply.header(name, limitHeader(value));
     done();
   });
-  if (certificate !== null) {
+  if (certificate !== null && certificate.plainFrom !== 'anywhere') {
     instance.addHook('onRequest', async (request, reply) => {
-      const refusal = refusePlainHttp(request);
+      const refusal = refusePlainHttp(request, certificate);
       if (refusal === undefined) return;
       drainBody(request, reply);
       return sendResponse(reply, refusal, undefined);

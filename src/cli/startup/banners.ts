@@ -20,29 +20,31 @@ type Shown = Pick<
   | 'apiTokenFile'
   | 'bootstrapExpect'
   | 'insecureNoAuth'
+  | 'encryption'
 >;
 
 export function describeUp(
   kind: 'server' | 'agent',
   settings: Shown,
   version: string,
-  { url, address, directory, nats }: Omit<ClusterNode, 'ended'>,
+  { url, address, directory, nats, caPin }: Omit<ClusterNode, 'ended'>,
   isService = false,
 ): string {
   const { nodeName, cluster, natsUrl, natsPeers } = settings;
   const isJoined = settings.join.length > 0;
   const shownUrl = isJoined ? url.replace(/(?<=\/\/).*/, address) : url;
+  const secureUrl = shownUrl.replace('http:', 'https:');
   return text(
     `carillon ${version}: ${kind} ${nodeName} of cluster ${cluster} is up`,
     '',
     ...(isJoined && kind === 'server' ? [`Page   ${shownUrl}/ui/`] : []),
     ...(url === '' ? [] : [`HTTP   ${shownUrl}`]),
+    ...(caPin === undefined ? [] : [`HTTPS  ${secureUrl} with --ca-pin ${caPin}`]),
     // Prefer the connected server: the configured peers may have been replaced.
     `NATS   ${natsPeers.length === 0 ? redactUrl(natsUrl) : (nats ?? natsPeers.join(', '))}`,
     `Data   ${directory}`,
     '',
-    // With HTTPS, suggest the advertised address, because the certificate is not valid for loopback.
-    ...(isJoined && kind === 'server' ? firstSteps(settings, url.startsWith('https:') ? shownUrl : url) : []),
+    ...(isJoined && kind === 'server' ? firstSteps(settings, localUrl(url, shownUrl, caPin), caPin) : []),
     ...(isService ? [] : ['Ctrl-C stops it.']),
   );
 }
@@ -59,15 +61,23 @@ export function describeSearch(settings: Shown, version: string, directory: stri
   );
 }
 
-function firstSteps(settings: Shown, url: string): readonly string[] {
-  const { apiTokenFile, clusterKeyFile } = settings;
+/** Returns the URL for a command line on the server's own machine. */
+function localUrl(url: string, advertised: string, caPin: string | undefined): string {
+  // The operator's certificate is not valid for loopback.
+  if (caPin === undefined && url.startsWith('https:')) return advertised;
   const here = url.replace(/0\.0\.0\.0|\[::\]/, '127.0.0.1');
+  return isLoopbackHost(new URL(here).hostname) ? here.replace('https:', 'http:') : here;
+}
+
+function firstSteps(settings: Shown, here: string, caPin: string | undefined): readonly string[] {
+  const { apiTokenFile, clusterKeyFile } = settings;
+  const pin = caPin !== undefined && here.startsWith('https:') ? ` CARILLON_CA_PIN=${caPin}` : '';
   const [command, file] = hasDerivedToken(settings)
     ? ['carillon cluster token', clusterKeyFile]
     : ['cat', apiTokenFile];
   return [
     'The cluster is ready. Begin here with:',
-    ...(here === URL_DEFAULT ? [] : [`  export CARILLON_URL=${here}`]),
+    ...(here === URL_DEFAULT ? [] : [`  export CARILLON_URL=${here}${pin}`]),
     ...(file === '' ? [] : [`  export CARILLON_TOKEN=$(${command} ${shellQuote(file)})     # also for the web UI`]),
     '  carillon cluster status',
     "  carillon job put --name first --schedule '@every 5s' --command date",
@@ -77,9 +87,11 @@ function firstSteps(settings: Shown, url: string): readonly string[] {
 }
 
 /** Returns the command that starts another node. It is the same on every machine. */
-function commandFor(kind: 'server' | 'agent', { join, clusterKeyFile, cluster, bootstrapExpect }: Shown): string {
+function commandFor(kind: 'server' | 'agent', settings: Shown): string {
+  const { join, clusterKeyFile, cluster, bootstrapExpect, encryption } = settings;
   const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
   const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];
+  if (encryption !== 'off') words.push('--encryption', encryption);
   if (cluster !== 'carillon') words.push('--cluster', cluster);
   if (kind === 'server' && bootstrapExpect !== 3) words.push('--bootstrap-expect', String(bootstrapExpect));
   return words.join(' ');

@@ -21,6 +21,7 @@ export interface ClusterCertificateOptions {
   readonly issue: (hosts: readonly string[], untilMs: number) => Promise<CertificatePair>;
   /** Returns the names and addresses that the certificate must cover now. */
   readonly hosts: () => readonly string[];
+  readonly plainFrom: 'anywhere' | 'loopback';
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: Metrics;
@@ -49,6 +50,10 @@ export class ClusterCertificate implements ServerCertificate {
 
   get pair(): CertificatePair {
     return this.#current.pair;
+  }
+
+  get plainFrom(): 'anywhere' | 'loopback' {
+    return this.#options.plainFrom;
   }
 
   onRenewed(use: (pair: CertificatePair) => void): void {
@@ -88,21 +93,17 @@ async function issueNow({ issue, hosts: hostsNow, clock }: ClusterCertificateOpt
   return { pair: await issue(hosts, issuedMs + VALID_MS), hosts, issuedMs };
 }
 
-/** Whether a server with these settings has a certificate from the cluster's CA. */
-export function hasClusterCertificate({ join, encryption }: Pick<NodeSettings, 'join' | 'encryption'>): boolean {
-  return join.length > 0 || encryption !== 'off';
-}
-
 /** Returns null if the server needs no such certificate. */
 export async function startClusterCertificate(
   settings: NodeSettings,
   clusterKey: Uint8Array,
   telemetry: Pick<ClusterCertificateOptions, 'log' | 'metrics'>,
 ): Promise<ClusterCertificate | null> {
-  if (!hasClusterCertificate(settings)) return null;
+  if (settings.join.length === 0 && settings.encryption === 'off') return null;
   return await ClusterCertificate.start({
     issue: (hosts, untilMs) => issueServerCertificate(clusterKey, { name: settings.nodeName, hosts, untilMs }),
     hosts: () => ownHosts(settings),
+    plainFrom: settings.encryption === 'required' ? 'loopback' : 'anywhere',
     clock: new SystemClock({ unref: true }),
     ...telemetry,
   });

@@ -115,7 +115,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
         return problem === undefined || isServer ? problem : withJoinAdvice(problem, settings.join);
       },
       expect: settings.bootstrapExpect,
-      ...(own === undefined ? {} : { natsPeer: own.announced }),
+      ...(own === undefined ? {} : { natsPeer: own.announced, encryption: settings.encryption }),
       ...(joined === undefined ? {} : { meeting: joined.meeting }),
       clock,
       log,

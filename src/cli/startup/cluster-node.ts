@@ -14,6 +14,8 @@ export interface ClusterNode {
   readonly directory: string;
   /** The NATS server (`host:port`) connected at start-up; undefined if disconnected at that moment. */
   readonly nats: string | undefined;
+  /** Set if HTTPS uses a certificate from the cluster's CA. */
+  readonly caPin?: string;
   /** Resolves when the node has stopped after a signal. */
   readonly ended: Promise<void>;
 }

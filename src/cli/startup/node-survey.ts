@@ -30,11 +30,14 @@ export function basicReport(settings: NodeSettings): NodeReport {
   const external = parseNatsUrl(natsUrl);
   const natsHosts = (external?.servers ?? natsPeers).map((address) => address.slice(0, address.lastIndexOf(':')));
   const hasNatsTls = external?.tls !== undefined || Boolean(natsTlsCa) || Boolean(natsTlsCert);
+  const { encryption, clusterKeyFile } = settings;
+  const isRequired = encryption === 'required';
   return {
     machine: machineId(),
-    http: protectionOf(http === null ? [] : [http.host], httpTlsCert !== ''),
-    nats: protectionOf(natsHosts, hasNatsTls),
+    http: protectionOf(http === null ? [] : [http.host], httpTlsCert !== '' || isRequired),
+    nats: protectionOf(natsHosts, hasNatsTls || isRequired),
     natsUrls: external?.servers.length ?? 0,
+    ...(natsPeers.length > 0 && clusterKeyFile !== '' && !hasNatsTls ? { encryption } : {}),
   };
 }
 

@@ -13,6 +13,7 @@ import type { Log } from '../../base/telemetry.ts';
 import { watchJobs } from '../../cluster/discovery/had-jobs.ts';
 import { watchRemoval } from '../../cluster/discovery/removal-watch.ts';
 import { LeaderlessFailover } from '../../cluster/nats/leaderless-failover.ts';
+import { caPinOf } from '../../cluster/tls/cluster-ca.ts';
 import { openWorkTransport } from '../../node/nats-connections.ts';
 import type { RunningNode } from '../../node/node.ts';
 import { serversOf } from '../../raft/model/membership.ts';
@@ -34,7 +35,7 @@ import type { LoadedConfig } from './config-reload.ts';
 import { joinTermsOf } from './join-terms.ts';
 import { LinkHealth } from './link-health.ts';
 import { startManagedNats } from './nats/managed-nats.ts';
-import { openNatsEncryption } from './nats/nats-encryption.ts';
+import { announcedModes, openNatsEncryption } from './nats/nats-encryption.ts';
 import { openPeers, withPeerAddresses } from './nats/nats-peers.ts';
 import { OwnAddress } from './nats/own-address.ts';
 import { advertisedAddress, clusterSecretKey } from './node-parts.ts';
@@ -58,9 +59,10 @@ export async function startServerNode(
   const { nodeName } = settings;
   const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('server', loaded, version, load);
   const { cluster } = settings;
-  const { apiToken, certificate } = renewal;
+  const { apiToken } = renewal;
   const peers = openPeers(settings);
   const issued = await startClusterCertificate(settings, secrets.clusterKey, { log, metrics });
+  const certificate = renewal.certificate ?? issued;
   const encryption = openNatsEncryption(settings, issued, secrets.authorities, log);
   const managed = { settings, secrets, apiToken, encryption, log };
   const peerPort = peers === null ? undefined : await startManagedNats({ ...managed, peers });
@@ -164,6 +166,8 @@ export async function startServerNode(
   if (mesh !== null) mesh.steerOthers = moveNats;
   const lonely = new LeaderlessFailover();
   const onLeader = (hasLeader: boolean) => {
+    // A restarted server replays old memberships, which count only once it has a leader or hears its peers.
+    if (hasLeader || presence.peerServers.length > 0) encryption?.observe(announcedModes(presence));
     if (mesh !== null) return mesh.observe(hasLeader);
     if (!lonely.shouldMove(hasLeader, clock.monotonic())) return;
     member.connection.tryOther();
@@ -172,7 +176,8 @@ export async function startServerNode(
   const endWatching = watchHealth({ service, backend, clock, log, onLeader });
   const parts = { http, service, node, member, endRefreshing, endWatching, endJobsWatch, stop, log };
   const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
-  return { url, address, directory, nats: member.connection.server, ended };
+  const pin = issued !== null && certificate === issued ? { caPin: caPinOf(secrets.clusterKey) } : {};
+  return { url, address, directory, nats: member.connection.server, ...pin, ended };
 }
 
 /** Whether the cluster has ever had a job or is being restored. Undefined until its first log entry is applied. */

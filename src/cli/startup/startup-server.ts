@@ -50,10 +50,11 @@ export async function openStartupServer(wanted: HttpAddress, options: StartupSer
   };
   const context = { backend, clock: new SystemClock(), log, metrics };
   const transport = createNotReadyServer({ context, nodeName, apiToken, certificate, reason: () => reason });
-  const url = await transport.listen(wanted);
+  const listening = await transport.listen(wanted);
+  const url = certificate?.plainFrom === 'anywhere' ? listening.replace('https:', 'http:') : listening;
   let service: NatsService | undefined;
   return {
-    address: { host: wanted.host, port: Number(new URL(url).port) },
+    address: { host: wanted.host, port: Number(new URL(listening).port) },
     setReason(newReason, isAlone = false) {
       reason = newReason;
       if (isAlone) service ??= startNats?.({ context, nodeName, reason: () => reason });

@@ -40,6 +40,8 @@ export interface Announcement {
   readonly answers: readonly Answer[];
   /** `host:port` of the sender's embedded `nats-server`. */
   readonly natsPeer?: string;
+  /** The `encryption` setting of a server with an embedded `nats-server`. Older builds omit it. */
+  readonly encryption?: string;
   /** The state of the sender's links. Absent with an external NATS, and in older builds. */
   readonly links?: LinkReport;
   /** `host:port` of the sender's API, if it has changed since the sender started. */
@@ -91,6 +93,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
     isListOf(answers, ANSWERS_MAX, isAnswer) &&
     (fields['wallMs'] === undefined || Number.isFinite(fields['wallMs'])) &&
     (fields['natsPeer'] === undefined || isPeerAddress(fields['natsPeer'])) &&
+    (fields['encryption'] === undefined || isName(fields['encryption'])) &&
     (fields['newAddress'] === undefined || isPeerAddress(fields['newAddress']));
   if (!isValid) return undefined;
   const links = fields['links'] === undefined ? {} : { links: readLinkReport(fields['links']) };

@@ -35,6 +35,7 @@ export interface PresenceOptions {
   readonly expect: number | null;
   /** `host:port` of this node's embedded `nats-server`. */
   readonly natsPeer?: string;
+  readonly encryption?: string;
   readonly clock: Clock;
   readonly log: Log;
   /** A random ID of this incarnation (this process of the node): 32 hex characters. */
@@ -200,7 +201,7 @@ export class Presence {
   }
 
   #announce(asks: boolean): void {
-    const { discovery, isServer, knownLevel, life, expect, clock } = this.#options;
+    const { discovery, isServer, knownLevel, life, expect, encryption, clock } = this.#options;
     const { natsPeer, links } = this;
     const newAddress = this.newAddress();
     this.#answerTimer?.cancel();
@@ -228,6 +229,7 @@ export class Presence {
       answers,
       wallMs: clock.now(),
       ...(natsPeer === undefined ? {} : { natsPeer }),
+      ...(encryption === undefined ? {} : { encryption }),
       ...(hadJobs === undefined ? {} : { hadJobs }),
       ...(links === undefined ? {} : { links }),
       ...(newAddress === undefined ? {} : { newAddress }),

@@ -52,6 +52,7 @@ export interface FormationOptions {
   readonly expect: number | null;
   /** `host:port` of this node's embedded `nats-server`. */
   readonly natsPeer?: string;
+  readonly encryption?: string;
   /** Returns which servers currently answer at the configured join addresses. */
   readonly meeting?: () => JoinProbe;
   readonly clock: Clock;

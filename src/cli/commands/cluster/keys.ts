@@ -1,4 +1,4 @@
-/** `carillon cluster key`, `token` and `publisher`: create the cluster key and derive credentials, all offline. */
+/** `carillon cluster key`, `token`, `ca` and `publisher`: create the cluster key and derive credentials, all offline. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
@@ -23,12 +23,25 @@ export function addKeyCommands(cluster: Command): void {
     .addHelpText('after', '\nExample:\n  export CARILLON_TOKEN=$(carillon cluster token carillon.key)')
     .action((file: string) => printResult(() => `${deriveApiToken(readKeyFile(file))}\n`));
   cluster
+    .command('ca')
+    .description("print the certificate of the cluster's CA in PEM, for clients of a cluster started with --join")
+    .argument('<file>', 'cluster key file')
+    .option('--pin', "print the CA's pin instead, for --ca-pin")
+    .addHelpText('after', '\nExample:\n  carillon cluster ca carillon.key >carillon-ca.pem')
+    .action((file: string, { pin }: { readonly pin?: boolean }) => printResult(() => describeCa(file, pin === true)));
+  cluster
     .command('publisher')
     .description('print a NATS login that can only publish messages for jobs, for a cluster started with --join')
     .argument('<file>', 'cluster key file')
     .argument('[name]', "publisher name, which must be listed in the servers' --nats-publishers", DEFAULT_PUBLISHER)
     .addHelpText('after', '\nExample:\n  carillon cluster publisher carillon.key >publisher.env')
     .action((file: string, name: string) => printResult(() => publisherVariables(name, readKeyFile(file))));
+}
+
+async function describeCa(file: string, isPin: boolean): Promise<string> {
+  const key = readKeyFile(file);
+  if (isPin) return `${(await import('../../../cluster/tls/cluster-ca.ts')).caPinOf(key)}\n`;
+  return await (await import('../../../cluster/tls/worker-issuer.ts')).caCertificateOf(key);
 }
 
 function publisherVariables(name: string, key: Uint8Array): string {
@@ -51,7 +64,7 @@ function createKey(file: string | undefined): string {
   }
   return (
     `${file} is your cluster key. Copy it to all machines, and keep a safe copy: backups do not contain it.\n` +
-    `Then start three servers, each with:  carillon server --join HOST --cluster-key-file ${file}\n` +
+    `Then start three servers, each with:  carillon server --join HOST --cluster-key-file ${file} --encryption required\n` +
     'HOST is the name or address of the first one, the same on all machines.\n'
   );
 }
@@ -68,9 +81,9 @@ function readKeyFile(file: string): Uint8Array {
   return key.value;
 }
 
-function printResult(act: () => string): void {
+async function printResult(act: () => string | Promise<string>): Promise<void> {
   try {
-    process.stdout.write(act());
+    process.stdout.write(await act());
   } catch (error) {
     fail(error);
   }

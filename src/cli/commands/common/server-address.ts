@@ -1,4 +1,5 @@
 /** Parses the server address given to a client command, and formats it again for the commands that hints suggest. */
+import { CodedError } from '../../../base/errors.ts';
 import { percentDecoded } from '../../../base/net/percent-decode.ts';
 import { redactUrl } from '../../../client/client.ts';
 
@@ -9,17 +10,28 @@ export interface Address {
   readonly cluster?: string;
   readonly natsCreds?: string;
   readonly tokenFile?: string;
+  readonly caPin?: string;
 }
 
 /** Returns this command's connection flags, each with a leading space, to append to a suggested command. */
-export function connectionFlags({ url, cluster, natsCreds, tokenFile }: Address): string {
+export function connectionFlags({ url, cluster, natsCreds, tokenFile, caPin }: Address): string {
   const flags = [
     ['--url', url === undefined ? undefined : redactUrl(url)],
     ['--cluster', cluster],
     ['--nats-creds', natsCreds],
     ['--token-file', tokenFile],
+    ['--ca-pin', caPin],
   ];
   return flags.map(([flag, value]) => (value === undefined ? '' : ` ${flag} ${value}`)).join('');
+}
+
+/** Validates the value of `--ca-pin` or `CARILLON_CA_PIN`. */
+export function readCaPin(text: string | undefined): string | undefined {
+  if (text === undefined || /^[0-9a-f]{64}(,[0-9a-f]{64})*$/i.test(text)) return text;
+  throw new CodedError(
+    'invalid',
+    '--ca-pin or CARILLON_CA_PIN: not a pin; carillon cluster ca --pin KEY_FILE prints it',
+  );
 }
 
 /** Adds a scheme to each bare `host:port` in a comma-separated list: `nats` for port 4222, otherwise `http`. */

@@ -21,7 +21,7 @@ import { RetryPolicy } from '../../../client/retry.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
-import { type Address, connectionFlags, URL_DEFAULT, withScheme } from './server-address.ts';
+import { type Address, connectionFlags, readCaPin, URL_DEFAULT, withScheme } from './server-address.ts';
 import { withSuggestion } from './suggestions.ts';
 
 /** A JSON object in a request or response, such as a job. */
@@ -48,6 +48,7 @@ export function withClientFlags(command: Command): Command {
     )
     .option('--nats-creds <file>', 'NATS credentials file, for nats:// (CARILLON_NATS_CREDS)')
     .option('--token-file <file>', 'file containing the API token (or set CARILLON_TOKEN to the token)')
+    .option('--ca-pin <pin>', "trust only the cluster's CA, as printed by cluster ca --pin (CARILLON_CA_PIN)")
     .option('--json', 'print the raw JSON response; errors go to stderr as {"code", "message"}');
 }
 
@@ -67,6 +68,7 @@ const NAMES: OptionNames = {
   url: '--url or CARILLON_URL',
   cluster: '--cluster or CARILLON_CLUSTER',
   natsCreds: '--nats-creds',
+  caPin: '--ca-pin or CARILLON_CA_PIN',
   token:
     'pass the token with --token-file or CARILLON_TOKEN\n' +
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
@@ -214,6 +216,7 @@ function readOptions(flags: ClientFlags) {
   const token = readToken(flags);
   return {
     url,
+    caPin: readCaPin(flags.caPin ?? (env['CARILLON_CA_PIN'] || undefined)),
     ...(cluster === undefined ? {} : { cluster }),
     ...(credsFile ? { natsCreds: Buffer.from(readText(credsFile, '--nats-creds')) } : {}),
     ...(token === undefined ? {} : { token }),

@@ -8,9 +8,11 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ServerCertificate } from '../../../api/transports/fastify-https.ts';
+import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Log } from '../../../base/telemetry.ts';
-import type { Encryption } from '../../../cluster/tls/cluster-ca.ts';
+import type { Presence } from '../../../cluster/discovery/presence.ts';
+import { hostOf } from '../../../cluster/nats/nats-endpoint.ts';
 import type { NodeSettings } from '../../settings/table.ts';
 import type { ClusterTls } from './managed-nats-config.ts';
 
@@ -19,7 +21,7 @@ const CA_FILE = 'cluster-ca.pem';
 /** Exists while routes are encrypted, so that a server with `optional` restarts in the same mode as its peers. */
 const ROUTES_FILE = 'nats-routes-encrypted';
 
-type EncryptionSettings = Pick<NodeSettings, 'encryption' | 'dataDir' | 'natsTlsCert'>;
+type EncryptionSettings = Pick<NodeSettings, 'encryption' | 'dataDir' | 'natsTlsCert' | 'join'>;
 
 /** Returns null if encryption is off, or if NATS uses the operator's certificate. */
 export function openNatsEncryption(
@@ -31,7 +33,17 @@ export function openNatsEncryption(
   if (certificate !== null && settings.encryption !== 'off' && settings.natsTlsCert === '')
     return new NatsEncryption(settings, certificate, authorities, log);
   rememberRoutes(settings, false, log);
+  if (settings.natsTlsCert === '' && settings.join.some((address) => !isLoopbackHost(hostOf(address))))
+    log.warn(
+      'traffic between nodes is not encrypted: use --encryption required, or first optional in a running cluster',
+    );
   return null;
+}
+
+/** Returns the `encryption` setting of each other member; undefined for a member that has not been heard lately. */
+export function announcedModes({ members, peerServers, identity }: Presence): readonly (string | undefined)[] {
+  const modes = new Map(peerServers.map(({ nodeId, here }) => [nodeId, here.encryption ?? 'off']));
+  return members?.filter((nodeId) => nodeId !== identity.nodeId).map((nodeId) => modes.get(nodeId)) ?? [undefined];
 }
 
 export class NatsEncryption {
@@ -53,18 +65,15 @@ export class NatsEncryption {
     certificate.onRenewed(() => this.#onChange());
   }
 
-  get encryptsRoutes(): boolean {
-    return this.#encryptsRoutes;
-  }
-
   onChange(reload: () => void): void {
     this.#onChange = reload;
   }
 
-  /** Takes the setting of each other member, or undefined for one that has not been heard. */
-  observe(members: readonly (Encryption | undefined)[]): void {
+  /** Takes the result of `announcedModes`. A member that is down changes nothing. */
+  observe(modes: readonly (string | undefined)[]): void {
     if (this.#settings.encryption === 'required') return;
-    const isWanted = !members.includes('off') && (this.#encryptsRoutes || !members.includes(undefined));
+    const isReady = this.#encryptsRoutes || modes.includes('required') || !modes.includes(undefined);
+    const isWanted = isReady && !modes.includes('off');
     if (isWanted === this.#encryptsRoutes) return;
     this.#encryptsRoutes = isWanted;
     if (isWanted) this.#log.info('all servers support encryption: new routes use TLS');
