@@ -60,6 +60,20 @@ test('a node shows the NATS server that it has reached, and not the one that it 
   assert.match(linesWith({ join: 's1' }).up, /^ {2}NATS {3}s2:4280$/m);
 });
 
+test('with encryption required, a server shows its pin, and the next machine gets the setting', () => {
+  const flags = { join: 's1', 'cluster-key-file': 'key', 'node-name': 's1', encryption: 'required' };
+  const settings = readSettings('server', { flags, environment: {}, file: undefined }, ZONES);
+  const node = { address: '10.0.0.1:8080', directory: '/data', nats: 's1:4280', caPin: 'abc' };
+
+  const everywhere = describeUp('server', settings, '0.1.0', { ...node, url: 'https://0.0.0.0:8080' });
+  const inside = describeUp('server', settings, '0.1.0', { ...node, url: 'https://10.0.0.1:8080' });
+
+  assert.match(everywhere, /HTTPS {2}https:\/\/10\.0\.0\.1:8080 with --ca-pin abc\n/);
+  assert.match(everywhere, /with:\n {4}export CARILLON_TOKEN/);
+  assert.match(inside, /export CARILLON_URL=https:\/\/10\.0\.0\.1:8080 CARILLON_CA_PIN=abc\n/);
+  assert.match(describeSearch(settings, '0.1.0', '/data'), /key --encryption required\n/);
+});
+
 test('the journal is not told to press Ctrl-C', () => {
   assert.match(linesWith({}).up, /Ctrl-C/);
   assert.doesNotMatch(linesWith({}, true).up, /Ctrl-C/);

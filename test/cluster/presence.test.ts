@@ -286,6 +286,7 @@ test('a word with any one field spoilt is not understood', () => {
     answers: [[{}], [{ nodeId: OWN, life: LIFE, known: -1 }], {}, Array(ANSWERS_MAX + 1).fill(null)],
     hadJobs: ['yes', 1, null],
     natsPeer: ['m1', 'm1:', 'user@m1:4222', 4222, null, 'm 1:4222'],
+    encryption: [1, 'NO WAY', null],
     newAddress: ['m1', 8080, null],
     wallMs: ['now', null],
   };

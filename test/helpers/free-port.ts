@@ -25,6 +25,14 @@ export async function freePort(host = '127.0.0.1'): Promise<number> {
   }
 }
 
+/** A port for `--join`: the route port, 2,000 higher, is free too. */
+export async function freeJoinPort(): Promise<number> {
+  for (;;) {
+    const port = await freePort();
+    if (await isFree('127.0.0.1', port + 2_000)) return port;
+  }
+}
+
 function isFree(host: string, port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const server = createServer();

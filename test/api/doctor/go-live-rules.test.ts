@@ -115,6 +115,24 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
     /^failed: the API .* s1\nfailed: NATS .* s2$/,
   ],
   [
+    'encryption',
+    'the next step of a migration is named',
+    factsOf({
+      s1: { report: { nats: 'plain', encryption: 'off' } },
+      s2: { report: { nats: 'plain', encryption: 'optional' } },
+    }),
+    /^failed: encryption is off on s1\nfailed: plain text is still accepted on s2$/,
+  ],
+  [
+    'encryption',
+    'an agent that could be downgraded fails',
+    factsOf({
+      ...Object.fromEntries(['s1', 's2', 's3'].map((name) => [name, { report: { encryption: 'required' } }])),
+      a1: { report: { nats: 'plain', encryption: 'off' } },
+    }),
+    /^failed: a false server .* a1$/,
+  ],
+  [
     'timeouts',
     'a job without one fails',
     factsOf({}, { jobs: [jobOf('a'), jobOf('b', { hasTimeLimit: false })] }),
