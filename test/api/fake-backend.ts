@@ -8,6 +8,7 @@ import type {
   OutputSearch,
   Submitted,
 } from '../../src/api/backend/backend.ts';
+import type { CapRequest } from '../../src/api/backend/waiting-caps.ts';
 import { API } from '../../src/api/dispatch.ts';
 import type { ChangeListener } from '../../src/api/reads/change-feed.ts';
 import type { StartsRange } from '../../src/api/reads/count-starts.ts';
@@ -370,6 +371,10 @@ export class FakeBackend implements Backend {
 
   async secrets() {
     return [];
+  }
+
+  async waitingCap({ id, max }: CapRequest) {
+    return { counter: id, ceiling: max, max };
   }
 
   hasSecret(_name: string) {

@@ -40,6 +40,7 @@ export class RequestDraws {
   readonly #joinTokens: string[] = [];
   /** From the last response to a worker. */
   #work = { place: null as unknown, executions: [] as unknown[] };
+  readonly #tokens: string[] = [];
   readonly #sent: ApiRequest[] = [];
   /** Each sequence uses a subset of the features, so that these meet often. */
   readonly #jobFields: Choices;
@@ -76,8 +77,9 @@ export class RequestDraws {
     if (this.#sent.length > 0 && chance(this.#random, 0.08)) return pick(this.#random, this.#sent);
     const request = pick(this.#random, this.#draws)();
     const keyed = chance(this.#random, 0.6) ? withId(request, this.#id()) : request;
-    this.#sent.push(keyed);
-    return keyed;
+    const signed = this.#tokens.length > 0 && chance(this.#random, 0.4) ? this.#withToken(keyed) : keyed;
+    this.#sent.push(signed);
+    return signed;
   }
 
   /** Uses the most common request id again, for when the server has forgotten it. */
@@ -87,7 +89,8 @@ export class RequestDraws {
 
   /** Remembers the ids in a response for later requests. */
   learn(response: unknown): void {
-    const [batch, place, start] = ['batch', 'place', 'start'].map((field) => at(response, field));
+    const [batch, place, start, token] = ['batch', 'place', 'start', 'token'].map((field) => at(response, field));
+    if (typeof token === 'string') this.#tokens.push(token);
     if (typeof batch === 'string') this.#batches.push(batch);
     if (at(response, 'max_uses') !== undefined) this.#joinTokens.push(String(at(response, 'id')));
     if (!Array.isArray(start)) return;
@@ -144,6 +147,7 @@ export class RequestDraws {
       [6, () => post(`/v1/hooks/${this.#name()}?key=${SECRET}`, this.#one(undefined, 'a', { b: 1 }))],
       [1, () => post(`/v1/exec?${this.#waiting()}`, { command: 'true' })],
       [2, () => this.#limit(this.#name())],
+      [4, () => this.#token()],
       [2, () => this.#calendar(this.#name())],
       [1, () => ({ method: 'DELETE', url: `/v1/${this.#one('limits', 'calendars')}/${this.#name()}` })],
       [2, () => post(`/v1/nodes/${this.#one(...NODES)}/${this.#one('drain', 'undrain', 'undrain')}`)],
@@ -159,6 +163,20 @@ export class RequestDraws {
         }),
       ],
     ];
+  }
+
+  #token(): ApiRequest {
+    const scope = this.#some({
+      jobs: () => [this.#one('*', this.#name())],
+      limits: () => this.#one('none', '*', [this.#name()]),
+      subjects: () => this.#one('none', 'x.>', ['x.*', 'x']),
+    });
+    const body = { role: 'operator', max_waiting: this.#one(1, 2, 5, 100, null), ...scope };
+    return post(`/v1/tokens/team-${this.#tokens.length}`, body);
+  }
+
+  #withToken(request: ApiRequest): ApiRequest {
+    return { ...request, headers: { ...request.headers, authorization: `Bearer ${pick(this.#random, this.#tokens)}` } };
   }
 
   #failures(action: string): string {
@@ -227,6 +245,7 @@ export class RequestDraws {
       catch_up: () => this.#one('none', 'all'),
       pause_after: () => this.#one(1, 2),
       limits: () => Object.fromEntries([[this.#name(), this.#one(1, 2)]]),
+      nats_subjects: () => [this.#one('x.y', 'x.*', 'x.>')],
       notify: () => ({ to: ['ops'], slower_than: duration() }),
       processors: () => ({ log: {} }),
       must_start_within: duration,

@@ -1,7 +1,7 @@
 import { listOf } from '../../base/json/shape.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
 import { type MapParam, type OperationDefinition, param } from '../operation-definition.ts';
-import { oneOf, plain } from '../query-parsers.ts';
+import { numberUpTo, oneOf, plain } from '../query-parsers.ts';
 import { NEW_TOKEN, TOKEN, WHOAMI } from './schemas.ts';
 
 const TAGS: MapParam = { isMap: true, meaning: 'node tags that jobs and nodes in scope must have' };
@@ -42,6 +42,18 @@ export const ACCESS_OPERATIONS = {
       secrets: param(
         plain,
         'a list of secrets that its jobs may use; `*` matches any text; default for a restricted token: none',
+      ),
+      limits: param(
+        plain,
+        'a list of concurrency limits that its jobs may use; `*` matches any text; `none` or `[]` allows none; default: any',
+      ),
+      subjects: param(
+        plain,
+        'a list of NATS subjects, such as `orders.>`, that its jobs may subscribe or publish to; `none` or `[]` allows none; default for a restricted token: no new subscriptions, publishing to any',
+      ),
+      max_waiting: param(
+        numberUpTo(1_000_000_000),
+        'refuses its requests for runs that would wait, once the jobs in its scope have this many waiting or delayed runs; default: no cap',
       ),
       expires: param(plain, '`90d`, `12h`, or a time; default: no expiry'),
     },

@@ -6,10 +6,9 @@ import { nearestName } from '../../base/text/nearest-name.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import type { Json } from '../../jobs/job.ts';
 import { readUntil } from '../../jobs/pause.ts';
-import { parseTags, validateSelector } from '../../jobs/placement/placement.ts';
 import type { Role } from '../../jobs/role.ts';
 import { type WallClock, writeInstant } from '../../jobs/schedule/time/instant.ts';
-import type { RecordChange, Records, TokenLimits } from '../../scheduler/state/model/record-rows.ts';
+import type { RecordChange, Records } from '../../scheduler/state/model/record-rows.ts';
 import { parseJson, shorten, shortenValue } from '../json.ts';
 import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
@@ -18,6 +17,7 @@ import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
+  requireFeatureLevel,
   wallClockIn,
   warningHeader,
 } from '../request.ts';
@@ -25,6 +25,7 @@ import { expectResult, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import type { CallerPermissions } from './authenticate.ts';
 import type { TokenAnswer, Whoami } from './schemas.ts';
+import { type Fail, readScope, scopeNeedsLevel10, writeScope } from './scope-parser.ts';
 import type { Token } from './token-cache.ts';
 import { makeToken } from './token-format.ts';
 
@@ -52,6 +53,8 @@ async function listTokens({ backend }: ApiContext): Promise<ApiResponse> {
 async function createToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
   const requested = readTokenRequest(request.body, wallClockIn(context));
+  if (scopeNeedsLevel10(requested.limits))
+    await requireFeatureLevel(context, 'tokens with limits, subjects or max_waiting', 10);
   const text = makeToken();
   const hash = sha256Hex(text);
   await setToken(context, request, { name, value: { hash, ...requested }, isNew: true }, hash).catch(
@@ -69,7 +72,8 @@ async function createToken(context: ApiContext, request: ApiRequest): Promise<Ap
   const made = (await context.backend.tokens()).find((token) => token.value.hash === hash);
   if (made === undefined) throw new CodedError('conflict', `token '${name}' was revoked concurrently`);
   const body = { ...writeToken(made), token: text };
-  return { status: 201, headers: warningHeader(unprotectedTransportWarnings(context.access)), body };
+  const warnings = [...unprotectedTransportWarnings(context.access), ...sharedLimitWarnings(context, made.value)];
+  return { status: 201, headers: warningHeader(warnings), body };
 }
 
 async function revokeToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -91,7 +95,7 @@ function writeToken({ name, value, createdMs, by }: Token): TokenAnswer {
 }
 
 function writeRights({ role, limits = {}, expiresMs }: Records['token']) {
-  return { role, ...limits, expires_at: writeInstantOrNull(expiresMs ?? null) };
+  return { role, ...writeScope(limits), expires_at: writeInstantOrNull(expiresMs ?? null) };
 }
 
 /** Warns about transports that require no token, which the token's creator may assume are protected. */
@@ -102,16 +106,19 @@ function unprotectedTransportWarnings({ apiToken, natsRole }: Access): readonly 
   return [...(apiToken === null ? [http] : []), ...(natsRole === null ? [] : [nats])];
 }
 
+/** Unlike `su` and `secrets`, `limits` restricts nothing when it is omitted, which the token's creator may not expect. */
+function sharedLimitWarnings({ backend }: ApiContext, { role, limits: scope }: Records['token']): readonly string[] {
+  const isOpen = role === 'operator' && scope !== undefined && scope.limits === undefined;
+  return isOpen && backend.storedLimits().length > 0
+    ? ['jobs of this token may use any concurrency limit: to restrict them, create it with --limits']
+    : [];
+}
+
 const { fields: FIELDS } = OPERATIONS['token-create'];
 /** Other fields that the body can contain over NATS. */
 const ENVELOPE_FIELDS = ['name', 'id', ...Object.keys(COMMON_QUERY)];
-const LIST_MAX = 100;
 const TEXT_MAX = 255;
-const PATTERN = /^[\p{Ll}\p{Lo}\p{Lm}\p{M}\p{N}_*-]+$/u;
-const SECRETS = /^[A-Za-z0-9_.*-]+$/;
 const EXPIRES = 'a future time, such as 90d, 12h or 2027-12-24T18:00:00Z';
-
-type Fail = (field: string, value: Json, allowed: string, message?: string) => void;
 
 /** Rejects unknown fields, so that a typo cannot widen a token. Throws `invalid` with all validation errors. */
 function readTokenRequest(body: Uint8Array, clock: WallClock): Omit<Records['token'], 'hash'> {
@@ -131,7 +138,7 @@ function readTokenRequest(body: Uint8Array, clock: WallClock): Omit<Records['tok
       fail(field, value, nearestName(field, names) ?? names.join(', '), 'is not a field of a token');
 
   const role = readRole(given['role'], fail);
-  const limits = readLimits(given, fail);
+  const limits = readScope(given, fail);
   const expiresMs = readExpiry(given['expires'], clock, fail);
   if (limits !== undefined && role === 'admin')
     fail(
@@ -149,52 +156,6 @@ function readRole(given: Json | undefined, fail: Fail): Role {
   if (role === undefined)
     fail('role', given ?? null, FIELDS.role.allowed, given === undefined ? 'is missing' : undefined);
   return role ?? 'viewer';
-}
-
-function readLimits(given: Readonly<Record<string, Json>>, fail: Fail): TokenLimits | undefined {
-  const { jobs, labels, nodes, su, secrets } = given;
-  const limits = {
-    ...(jobs === undefined
-      ? {}
-      : { jobs: readList('jobs', jobs, PATTERN, 'lower-case names of jobs, such as backup-*', fail) }),
-    ...(labels === undefined ? {} : { labels: readPairs('labels', labels, fail) }),
-    ...(nodes === undefined ? {} : { nodes: readNodes(nodes, fail) }),
-    ...(su === undefined ? {} : { su: readList('su', su, /^[^:\s\0]+(:[^:\s\0]*)?$/, 'user, or user:group', fail) }),
-    ...(secrets === undefined
-      ? {}
-      : { secrets: readList('secrets', secrets, SECRETS, 'names of secrets, such as db-*', fail) }),
-  };
-  return Object.keys(limits).length === 0 ? undefined : limits;
-}
-
-/** Accepts a list or a comma-separated string. */
-function readList(field: string, given: Json, form: RegExp, allowed: string, fail: Fail): readonly string[] {
-  const items = typeof given === 'string' ? given.split(',') : Array.isArray(given) ? (given as readonly Json[]) : [];
-  const texts = items.map((item) => (typeof item === 'string' ? item.trim() : ''));
-  const wrong = texts.findIndex((text) => text.length > TEXT_MAX || !form.test(text));
-  if (wrong >= 0) fail(field, items[wrong] ?? null, allowed);
-  else if (texts.length === 0 || texts.length > LIST_MAX) fail(field, given, `a list of 1 to ${LIST_MAX}: ${allowed}`);
-  return texts;
-}
-
-function readPairs(field: string, given: Json, fail: Fail): Readonly<Record<string, string>> {
-  const pairs = given !== null && typeof given === 'object' && !Array.isArray(given) ? Object.entries(given) : [];
-  const isText = (pair: readonly [string, Json]): pair is [string, string] => typeof pair[1] === 'string';
-  if (pairs.length > 0 && pairs.length <= LIST_MAX && pairs.every(isText)) return Object.fromEntries(pairs);
-  fail(field, given, 'an object with string values, such as {"team": "db"}');
-  return {};
-}
-
-/** Rejects a node count in a tag, and negated or alternative values: a token's tags must match exactly. */
-function readNodes(given: Json, fail: Fail): Readonly<Record<string, string>> {
-  const tags = readPairs('nodes', given, fail);
-  const parsed = parseTags(tags);
-  if (parsed.type === 'fault' || parsed.count !== null) fail('nodes', given, 'tags without a count');
-  for (const [tag, value] of Object.entries(tags)) {
-    const fault = validateSelector(tag, value);
-    if (fault !== null || value.startsWith('!') || value.includes('|')) fail(`nodes.${tag}`, value, 'one value');
-  }
-  return tags;
 }
 
 function readExpiry(given: Json | undefined, { nowMs, zone }: WallClock, fail: Fail): number | undefined {

@@ -1,5 +1,16 @@
 /** Response schemas of the token operations. The web UI imports their types, so this file must not import Node code. */
-import { listOf, mapOf, object, optional, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import {
+  integer,
+  listOf,
+  mapOf,
+  object,
+  optional,
+  orNull,
+  text,
+  time,
+  type ValueOf,
+  word,
+} from '../../base/json/shape.ts';
 import { ROLES, type Role } from '../../jobs/role.ts';
 
 const RIGHTS = {
@@ -9,6 +20,9 @@ const RIGHTS = {
   nodes: optional(mapOf(text(), 'node tags that jobs and nodes in scope must have')),
   su: optional(listOf(text(), 'allowed values for the `su` option of its jobs')),
   secrets: optional(listOf(text(), 'secrets that its jobs may use; `*` matches any text')),
+  limits: optional(listOf(text(), 'concurrency limits that its jobs may use; `*` matches any text; absent: any')),
+  subjects: optional(listOf(text(), 'NATS subjects that its jobs may subscribe or publish to, with NATS wildcards')),
+  max_waiting: optional(integer('the token adds no waiting run while the jobs in its scope have this many')),
   expires_at: orNull(time('expiry time; null if it does not expire')),
 };
 

@@ -1,7 +1,9 @@
-/** Tests against a token's scope (`TokenLimits`): the jobs, nodes, secrets and users to which it is restricted. */
+/** Tests against a token's scope (`TokenLimits`): its jobs, nodes, users, secrets, limits and NATS subjects. */
 
 import type { Job } from '../../jobs/job.ts';
 import { parseTags, type Tags, tagsOfNode } from '../../jobs/placement/placement.ts';
+import { mentionsSecrets } from '../../jobs/secrets/references.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
 
@@ -43,6 +45,33 @@ export function mayRunAs(
 
 export function coversSecret({ secrets = [] }: TokenLimits, name: string): boolean {
   return secrets.some((pattern) => matchesGlob(name, pattern));
+}
+
+export function coversLimit({ limits }: TokenLimits, name: string): boolean {
+  return limits === undefined || limits.some((pattern) => matchesGlob(name, pattern));
+}
+
+/** Whether every subject that `subject` matches also matches `pattern`. Both may contain NATS wildcards. */
+export function isSubjectWithin(subject: string, pattern: string): boolean {
+  const [words, allowed] = [subject.split('.'), pattern.split('.')];
+  for (const [index, wanted] of allowed.entries()) {
+    const word = words[index];
+    if (word === undefined) return false;
+    if (wanted === '>') return true;
+    if (word === '>' || (wanted !== '*' && word !== wanted)) return false;
+  }
+  return words.length === allowed.length;
+}
+
+/** Returns a subject that the job subscribes or publishes to, and that is outside the token's `subjects`. */
+export function foreignSubject({ subjects }: TokenLimits, job: Job): string | undefined {
+  if (subjects === undefined) return undefined;
+  const published = job.executor === 'nats' ? [String(job.executorConfig?.['subject'] ?? '')] : [];
+  // A secret's value is unknown here, and can change.
+  if (mentionsSecrets(published)) return published[0];
+  return [...triggersOf(job).subjects, ...published].find(
+    (subject) => !subjects.some((pattern) => isSubjectWithin(subject, pattern)),
+  );
 }
 
 /** Whether the token may drain the node. This requires a `nodes` scope that the node matches. */

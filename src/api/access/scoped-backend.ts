@@ -12,6 +12,7 @@ import type { Backend, Failed, Submitted } from '../backend/backend.ts';
 import type { ChangeListener } from '../reads/change-feed.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
 import { coversJob, coversSecret, matchesGlob } from './scope.ts';
+import { withWaitingCap } from './scoped-cap.ts';
 import { scopedWorkflows } from './scoped-workflows.ts';
 import { authorizeIntent, authorizeJobList, checkedJob } from './scoped-writes.ts';
 
@@ -52,6 +53,8 @@ export function scopedBackend(
     const names = await namesInScope(unscoped, own.fits, [...new Set(items.map(jobOf))]);
     return items.filter((item) => names.has(jobOf(item)));
   };
+  const submitCapped: Backend['submit'] = async (submission, waitMs) =>
+    unscoped.submit(await withWaitingCap(unscoped, limits, submission), waitMs);
   const backend: Backend = {
     async job(name) {
       const found = await job(name);
@@ -115,7 +118,7 @@ export function scopedBackend(
       if (checkedJob(backend, intent) === undefined) await unscoped.catchUp();
       if (intent.type === 'put-jobs') return submitted(await putOwn(submission, intent.jobs));
       const allowed = await authorizeIntent({ backend, limits, refuse }, intent);
-      return submitted(await unscoped.submit({ ...submission, intent: allowed }, waitMs));
+      return submitted(await submitCapped({ ...submission, intent: allowed }, waitMs));
     },
     async membership(request) {
       if (request.type !== 'status') throw refuse('the servers');
@@ -173,6 +176,7 @@ export function scopedBackend(
     output: (execution, bytesMax, search) => unscoped.output(execution, bytesMax, search),
     outputPart: (node, wanted) => unscoped.outputPart(node, wanted),
     // These reveal nothing about jobs.
+    waitingCap: (request) => unscoped.waitingCap(request),
     settings: () => unscoped.settings(),
     storedLimits: () => unscoped.storedLimits(),
     // The caller has read the run through this backend.
@@ -196,7 +200,7 @@ export function scopedBackend(
     const answer =
       left.length === 0
         ? ({ type: 'jobs', jobs: [] } as const)
-        : await unscoped.submit({ ...submission, intent: { type: 'put-jobs', jobs: left } });
+        : await submitCapped({ ...submission, intent: { type: 'put-jobs', jobs: left } });
     if (answer.type !== 'jobs') return answer;
     const put = answer.jobs.values();
     return { ...answer, jobs: jobs.map((_, position) => refusals.get(position) ?? (put.next().value as JobResult)) };

@@ -15,7 +15,7 @@ import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { Backend, JobToRun } from '../backend/backend.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
-import { coversJob, coversLabel, coversNode, coversSecret, mayRunAs } from './scope.ts';
+import { coversJob, coversLabel, coversLimit, coversNode, coversSecret, foreignSubject, mayRunAs } from './scope.ts';
 
 interface ScopeCheck {
   readonly backend: Backend;
@@ -128,6 +128,8 @@ export function authorizeRun(check: ScopeCheck, own: Job, change: RunOverrides =
   requireSecretsInScope(check, job, secretsOfCaller(change));
   if (!changesCode(job, change)) return;
   if (!mayRunAs(limits, job)) throw refuse(`another command in job ${job.name}`, suWhy(limits));
+  // A different command could hold the job's limits for any time.
+  requireSharedInScope(check, job, `another command in job ${job.name}, which uses `);
   // A different command could leak the job's secrets.
   requireSecretsInScope(check, job, secretsOfJob(withRunOverrides(job, change)));
 }
@@ -173,10 +175,12 @@ async function authorizePut(
   if (!coversJob(limits, job)) throw refuse(`job ${job.name} as submitted`);
   if (!mayRunAs(limits, job)) throw refuse(`job ${job.name} as submitted`, suWhy(limits));
   requireSecretsInScope(check, job, secretsOfJob(job));
+  requireSharedInScope(check, job);
   const stored = await ownJob(check, job.name);
   const storedSubjects = stored === undefined ? [] : triggersOf(stored.job).subjects;
   const subject = triggersOf(job).subjects.find((one) => !storedSubjects.includes(one));
-  if (subject !== undefined) throw refuse(`subject ${subject} of NATS`, 'its messages may be intended for other jobs');
+  if (subject !== undefined && limits.subjects === undefined)
+    throw refuse(`NATS subject ${subject}`, 'its jobs may subscribe only to subjects granted with --subjects');
   const known = stored === undefined ? [] : triggersOf(stored.job).parents;
   for (const name of triggersOf(job).parents.filter((parent) => !known.includes(parent))) {
     const parent = beside.get(name);
@@ -199,6 +203,18 @@ function requireSecretsInScope({ limits, refuse }: ScopeCheck, job: Job, named: 
   const { secrets = [] } = limits;
   const why = secrets.length === 0 ? 'its jobs may not use secrets' : `its jobs may name ${secrets.join(', ')}`;
   throw refuse(`secret ${foreign} in job ${job.name}`, why);
+}
+
+/** Checks the concurrency limits and NATS subjects of a job, which teams share. `prefix` starts the error's target. */
+function requireSharedInScope({ limits, refuse }: ScopeCheck, job: Job, prefix = ''): void {
+  const allowed = (what: string, patterns: readonly string[] = []): string =>
+    patterns.length === 0 ? `its jobs may not use ${what}` : `its jobs may use the ${what} ${patterns.join(', ')}`;
+  const place = prefix === '' ? ` in job ${job.name}` : '';
+  const limit = Object.keys(job.limits ?? {}).find((name) => !coversLimit(limits, name));
+  if (limit !== undefined) throw refuse(`${prefix}limit ${limit}${place}`, allowed('limits', limits.limits));
+  const subject = foreignSubject(limits, job);
+  if (subject !== undefined)
+    throw refuse(`${prefix}NATS subject ${subject}${place}`, allowed('subjects', limits.subjects));
 }
 
 function suWhy({ su = [] }: TokenLimits): string {

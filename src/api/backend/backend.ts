@@ -15,7 +15,7 @@ import type { Staleness } from '../../jobs/staleness.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { AgentRow, JoinTokenRow } from '../../scheduler/state/model/agent-rows.ts';
 import type { ClusterLevel } from '../../scheduler/state/model/feature-level.ts';
-import type { FinishedRun, Result, Submission } from '../../scheduler/state/model/intent.ts';
+import type { FinishedRun, Result, Submission, WaitingCap } from '../../scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../scheduler/state/model/views.ts';
@@ -36,6 +36,7 @@ import type { MissedRange, MissedTimes } from '../reads/missed-times.ts';
 import type { FireRange } from '../reads/read-fires.ts';
 import type { ScheduledTime } from '../reads/scheduled-time.ts';
 import type { WorkflowReads } from '../reads/workflow-runs.ts';
+import type { CapRequest } from './waiting-caps.ts';
 
 export type Failed = {
   readonly type: 'failed';
@@ -107,6 +108,8 @@ export interface Backend {
    * fails with `no-leader`. With `waitMs`, also waits for the started run to finish.
    */
   submit(submission: Submission, waitMs?: number): Promise<Submitted | Failed>;
+  /** Returns the `cap` for a submission by a token with `max_waiting`. */
+  waitingCap(request: CapRequest): Promise<WaitingCap>;
   // Each read first waits until every log entry applied before its arrival has been written to disk.
   job(name: string): Promise<{ readonly job: JobView; readonly index: number } | undefined>;
   /** Fast path for starting runs, which waits for no flush. `isNewest` makes the read linearizable. */

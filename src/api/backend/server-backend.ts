@@ -56,6 +56,7 @@ import { Freshness } from './freshness.ts';
 import { ReadableState, type ReadableStateOptions } from './readable-state.ts';
 import { whyNoLeader } from './state-checks.ts';
 import { StoredAgents } from './stored-agents.ts';
+import { type CapRequest, WaitingCaps } from './waiting-caps.ts';
 
 interface ServerBackendOptions extends ReadableStateOptions {
   readonly cluster: string;
@@ -100,6 +101,7 @@ export class ServerBackend implements Backend {
   readonly #marks = new SparseNameIndex();
   readonly #cachedJobs = new Map<string, JobToRun>();
   readonly #jobIndex: JobIndex;
+  readonly #caps: WaitingCaps;
   readonly #facts: ClusterInfoCache;
   readonly #waiting: WaitingRuns;
   readonly #queues: QueueReader;
@@ -132,6 +134,7 @@ export class ServerBackend implements Backend {
     });
     this.#facts = new ClusterInfoCache(reader, cluster);
     this.#jobIndex = new JobIndex({ reader, changes, notifiedIndex: () => progressNow().storedIndex });
+    this.#caps = new WaitingCaps({ reader, jobIndex: this.#jobIndex, clock, stored: () => this.#stored() });
   }
 
   async submit(submission: Submission, waitMs?: number): Promise<Submitted | Failed> {
@@ -141,6 +144,10 @@ export class ServerBackend implements Backend {
     const answer = outcome.answer as SubmitAnswer;
     if (answer.type === 'failed') return answer.code === 'no-leader' ? this.#withoutLeader(answer) : answer;
     return answer.finished === undefined ? answer.result : { ...answer.result, finished: answer.finished };
+  }
+
+  waitingCap(request: CapRequest): ReturnType<Backend['waitingCap']> {
+    return this.#caps.capFor(request);
   }
 
   /** Warms up before the first request. On failure, the first request retries and reports the error. */

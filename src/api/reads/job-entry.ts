@@ -1,4 +1,5 @@
 /** The job index's entry for each job. Equal schedules and labels are interned to save memory. */
+import { lruSet } from '../../base/lru-map.ts';
 import type { Job } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
 import { dependsOnName } from '../../jobs/schedule/schedule.ts';
@@ -37,6 +38,8 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
 
 interface QueueEntry {
   readonly unfinished: number;
+  /** Runs that are waiting, delayed or in their backoff. */
+  readonly backlog: number;
   /** Some runs wait for their concurrency key, or for the job's other runs. */
   readonly hasRunsOutsideLanes: boolean;
   readonly delayed: number;
@@ -55,6 +58,14 @@ interface NewestFire {
 
 /** Size limit of each intern table. Further values are not shared. */
 const SHARED_MAX = 100_000;
+/** The backlogs of this many scopes are kept up to date. The least recently used one is counted again when needed. */
+const BACKLOGS_MAX = 1_000;
+
+export interface BacklogScope {
+  /** Equal for scopes with the same `fits`. */
+  readonly id: string;
+  readonly fits: (job: JobEntry) => boolean;
+}
 
 export class JobEntries {
   readonly all = new Map<string, JobEntry>();
@@ -62,6 +73,7 @@ export class JobEntries {
   readonly #timings = new Map<string, ScheduledJob>();
   /** Interns both labels and tags. */
   readonly #labels = new Map<string, Job['metadata']>();
+  readonly #backlogs = new Map<string, { readonly fits: BacklogScope['fits']; runs: number }>();
 
   constructor(reader: DiskReader) {
     this.#reader = reader;
@@ -71,7 +83,7 @@ export class JobEntries {
   read(uid: string): void {
     const row = this.#reader.get<JobRow>(keys.job(uid));
     const status = this.#reader.get<StatusRow>(keys.status(uid));
-    if (row === undefined || status === undefined) this.all.delete(uid);
+    if (row === undefined || status === undefined) this.#replace(uid, undefined);
     else this.take(row, status);
   }
 
@@ -79,7 +91,7 @@ export class JobEntries {
     const { uid, job } = row;
     const { fireHead } = status;
     const fire = fireHead === null ? undefined : this.#reader.get<FireRow>(keys.fire(uid, fireHead));
-    this.all.set(uid, {
+    this.#replace(uid, {
       uid,
       name: job.name,
       displayName: job.displayName,
@@ -108,10 +120,32 @@ export class JobEntries {
     });
   }
 
+  /** The total backlog of the jobs in a scope. Only the first call for a scope visits all jobs. */
+  backlogOf({ id, fits }: BacklogScope): number {
+    let backlog = this.#backlogs.get(id);
+    if (backlog === undefined) {
+      backlog = { fits, runs: 0 };
+      for (const entry of this.all.values()) backlog.runs += backlogIn(fits, entry);
+    }
+    lruSet(this.#backlogs, id, backlog, BACKLOGS_MAX);
+    return backlog.runs;
+  }
+
+  #replace(uid: string, entry: JobEntry | undefined): void {
+    for (const backlog of this.#backlogs.values())
+      backlog.runs += backlogIn(backlog.fits, entry) - backlogIn(backlog.fits, this.all.get(uid));
+    if (entry === undefined) this.all.delete(uid);
+    else this.all.set(uid, entry);
+  }
+
   #timingOf(row: JobRow): ScheduledJob {
     const timing = timedIn(row);
     return shared(this.#timings, JSON.stringify(timing), () => timing);
   }
+}
+
+function backlogIn(fits: BacklogScope['fits'], entry: JobEntry | undefined): number {
+  return entry?.queue !== undefined && entry.queue.backlog > 0 && fits(entry) ? entry.queue.backlog : 0;
 }
 
 /** Whether the job is defined as a queue. Other jobs are listed as queues while they have a backlog or failures. */
@@ -126,7 +160,7 @@ function queueOf(job: Job, status: StatusRow): Pick<JobEntry, 'queue'> {
   if (!isQueue(job) && failedRuns === 0 && unfinished === running) return {};
   const hasRunsOutsideLanes = status.behindRuns > 0 || status.queued !== null;
   const isLasting = isQueue(job) || job.schedule === '@manually';
-  return { queue: { unfinished, hasRunsOutsideLanes, delayed, isLasting } };
+  return { queue: { unfinished, backlog: unfinished - running, hasRunsOutsideLanes, delayed, isLasting } };
 }
 
 function newestOf({ firstMs, lastMs, outcome, generation }: FireRow, row: JobRow): NewestFire {

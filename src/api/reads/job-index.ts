@@ -13,7 +13,7 @@ import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { Changes } from '../../scheduler/storage/changes.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { JobEntries, type JobEntry } from './job-entry.ts';
+import { type BacklogScope, JobEntries, type JobEntry } from './job-entry.ts';
 
 interface JobIndexOptions {
   readonly reader: DiskReader;
@@ -52,11 +52,20 @@ export class JobIndex {
 
   /** Returns all jobs as of the given applied index or later. */
   async entries(index: number): Promise<Iterable<JobEntry>> {
+    return (await this.#current(index)).all.values();
+  }
+
+  /** Returns the total backlog of the jobs in a scope, as of the given applied index or later. */
+  async backlog(index: number, scope: BacklogScope): Promise<number> {
+    return (await this.#current(index)).backlogOf(scope);
+  }
+
+  async #current(index: number): Promise<JobEntries> {
     await this.#awaitFeed(index);
     const isFresh = !this.#isStale && !this.#isRunning && this.#changed.size === 0;
-    const { all } = isFresh ? this.#entries : await this.#refreshed();
-    if (all.size > CACHED_MAX) this.#evict();
-    return all.values();
+    const entries = isFresh ? this.#entries : await this.#refreshed();
+    if (entries.all.size > CACHED_MAX) this.#evict();
+    return entries;
   }
 
   /** Stops reading; call before closing the storage. */

@@ -20,6 +20,9 @@ interface CreateFlags extends ClientFlags {
   readonly nodes?: readonly string[];
   readonly su?: readonly string[];
   readonly secrets?: readonly string[];
+  readonly limits?: readonly string[];
+  readonly subjects?: readonly string[];
+  readonly maxWaiting?: string;
   readonly expires?: string;
 }
 
@@ -45,18 +48,32 @@ export function tokenCommands(): Command {
       'allow jobs saved with this token to use secrets whose names match, such as "db-*" (repeatable)',
       collect,
     )
+    .option(
+      '--limits <pattern>',
+      'restrict its jobs to concurrency limits whose names match, such as "db-*", or to "none" (repeatable; default: any)',
+      collect,
+    )
+    .option(
+      '--subjects <pattern>',
+      'NATS subjects that its jobs may subscribe or publish to, such as "orders.>", or "none" (repeatable)',
+      collect,
+    )
+    .option(
+      '--max-waiting <runs>',
+      'refuse to enqueue while the jobs in its scope have this many waiting or delayed runs',
+    )
     .option('--expires <time>', 'expiry, such as 90d, 12h or 2027-12-24T18:00:00Z (default: never)')
     .addHelpText(
       'after',
       `\nRoles (each includes the permissions of those above it):\n${ROLE_LINES.join('\n')}\n\nExample:\n  carillon token create deploy --role operator --label team=db --expires 90d`,
     );
   sessionAction<CreateFlags>(create, async ({ ask, print, note, isJson }, flags, name = '') => {
-    const { role, jobs, label, nodes, su, secrets, expires } = flags;
-    const limits = { labels: label && pairs('--label', label), nodes: nodes && pairs('--nodes', nodes) };
+    const { role, jobs, label, nodes, su, secrets, limits, subjects, maxWaiting, expires } = flags;
+    const maps = { labels: label && pairs('--label', label), nodes: nodes && pairs('--nodes', nodes) };
     const reply = await ask({
       operation: 'token-create',
       name,
-      body: JSON.stringify({ role, jobs, su, secrets, expires, ...limits }),
+      body: JSON.stringify({ role, jobs, su, secrets, limits, subjects, max_waiting: maxWaiting, expires, ...maps }),
     });
     print(isJson ? `${reply.text}\n` : `${cellText(parseReply(reply)['token'])}\n`);
     note('save this token now: it cannot be shown again. Clients read it from CARILLON_TOKEN');
@@ -108,11 +125,19 @@ function tokensText(reply: ClientReply): string {
   return table(['NAME', 'ROLE', 'ONLY', 'EXPIRES', 'MADE BY'], rows, 'there are no tokens');
 }
 
-function scopeText({ jobs, labels, nodes, su, secrets }: Document): string {
+function scopeText({ jobs, labels, nodes, su, secrets, limits, subjects, max_waiting: maxWaiting }: Document): string {
   const list = (word: string, items: unknown): string[] =>
     Array.isArray(items) ? items.map((item) => `${word} ${cellText(item)}`) : [];
   const map = (word: string, items: unknown): string[] =>
     Object.entries(Object(items)).map(([name, value]) => `${word} ${name}=${cellText(value)}`);
-  const named = [...list('su', su), ...list('secret', secrets)];
+  const listOrNone = (word: string, items: unknown): string[] =>
+    Array.isArray(items) && items.length === 0 ? [`${word}s none`] : list(word, items);
+  const named = [
+    ...list('su', su),
+    ...list('secret', secrets),
+    ...listOrNone('limit', limits),
+    ...listOrNone('subject', subjects),
+    ...(maxWaiting === undefined ? [] : [`max waiting ${cellText(maxWaiting)}`]),
+  ];
   return [...list('jobs', jobs), ...map('label', labels), ...map('nodes', nodes), ...named].join(', ') || '-';
 }

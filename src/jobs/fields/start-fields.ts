@@ -46,7 +46,8 @@ function findProblem(subjects: readonly string[]): string | undefined {
   return undefined;
 }
 
-function isSubject(text: string): boolean {
+/** Whether the text is a NATS subject, with or without wildcards. */
+export function isSubject(text: string): boolean {
   return text.length <= LENGTH_MAX && /^[^\s.*>]+(\.([^\s.*>]+|\*))*(\.>)?$/.test(text.replace(/^[*>](?=\.|$)/, 'x'));
 }
 

@@ -67,6 +67,7 @@ export function apply(
     loggedMs,
     events: [],
     signature: {},
+    cap: undefined,
     work: { children: 0, steps: 0, dropped: 0, linedUp: 0 },
   };
   contain(applying, undefined, () => expireResponses(applying));
@@ -82,7 +83,8 @@ export function apply(
 function applyContainedRequest(entry: ApplyContext, command: ClientCommand): void {
   const { state, events } = entry;
   const { request } = command;
-  const applying = { ...entry, command: command.type, signature: request.by === undefined ? {} : { by: request.by } };
+  const signature = request.by === undefined ? {} : { by: request.by };
+  const applying = { ...entry, command: command.type, signature, cap: isAtLevel(state, 10) ? request.cap : undefined };
   const uid = jobOfCommand(state, command);
   if (contain(applying, uid, () => answerRequest(applying, command))) return;
   const result = failedRequest(uid === undefined ? undefined : jobRow(state, uid)?.job.name);

@@ -80,6 +80,7 @@ const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   'join-tokens': false,
   node: false,
   request: false,
+  admitted: false,
   message: false,
 };
 

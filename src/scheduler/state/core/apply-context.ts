@@ -8,7 +8,7 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
 import { isAtLevel } from '../model/feature-level.ts';
-import type { JobResult, Refusal, RequestRow, Result } from '../model/intent.ts';
+import type { JobResult, Refusal, RequestRow, Result, WaitingCap } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
@@ -25,6 +25,8 @@ export interface ApplyContext {
   readonly events: StateEvent[];
   /** The caller to record in changed rows; empty for the cluster's own commands. */
   readonly signature: Attributed;
+  /** The cap on waiting runs of the caller's token, if it has one. */
+  readonly cap?: WaitingCap | undefined;
   /** Work done by this entry so far. Once a budget is spent, the rest is deferred to later entries. */
   readonly work: {
     /** Child jobs started, plus the active runs examined for them. */

@@ -39,12 +39,13 @@ const DROPPED_BELOW_LEVEL_6 = 4;
 const EARLY_MS = 60_000;
 
 export function callOf(submission: Submission, callId: string, awaitsEnd = false): WriteCall {
-  const { requestId, bodyHash, intent, by, again } = submission;
+  const { requestId, bodyHash, intent, by, again, cap } = submission;
   const key = {
     scope: scopeOf(submission),
     bodyHash: bodyHash.slice(0, 32),
     callId,
     ...(again === undefined ? {} : { again }),
+    ...(cap === undefined ? {} : { cap }),
   };
   const request = by === undefined ? key : { ...key, by };
   return { requestId, request, intent, ...(awaitsEnd ? { awaitsEnd } : {}) };

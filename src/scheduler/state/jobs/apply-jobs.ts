@@ -35,6 +35,7 @@ import { adoptOrphans, attachToParent, detachFromParent, findDependencyCycle } f
 import { lastTriggerMs } from '../history/fires.ts';
 import { backlogRefusal } from '../limits/backlog-caps.ts';
 import { hasReachedMaxRuns } from '../limits/max-runs.ts';
+import { capRefusal } from '../limits/waiting-cap.ts';
 import type { Closing, Command, JobPut, Opening, Replan } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import type { JobResult, Refusal } from '../model/intent.ts';
@@ -143,6 +144,8 @@ function putOne(
   const backlog =
     firstRun && backlogRefusal(state, { uid: known?.uid, job }, { isDelayed, mustWait: firstRun.length === 0 });
   if (backlog) return backlog;
+  const capped = firstRun && capRefusal(applying);
+  if (capped) return capped;
 
   const uid = known?.uid ?? uidOf(position, index);
   if (known === undefined) openJob(applying, uid, job, opening);

@@ -198,6 +198,18 @@ export interface Submission extends Attributed {
   readonly intent: Intent;
   /** The run that this request id started earlier. If it did not succeed, the job runs again. Since feature level 9. */
   readonly again?: string;
+  /** Present if the caller's token has `max_waiting`. Since feature level 10. */
+  readonly cap?: WaitingCap;
+}
+
+/** How many waiting runs a request may add to a token's scope (`waiting-cap.ts`). */
+export interface WaitingCap {
+  /** Names the counter of admitted runs. It is the same for all tokens that cover the same jobs. */
+  readonly counter: string;
+  /** Runs are admitted while the counter is below this. */
+  readonly ceiling: number;
+  /** The token's `max_waiting`, for the error message. */
+  readonly max: number;
 }
 
 /** Identifies the client request behind a command. */
@@ -207,8 +219,9 @@ export interface RequestKey extends Attributed {
   readonly bodyHash: string;
   /** Random, and kept when a server resends the request. A client's retry gets a new id, so a refusal is not reused. */
   readonly callId: string;
-  /** See `Submission`. */
+  /** See `Submission`, also for the next one. */
   readonly again?: string;
+  readonly cap?: WaitingCap;
 }
 
 /** A submission forwarded to the leader. The receiving server may send identical copies. */

@@ -155,3 +155,9 @@ export interface TriggerCounts {
   readonly first: number;
   readonly next: number;
 }
+
+/** `admitted/<counter>`: how many waiting runs capped tokens have ever added to a scope. Since feature level 10. */
+export interface AdmittedRow {
+  readonly type: 'admitted';
+  readonly runs: number;
+}

@@ -15,6 +15,12 @@ export interface TokenLimits {
   readonly su?: readonly string[];
   /** Patterns of the secrets that a job may use, with `*` as a wildcard. */
   readonly secrets?: readonly string[];
+  /** Patterns of the concurrency limits that a job may use. Since feature level 10, like the next two. */
+  readonly limits?: readonly string[];
+  /** NATS subjects, with NATS wildcards, that a job may subscribe or publish to. */
+  readonly subjects?: readonly string[];
+  /** The token adds no waiting run while the jobs in its scope have this many. */
+  readonly maxWaiting?: number;
 }
 
 export interface Records {

@@ -57,6 +57,7 @@ export const keys = {
   endedWorkflow: (uid: string, list: WorkflowList, number: number) =>
     `ended-workflow/${uidKey(uid)}/${list}/${padded(number, 12)}`,
   purge: (uid: string) => `purge/${uidKey(uid)}`,
+  admitted: (counter: string) => `admitted/${counter}`,
   message: (dueMs: number, number: number) => `message/${padded(dueMs, 15)}/${padded(number, 12)}`,
   undelivered: (number: number) => `undelivered/${padded(number, 12)}`,
   audit: (list: AuditList, number: number) => `audit/${list}/${padded(number, 12)}`,

@@ -27,6 +27,7 @@ import type { ClusterShortage, Restored, Restoring } from './meta-fields.ts';
 import type { CheckRow, MessageCounts, MessageRow } from './notification-rows.ts';
 import type { PayloadPartRow, PayloadsRow } from './payload-rows.ts';
 import type {
+  AdmittedRow,
   BatchMemberRow,
   BatchPartRow,
   BatchRow,
@@ -406,6 +407,7 @@ export type StateRow =
   | BatchRow
   | BatchMemberRow
   | BatchPartRow
+  | AdmittedRow
   | HeldRow
   | WaitRow
   | FireRow

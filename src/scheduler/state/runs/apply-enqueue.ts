@@ -22,6 +22,7 @@ import { callOf, expireResponses, storedResponse, storeResponse } from '../core/
 import { admitPayload, completePayload } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { backlogRefusal } from '../limits/backlog-caps.ts';
+import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome } from '../model/intent.ts';
@@ -99,6 +100,9 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
     );
     return appliedRuns('', outcomes);
   }
+  // The follow-up would start even if all runs were refused.
+  const capped = command.followUp !== undefined && command.batch === undefined ? capRefusal(applying) : undefined;
+  if (capped !== undefined) return { result: capped, answer: capped };
   const { followUp, batch = newBatch(applying, found, followUp), isLast } = command;
   if (typeof batch !== 'string') return { result: batch, answer: batch };
   // A retried part would have got its stored response, so this part is from a longer list with the same request id.
@@ -197,6 +201,8 @@ export function submitRun(applying: ApplyContext, row: JobRow, requested: RunReq
   const mustWait = targets.length === 0 || isJobBlocked(applying, row, targets.length);
   const full = backlogRefusal(state, row, { isDelayed, mustWait, reservesKey: terms.keyForMs !== undefined, change });
   if (full !== undefined) return full;
+  const capped = isDelayed || mustWait ? capRefusal(applying) : undefined;
+  if (capped !== undefined) return capped;
   const checksOverlap = isEvent && !isDelayed;
   if (checksOverlap && isForbidden(state, row))
     return { type: 'refused', code: 'conflict', message: overlapMessage(row.job) };
@@ -281,6 +287,7 @@ function createRequestedRun(
     lineage: requested.lineage ?? rootOf(requested, Math.max(beginsMs, applying.loggedMs)),
   };
   const run = createRun(applying, row, origin, targets, isQueued);
+  if (applying.cap !== undefined && runRow(state, run).state !== 'running') countAdmitted(applying, 1);
   if (key !== undefined) acquireKey(applying, run, { key, ...(keyForMs === undefined ? {} : { keyForMs }) });
   const own = {
     ...(scheduledAtMs === undefined ? {} : { scheduledAtMs }),

@@ -4,6 +4,7 @@ import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import { refusedByQuarantine } from '../core/quarantine.ts';
+import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Intent, Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import type { RunRow } from '../model/rows.ts';
@@ -32,8 +33,9 @@ export function retryWorkflow(
       `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
     );
   const root = steps.find(({ job }) => job === workflow.job);
-  const refusal = root === undefined ? undefined : retryRoot(applying, workflow, root);
+  const refusal = root === undefined ? capRefusal(applying) : retryRoot(applying, workflow, root);
   if (refusal !== undefined) return { result: refusal, answer: refusal };
+  if (root === undefined) countAdmitted(applying, 1);
   resetSteps(
     applying,
     id,

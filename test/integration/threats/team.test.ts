@@ -1,0 +1,160 @@
+/** What a team's scoped operator token cannot do to the limits, NATS subjects and queue capacity that teams share. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { type AnswerOf, connect } from 'carillon';
+import { Cluster } from '../../helpers/cluster.ts';
+import { carillon, type Reply } from '../../helpers/dev-node.ts';
+
+const SHELL = { schedule: '@manually', command: 'true' };
+const MAX_WAITING = 40;
+
+let cluster: Cluster;
+let token: string;
+
+before(async () => {
+  cluster = await Cluster.start({ agents: { a1: 'role=db' } });
+  for (const name of ['db-main', 'web-main']) await cluster.call('PUT', `/v1/limits/${name}?units=1`);
+  const scope = ['--jobs', 'db-*', '--limits', 'db-*', '--subjects', 'orders.*', '--max-waiting', String(MAX_WAITING)];
+  token = (await cluster.anyServer.cli('token', 'create', 'db', '--role', 'operator', ...scope)).out.trim();
+});
+
+after(() => cluster.close());
+
+function send(method: string, path: string, body?: unknown, bearer = token): Promise<Reply> {
+  return cluster.anyServer.call(method, path, { body, headers: { authorization: `Bearer ${bearer}` } });
+}
+
+async function tokenWith(name: string, scope: object): Promise<string> {
+  const body = { role: 'operator', jobs: 'db-*', ...scope };
+  return String((await cluster.call('POST', `/v1/tokens/${name}`, { body, status: 201 })).body['token']);
+}
+
+function publisher(subject: string): object {
+  return {
+    schedule: '@manually',
+    executor: 'nats',
+    executor_config: { url: `127.0.0.1:${cluster.nats.port}`, subject },
+  };
+}
+
+/** Tries every route that saves a job, on a job that had the fields in an earlier version. */
+async function assertCannotSave(name: string, fields: object, message: RegExp): Promise<void> {
+  const job = { name, ...fields };
+  const earlier = await cluster.call('PUT', `/v1/jobs/${name}`, { body: job, status: 201 });
+  const current = await send('PUT', `/v1/jobs/${name}`, { name, ...SHELL });
+  const { modified_index: version } = current.body;
+  assert.ok(current.status < 300, current.text);
+
+  const replies = [
+    await send('POST', '/v1/jobs', job),
+    await send('POST', '/v1/jobs?runoncreate', { ...job, name: `${name}-once`, ephemeral: true }),
+    await send('PUT', `/v1/jobs/${name}`, job),
+    await send('PATCH', '/v1/jobs', job),
+    await send('PUT', `/v1/queues/${name}-queue`, fields),
+    await send('PUT', '/v1/jobs', [job]),
+    await send('POST', '/v1/plan', [job]),
+    await send('POST', '/v1/apply', [{ ...job, modified_index: version }]),
+    await send('POST', `/v1/jobs/${name}/versions/${earlier.body['modified_index']}/restore`),
+  ];
+
+  for (const { text } of replies) assert.match(text, message);
+  assert.equal((await send('POST', '/v1/restore', [job])).status, 403);
+  assert.equal((await send('GET', `/v1/jobs/${name}`)).body['modified_index'], version);
+}
+
+test('token list and whoami show the limits, subjects and cap', async () => {
+  const scope = /jobs db-\*, limit db-\*, subject orders\.\*, max waiting 40/;
+
+  const list = await cluster.anyServer.cli('token', 'list');
+  const me = await carillon(['whoami', '--url', cluster.anyServer.url], { CARILLON_TOKEN: token });
+
+  assert.match(list.out, scope);
+  assert.match(me.out, scope);
+});
+
+test("a team cannot give a job another team's concurrency limit", async () => {
+  const limits = { 'db-main': 1, 'web-main': 1 };
+
+  await assertCannotSave('db-limited', { ...SHELL, limits }, /limit web-main in job .*may use the limits db-\*/);
+
+  assert.equal((await send('POST', '/v1/jobs', { name: 'db-own', ...SHELL, limits: { 'db-main': 1 } })).status, 201);
+});
+
+test("a team cannot hold another team's limit with a command of its own", async () => {
+  const job = { name: 'db-granted', ...SHELL, limits: { 'web-main': 1 } };
+  await cluster.call('POST', '/v1/jobs', { body: job, status: 201 });
+
+  const refused = [
+    await send('POST', '/v1/jobs', { ...job, command: 'sleep 600' }),
+    await send('POST', '/v1/jobs/db-granted/run', { command: 'sleep 600' }),
+    await send('POST', '/v1/jobs/db-granted/run', { env: { PATH: '/tmp' } }),
+  ];
+  const asDefined = await send('POST', '/v1/jobs/db-granted/run', { payload: 'x' });
+
+  for (const { text } of refused) assert.match(text, /may not access .*limit web-main/);
+  assert.equal(asDefined.status, 200, asDefined.text);
+});
+
+test('a team cannot subscribe to subjects outside its scope', async () => {
+  await assertCannotSave('db-listens', { ...SHELL, nats_subjects: ['orders.>'] }, /NATS subject orders\.> in job/);
+
+  const own = await send('POST', '/v1/jobs', { name: 'db-orders', ...SHELL, nats_subjects: ['orders.*'] });
+  assert.equal(own.status, 201, own.text);
+});
+
+test('a team cannot publish to subjects outside its scope with the nats executor', async () => {
+  const withSecrets = await tokenWith('secrets', { subjects: 'orders.*', secrets: '*' });
+
+  await assertCannotSave('db-sends', publisher('mail.send'), /NATS subject mail\.send in job/);
+  const bySecret = await send('POST', '/v1/jobs', { name: 'db-x', ...publisher(`orders.\${secret:x}`) }, withSecrets);
+
+  assert.match(bySecret.text, /may not access NATS subject/);
+  assert.equal((await send('POST', '/v1/jobs', { name: 'db-x', ...publisher('orders.paid') })).status, 201);
+});
+
+test('none allows no limit or subject, and a token without the options is restricted as before', async () => {
+  const none = await tokenWith('none', { limits: 'none', subjects: [] });
+  const plain = await cluster.call('POST', '/v1/tokens/plain', {
+    body: { role: 'operator', jobs: 'db-*' },
+    status: 201,
+  });
+  const jobs = [{ ...SHELL, limits: { 'web-main': 1 } }, publisher('mail.send'), { ...SHELL, nats_subjects: ['a.b'] }];
+  const statuses = (bearer: string) =>
+    Promise.all(
+      jobs.map(async (job, index) => (await send('POST', '/v1/jobs', { name: `db-${index}`, ...job }, bearer)).status),
+    );
+
+  assert.deepEqual(await statuses(none), [403, 403, 403]);
+  assert.deepEqual(await statuses(String(plain.body['token'])), [201, 201, 403]);
+  assert.match(JSON.stringify(plain.headers), /may use any concurrency limit/);
+});
+
+test('a team cannot enqueue more than its cap, through any number of servers or over NATS', async () => {
+  for (const name of ['db-mail', 'db-sms', 'web-mail']) await cluster.call('PUT', `/v1/queues/${name}`, { body: {} });
+  await cluster.untilAllAnswerByNats();
+  const headers = { authorization: `Bearer ${token}` };
+  const enqueue = [...cluster.servers.values()].flatMap((server) =>
+    Array.from({ length: 10 }, (_, index) =>
+      server.call('POST', `/v1/queues/${index % 2 === 0 ? 'db-mail' : 'db-sms'}/runs`, {
+        headers,
+        body: { runs: [{}, {}, {}] },
+      }),
+    ),
+  );
+
+  await Promise.all(enqueue);
+  // A request may be refused early while others are in flight, so fill any room that is left.
+  const overNats = await connect(cluster.nats.url, { cluster: cluster.name, token });
+  const refusal = await overNats.startMany('db-mail', Array(MAX_WAITING).fill({})).catch((error: Error) => error);
+  await overNats.close();
+  const single = await send('POST', '/v1/jobs/db-sms/run?wait=false');
+
+  const { items } = (await send('GET', '/v1/queues?consistent=true')).body as AnswerOf<'queues'>;
+  assert.equal(
+    items.reduce((sum, queue) => sum + queue.waiting, 0),
+    MAX_WAITING,
+  );
+  assert.match(String(refusal), /reached its max_waiting of 40/);
+  assert.deepEqual([single.status, single.body['code']], [429, 'overloaded']);
+  await cluster.call('POST', '/v1/jobs/web-mail/run?wait=false', { status: 202 });
+});
