@@ -18,7 +18,10 @@ const WAITS_MS = [10, 300, 1_100, 2_500, 8_000];
 /** The leader asks a node about an old attempt of a deleted job only every 160 s. */
 const CLEANUP_ROUNDS = 16;
 /** The row types that outlive all jobs. */
-const LASTING = new Set(['node', 'request', 'audit', 'version', 'versions', 'record', 'message', 'admitted']);
+const LASTING = new Set([
+  ...['node', 'request', 'audit', 'version', 'versions', 'record', 'message', 'admitted'],
+  ...['join-token', 'join-tokens'],
+]);
 
 export class RequestSequence {
   /** What has happened, for the failure message. */
