@@ -42,7 +42,9 @@ export function openSecrets(
   for (const name of secretNames(executor, config)) {
     const sealed = Object.hasOwn(secrets, name) ? secrets[name] : undefined;
     if (sealed === undefined) return `there is no secret ${name}`;
-    const value = box?.open(name, sealed);
+    const value = sealed.startsWith(UNSEALED)
+      ? Buffer.from(sealed.slice(UNSEALED.length), 'base64').toString('utf8')
+      : box?.open(name, sealed);
     if (value === undefined) return `secret ${name} does not open: ${box === undefined ? NO_KEY : OTHER_KEY}`;
     values.set(name, value);
   }
@@ -50,5 +52,20 @@ export function openSecrets(
   return { config: withSecrets(executor, config, (name) => values.get(name) as string), ...masked };
 }
 
-const NO_KEY = 'this node has no --cluster-key-file';
+/**
+ * Decrypts an order's secrets for an agent that has no cluster key; TLS protects them on the way. A secret that cannot
+ * be decrypted stays sealed, and the agent reports that.
+ */
+export function withUnsealedSecrets(item: ExecuteItem, box: SecretOpener): ExecuteItem {
+  if (item.secrets === undefined) return item;
+  const secrets = Object.entries(item.secrets).map(([name, sealed]) => {
+    const value = box.open(name, sealed);
+    return [name, value === undefined ? sealed : UNSEALED + Buffer.from(value).toString('base64')];
+  });
+  return { ...item, secrets: Object.fromEntries(secrets) };
+}
+
+/** No sealed value starts with this, because it is not base64. */
+const UNSEALED = 'unsealed:';
+const NO_KEY = 'this node has no --cluster-key-file, or the leader lacks the key that sealed it';
 const OTHER_KEY = 'another cluster key has sealed it';

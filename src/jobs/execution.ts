@@ -42,6 +42,8 @@ export type Excuse = 'snooze' | 'shutdown' | 'shared-loss';
 /** The result of an execution, as written to the Raft log. */
 export interface Finish {
   readonly execution: string;
+  /** Set by the leader if the reporting node is not trusted. The finish then counts only if that node ran the attempt. */
+  readonly reporter?: string;
   readonly outcome: ExecutionOutcome;
   readonly reason: string;
   /** By the node's wall clock. Null if the attempt never started or the time is unknown. */

@@ -7,11 +7,11 @@ import type { Work } from './work.ts';
 type SharedParts = 'self' | 'timing' | 'system' | 'transport' | 'backend' | 'messenger';
 
 export async function startInlineConsensus(
-  { disk, zones, probes }: Platform,
+  { disk, zones, probes, secretBox }: Platform,
   { work, ...parts }: Pick<ConsensusOptions, SharedParts> & { readonly work: Work },
 ): Promise<ConsensusHandle> {
   const hooks = probes === undefined ? {} : { probes };
-  const consensus = await startConsensus({ ...parts, disk, zones, executor: work.executor, ...hooks });
+  const consensus = await startConsensus({ ...parts, disk, zones, secretBox, executor: work.executor, ...hooks });
   const { calls, scheduler, stateActor, state } = consensus;
   return {
     here: consensus,

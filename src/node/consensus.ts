@@ -14,7 +14,8 @@ import { encodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Transport } from '../cluster/transport/transport.ts';
 import { Dispatcher } from '../dispatcher/dispatcher.ts';
 import type { ExecutorMessage, ExecutorReply } from '../executors/executor-message.ts';
-import { addressed, type FromNode } from '../executors/protocol.ts';
+import { addressed, type FromNode, type ToNode } from '../executors/protocol.ts';
+import { type SecretOpener, withUnsealedSecrets } from '../executors/task-of-item.ts';
 import type { Zones } from '../jobs/schedule/time/zone.ts';
 import type { NotifierRef } from '../messages/notifier-actor.ts';
 import type { RaftActorOptions, RaftMessage } from '../raft/actor/driver.ts';
@@ -64,6 +65,8 @@ export interface ConsensusOptions {
   readonly backend: ActorRef<Progress | EventsMessage | ConfigurationMessage, unknown>;
   /** Sends job notifications while this node is the leader. */
   readonly messenger: NotifierRef;
+  /** Decrypts secrets for agents that have no cluster key. */
+  readonly secretBox?: SecretOpener | undefined;
   readonly probes?: ConsensusProbes;
 }
 
@@ -120,6 +123,12 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
 
   const nameOf = (node: string): string =>
     node === self.node ? self.name : (state.get<NodeRow>(keys.node(node))?.name ?? node.slice(0, 8));
+  const unsealedFor = (node: string, message: ToNode): ToNode => {
+    const { secretBox } = options;
+    if (message.type !== 'execute' || secretBox === undefined) return message;
+    if (!message.items.some(({ secrets }) => secrets !== undefined) || !state.has(keys.agent(node))) return message;
+    return { ...message, items: message.items.map((item) => withUnsealedSecrets(item, secretBox)) };
+  };
   let configuration: ConfigurationMessage | null = null;
   const time = new ClusterTime({ node: self.node, voters: self.voters, clock, log, metrics });
   // The actors refer to each other in a cycle, so those created later are looked up lazily.
@@ -197,7 +206,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
           time,
           leader,
           toNode: (node, message, onUnheard) => {
-            const route = addressed(node, state.get<NodeRow>(keys.node(node))?.via, message);
+            const route = addressed(node, state.get<NodeRow>(keys.node(node))?.via, unsealedFor(node, message));
             if (route.to === self.node) return executor.send(route.message);
             // Tell the transport the node's restart count: after a restart, the node may never have contacted this
             // server.

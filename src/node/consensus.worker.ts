@@ -5,6 +5,7 @@ import { createPinoLog, type LogLevel, setLogLevel } from '../base/log/pino-log.
 import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
 import { reportLoopDelay } from '../base/system-clock.ts';
 import type { NatsSteering } from '../cluster/nats/nats-endpoint.ts';
+import { SecretBox } from '../cluster/secret-box.ts';
 import { openZones } from '../jobs/schedule/time/system-zones.ts';
 import type { Disk } from '../store/disk.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
@@ -60,6 +61,7 @@ serveThread<ConsensusThreadConfig>({
       transport: connections?.transport ?? null,
       executor: link.ref('executor'),
       backend,
+      secretBox: nats?.hearsAgents && new SecretBox([nats.key, ...(nats.otherKey ? [nats.otherKey] : [])]),
       messenger: link.ref('messenger'),
     });
     if (connections !== null) routeFrames(connections.transport, { consensus, work: null }, system);

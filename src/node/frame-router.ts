@@ -20,12 +20,13 @@ import type {
 } from '../executors/protocol.ts';
 import type { WorkerRelayMessage } from '../executors/workers/worker-call.ts';
 import type { StateNotesFrame } from '../scheduler/storage/comparison-actor.ts';
+import { routeAgentFrame } from './agent-frames.ts';
 import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
 
 /** `consensus` schedules jobs and `work` runs them. A side is null if the node lacks it or it is on another thread. */
 export interface NodeSides {
-  readonly consensus: Pick<Consensus, 'raft' | 'scheduler' | 'forwards' | 'comparison'> | null;
+  readonly consensus: Pick<Consensus, 'raft' | 'scheduler' | 'forwards' | 'comparison' | 'state'> | null;
   readonly work: Pick<Work, 'executor' | 'output' | 'workers'> | null;
 }
 
@@ -40,6 +41,10 @@ export function routeFrames(
   const fragments = new FragmentJoiner();
   transport.onArrival((arrival) => {
     const { from, channel } = arrival;
+    if (arrival.isUntrusted === true) {
+      if (!routeAgentFrame(sides, arrival)) limitedLog.warn('dropped a message that its agent may not send', { from });
+      return;
+    }
     const body = channel === 'exec' ? fragments.take(from, arrival.body) : arrival.body;
     const unknown = body && route(sides, arrival, body);
     if (unknown === undefined) return;

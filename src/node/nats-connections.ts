@@ -25,7 +25,18 @@ export interface NatsAccess {
   readonly key: Uint8Array;
   /** A second key that is also accepted during key rotation; see `Addressee`. */
   readonly otherKey?: Uint8Array;
+  /** This agent has an identity instead of the key. */
+  readonly hasIdentity?: true;
+  /** This server also receives from agents that have an identity. */
+  readonly hearsAgents?: true;
   readonly nodeName: string;
+}
+
+type Authentication = Pick<NatsAccess, 'key' | 'otherKey' | 'hasIdentity'>;
+
+/** Returns the fields with which a node signs and verifies frames. */
+export function authenticationOf({ key, otherKey, hasIdentity }: Authentication): Authentication {
+  return { key, ...(otherKey && { otherKey }), ...(hasIdentity && { hasIdentity }) };
 }
 
 export interface ConnectionServices {
@@ -98,7 +109,6 @@ function transportOptions(
   { node, boot, clusterUuid, cluster }: Self,
   services: ConnectionServices,
 ) {
-  const { key, otherKey } = access;
-  const keys = { key, ...(otherKey === undefined ? {} : { otherKey }) };
-  return { self: { nodeId: node, boot, cluster: clusterUuid, ...keys }, clusterName: cluster, ...services };
+  const self = { nodeId: node, boot, cluster: clusterUuid, ...authenticationOf(access) };
+  return { self, clusterName: cluster, hearsAgents: access.hearsAgents === true, ...services };
 }

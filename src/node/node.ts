@@ -96,6 +96,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     servers: () => server?.servers ?? platform.servers?.() ?? self.voters,
     isJobGone: (uid) => server?.isJobGone(uid) === true,
     rowOf: (node) => server?.rowOf(node),
+    isAssignee: async (execution, node) => (await server?.isAssignee(execution, node)) === true,
     assignedAttempts: async (node, executions) => (await server?.assignedAttempts(node, executions)) ?? [],
     platform: { clock, random, turns, onStopProcess },
     scheduler: () => server?.consensus?.scheduler ?? null,

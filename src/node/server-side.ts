@@ -4,6 +4,7 @@
  *
  *   consensus ──► progress, membership, deleted jobs ──► `ServerSide` ──► `ServerBackend` ──► HTTP and NATS API
  */
+
 import type { ActorRef } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
 import { ServerBackend } from '../api/backend/server-backend.ts';
@@ -27,6 +28,7 @@ import {
 } from '../api/reads/change-feed.ts';
 import { DiskReader } from '../api/reads/disk-reader.ts';
 import { secretsOfRun } from '../api/reads/run-secrets.ts';
+import { CodedError } from '../base/errors.ts';
 import { readOutput } from '../executors/results/output-store.ts';
 import { OUTPUT_BYTES_MAX } from '../executors/task-of-item.ts';
 import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
@@ -110,6 +112,17 @@ export class ServerSide {
 
   rowOf(node: string): NodeRow | undefined {
     return this.#reader?.get<NodeRow>(keys.node(node));
+  }
+
+  /** Whether the execution was assigned to `node`. Asks the leader only if this server does not know the execution. */
+  async isAssignee(execution: string, node: string): Promise<boolean> {
+    const parts = parseExecutionId(execution);
+    if (parts === undefined) return false;
+    const key = keys.execution(...partsOfRun(parts.run), parts.ordinal, parts.attempt);
+    const assignee = (): string | undefined => this.#reader?.get<ExecutionRow>(key)?.node;
+    if (this.backend === null) throw new CodedError('stopped', 'the state is not open yet');
+    if (assignee() === undefined) await this.backend.catchUp();
+    return assignee() === node;
   }
 
   /** Returns those of the given executions that are still assigned to `node`. */

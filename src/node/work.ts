@@ -37,6 +37,8 @@ export interface WorkOptions
   readonly isJobGone: (uid: string) => boolean;
   /** Reads a node's row from this server's copy of the state. */
   readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot'> | undefined;
+  /** Resolves to whether the node was assigned the execution. Rejects if that is unknown, as without a leader. */
+  readonly isAssignee: (execution: string, node: string) => Promise<boolean>;
   readonly assignedAttempts: WorkerRegistryOptions['begun'];
   readonly platform: Pick<WorkerRegistryOptions, 'clock' | 'random' | 'turns' | 'onStopProcess'>;
   /** Returns this node's scheduler, or null on an agent. */
@@ -74,6 +76,8 @@ export async function startWork(options: WorkOptions): Promise<Work> {
             server: self.node,
             storage: outputStorage,
             isGone: options.isJobGone,
+            checkAssignee: (execution, node, done) =>
+              void options.isAssignee(execution, node).then(done, () => done(undefined)),
             others: () => options.servers().filter((server) => server !== self.node),
             toServer: (server, message) => transport?.send(server, 'exec', encodeFrame(message)),
             toNode: (node, message) => {

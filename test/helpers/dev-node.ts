@@ -261,7 +261,9 @@ function urlOf({ child, texts, ended }: Running): Promise<string> {
     }, START_MS_MAX);
     const look = () => {
       if (!texts.out.includes('Ctrl-C stops it')) return;
-      const url = /HTTP\s+(http:\S+)/.exec(texts.out)?.[1] ?? '';
+      // A server with a certificate of the cluster's CA also takes plain HTTP from loopback.
+      const [, plain, secure] = /HTTP\s+(http:\S+)|https:(\S+) with --ca-pin/.exec(texts.out) ?? [];
+      const url = plain ?? (secure === undefined ? '' : `http:${secure}`);
       clearTimeout(timer);
       child.stdout?.off('data', look);
       resolve(url);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
+import { type ExecutionOutcome, UNKNOWN_FINISH } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { Target } from '../../src/scheduler/state/model/command.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
@@ -465,4 +465,22 @@ test('a run of which nobody began a part is missed, also where all have left', (
 
   assert.deepEqual(machine.ledger(uid), ['missed:no-target 1 12:01:00']);
   checkState(machine);
+});
+
+test('a finish from an untrusted agent counts only if that agent was assigned the attempt', () => {
+  const { machine, run } = setup();
+  const execution = `${run}-0-1`;
+  const reportAs = (reporter: string) => {
+    const finish = {
+      ...UNKNOWN_FINISH,
+      execution,
+      reporter,
+      outcome: 'succeeded',
+      finishedAtMs: machine.nowMs,
+    } as const;
+    machine.apply({ type: 'finish', nowMs: machine.nowMs, finishes: [finish] });
+    return machine.execution(run, 0, 1)?.state;
+  };
+
+  assert.deepEqual([reportAs('n1'), reportAs('n0')], ['assigned', 'succeeded']);
 });

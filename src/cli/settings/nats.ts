@@ -14,6 +14,27 @@ export const NATS_SETTINGS = {
     meaning: `host name or address of one or more servers. Use the same value on all nodes, including the first server. Nodes discover the others from there and need no external NATS: see [production](../production.md). A new cluster forms only with a server listed here. Nodes connect to the given port, and servers also connect to each other on the port 2,000 higher: ${JOIN_PORT} and ${JOIN_PORT + 2_000} by default`,
     read: readJoin,
   },
+  'join-token': text(
+    'joinToken',
+    'TOKEN',
+    { agent: '' },
+    {
+      allowed: 'a token from `carillon join-token create`',
+      help: 'join token with which this agent gets its own identity, instead of the cluster key',
+      meaning:
+        'with `join` or `nats-peers`: the token with which this agent gets [its own identity](../agents.md), instead of the cluster key. Needed only for the first start. Other users can see command lines, so pass a reusable token through `join-token-file`',
+    },
+  ),
+  'join-token-file': text(
+    'joinTokenFile',
+    'FILE',
+    { agent: '' },
+    {
+      allowed: 'a file with a token from `carillon join-token create`',
+      help: 'file containing the join token',
+      meaning: 'file containing the join token. It may be deleted once the agent has joined',
+    },
+  ),
   // May contain credentials: never log it.
   'nats-url': {
     key: 'natsUrl',

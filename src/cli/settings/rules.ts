@@ -20,6 +20,7 @@ export function checkRules(node: NodeCommand, settings: Partial<NodeSettings>): 
     ...checkPairs(settings),
     ...checkReservedTags(settings),
     ...checkOtherKey(settings),
+    ...checkJoinToken(settings),
   ];
 }
 
@@ -35,6 +36,18 @@ function checkEncryption({ encryption = 'off', natsUrl = '' }: Partial<NodeSetti
   if (encryption === 'off' || natsUrl === '') return [];
   const message = 'applies only to the built-in NATS: for an external NATS, use tls:// in --nats-url';
   return [{ field: 'encryption', value: encryption, allowed: 'off, with --nats-url', message }];
+}
+
+function checkJoinToken({
+  joinToken = '',
+  joinTokenFile = '',
+  natsUrl = '',
+}: Partial<NodeSettings>): ValidationError[] {
+  const fault = (field: string, message: string, allowed: string) => [{ field, value: undefined, allowed, message }];
+  if (joinToken !== '' && joinTokenFile !== '')
+    return fault('join-token and join-token-file', 'cannot be used together', 'one of the two');
+  if (natsUrl === '' || joinToken + joinTokenFile === '') return [];
+  return fault('join-token', 'cannot be used with an external NATS', 'join or nats-peers, or else cluster-key-file');
 }
 
 function checkReservedTags({ tags = {} }: Partial<NodeSettings>): ValidationError[] {
@@ -77,7 +90,8 @@ function checkNatsMode(node: NodeCommand, settings: Partial<NodeSettings>): Vali
     const allowed = `no nats-user, nats-password-file or nats-creds with ${own}`;
     return [{ field: 'credentials for NATS', value: undefined, allowed, message }];
   }
-  if (clusterKeyFile !== '') return [];
+  // An agent may have an identity instead, which only its data directory shows.
+  if (clusterKeyFile !== '' || node === 'agent') return [];
   const message = `is required with ${own}: create one with \`carillon cluster key FILE\`, and copy it to all machines`;
   return [{ field: 'cluster-key-file', value: undefined, allowed: SETTINGS['cluster-key-file'].allowed, message }];
 }

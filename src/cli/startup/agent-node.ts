@@ -7,6 +7,7 @@ import { LeaderlessFailover } from '../../cluster/nats/leaderless-failover.ts';
 import { openZones } from '../../jobs/schedule/time/system-zones.ts';
 import { openWorkTransport } from '../../node/nats-connections.ts';
 import { type RunningNode, startNode } from '../../node/node.ts';
+import { CredentialRenewal } from './agents/credential-renewal.ts';
 import { joinAsMember, presenceCheck } from './cluster-member.ts';
 import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { LoadedConfig } from './config-reload.ts';
@@ -51,6 +52,14 @@ export async function startAgentNode(
   const host = waiting !== null && settings.join.length > 0 ? await ownHost(settings, door.servers) : undefined;
   const address = waiting === null ? '' : advertisedAddress(settings, waiting.address, host);
   const secretKey = clusterSecretKey(secrets);
+  const { credentials: store, identity, connection } = member;
+  const keyRenewal =
+    store &&
+    new CredentialRenewal({ store, identity, tags: settings.tags, connection, clock, random: Math.random, log });
+  if (store !== undefined && secretKey !== undefined)
+    log.warn(
+      'this agent has an identity: delete the cluster key from this machine, and cluster-key-file from its settings',
+    );
   const node = await startNode(
     {
       ...clusterConfig(settings, member, version),
@@ -116,6 +125,7 @@ export async function startAgentNode(
     await stop.drain(node);
     await http?.close(GRACE_MS);
     await endPushing();
+    await keyRenewal?.close();
     await node.stop();
     await member.close();
     log.info('agent has stopped');

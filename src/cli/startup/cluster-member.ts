@@ -14,11 +14,14 @@ import type { NatsConnection } from '../../cluster/nats/nats-connection.ts';
 import { openNatsDiscovery } from '../../cluster/nats/nats-discovery.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
 import { PeerBoots } from '../../cluster/transport/replay-guard.ts';
-import { type NatsAccess, openWorkConnection } from '../../node/nats-connections.ts';
+import { authenticationOf, type NatsAccess, openWorkConnection } from '../../node/nats-connections.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
 import type { NodeSettings } from '../settings/table.ts';
+import type { CredentialStore } from './agents/agent-credentials.ts';
+import { obtainCredentials } from './agents/join-agent.ts';
+import type { KnownAgents } from './agents/known-agents.ts';
 import { JoinedServers, withJoinAdvice } from './nats/join-servers.ts';
 import { NatsMesh } from './nats/nats-mesh.ts';
 import type { NatsPeers } from './nats/nats-peers.ts';
@@ -38,6 +41,8 @@ export interface Member {
   readonly boots: PeerBoots;
   /** Null with an external NATS. */
   readonly mesh: NatsMesh | null;
+  /** Only on an agent that has an identity. */
+  readonly credentials: CredentialStore | undefined;
   /** Stops announcing this node and disconnects from NATS. Call it after the node has stopped. */
   close(): Promise<void>;
 }
@@ -51,6 +56,8 @@ export interface JoinOptions {
   readonly peers: NatsPeers | null;
   /** The address of this server's `nats-server`, announced to other nodes. */
   readonly own?: OwnAddress | undefined;
+  /** Only on a server with the built-in NATS. */
+  readonly agents?: KnownAgents | undefined;
   /** Called with the data directory if the node has no cluster yet. */
   readonly onFresh?: (directory: string) => void;
   readonly isServer: boolean;
@@ -64,7 +71,40 @@ export interface JoinOptions {
 
 /** Returns null if a signal arrives while waiting for other nodes. */
 export async function joinAsMember(options: JoinOptions): Promise<Member | null> {
-  const { settings, secrets, door, peers, own, log, isServer, metrics, stopAsked, onStopProcess } = options;
+  const { settings, secrets, door, peers, isServer, log, stopAsked } = options;
+  const directory = resolve(settings.dataDir);
+  const disk = await openSystemDisk(directory);
+  const stopping = new AbortController();
+  void stopAsked.then(() => stopping.abort(STOPPED));
+  const { signal } = stopping;
+  try {
+    const identity = await openIdentity(disk, { clusterName: settings.cluster, nodeName: settings.nodeName, mint });
+    const onWaiting = (reason: string): void => options.onWaiting(reason, true);
+    const { joinToken: token, clusterKey } = secrets;
+    const joining = { files: disk, identity, token, clusterKey, door, log, signal, onWaiting };
+    const credentials = isServer || peers === null ? undefined : await obtainCredentials(joining);
+    return await findCluster(options, { directory, disk, identity, credentials }, signal);
+  } catch (error) {
+    await disk.close();
+    if (error === STOPPED) return null;
+    throw error;
+  }
+}
+
+function natsAccessOf({ settings, secrets, door, agents }: JoinOptions, credentials?: CredentialStore): NatsAccess {
+  const { nodeName } = settings;
+  if (credentials !== undefined)
+    return { door: credentials.endpoint(door), key: new Uint8Array(0), hasIdentity: true, nodeName };
+  const { clusterKey: key, otherClusterKey: otherKey } = secrets;
+  return { door, key, ...(otherKey && { otherKey }), ...(agents && { hearsAgents: true }), nodeName };
+}
+
+async function findCluster(
+  options: JoinOptions,
+  { directory, disk, identity: opened, credentials }: Pick<Member, 'directory' | 'disk' | 'identity' | 'credentials'>,
+  signal: AbortSignal,
+): Promise<Member> {
+  const { settings, secrets, peers, own, agents, log, isServer, metrics, onStopProcess } = options;
   const { onWaiting, onFresh = () => {} } = options;
   const clock = new SystemClock();
   const natsHealth = new NatsHealth();
@@ -73,11 +113,8 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
     onNatsProblem: (purpose: string, problem: string | null) => natsHealth.onProblem(purpose, problem),
     onRefused: (why: string) => natsHealth.onRefused(why, clock.monotonic()),
   };
-  const directory = resolve(settings.dataDir);
-  const disk = await openSystemDisk(directory);
-  const { clusterKey: key, otherClusterKey: otherKey } = secrets;
-  const keys = { key, ...(otherKey === undefined ? {} : { otherKey }) };
-  const natsAccess: NatsAccess = { door, ...keys, nodeName: settings.nodeName };
+  const natsAccess = natsAccessOf(options, credentials);
+  const { door } = natsAccess;
   // New servers meet at the `--join` address, which works even if no route does.
   const first = peers?.hasAnnounced === false && isServer ? settings.join[0] : undefined;
   const meeting = first === undefined ? door : { ...door, first };
@@ -89,19 +126,20 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
     if (peers !== null) mesh?.observe(false);
     else if (lonely.shouldMove(false, clock.monotonic())) connection.tryOther();
   });
-  const stopping = new AbortController();
-  void stopAsked.then(() => stopping.abort(STOPPED));
   let joined: JoinedServers | undefined;
   try {
-    const opened = await openIdentity(disk, { clusterName: settings.cluster, nodeName: settings.nodeName, mint });
     if (opened.clusterUuid === null) {
       onFresh(directory);
       if (isServer && settings.join.length > 0) joined = new JoinedServers(settings, secrets.nats);
     }
+    const keys = authenticationOf(natsAccess);
     const speaker = { nodeId: opened.nodeId, boot: opened.boot, name: opened.nodeName, isServer, ...keys };
     const shared = { ...surroundings, speaker, clusterName: settings.cluster, connection };
     if (peers !== null) mesh = new NatsMesh({ ...shared, door, peers, own });
-    const discovery = openNatsDiscovery(shared);
+    const discovery = openNatsDiscovery({
+      ...shared,
+      ...(agents && { nameOfAgent: (node: string) => agents.identityOf(node)?.name }),
+    });
     const { identity, formation, presence } = await formOrJoin({
       discovery,
       identity: opened,
@@ -120,7 +158,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
       clock,
       log,
       mint,
-      signal: stopping.signal,
+      signal,
       onWaiting,
       onMustStop: (error) => onStopProcess(error, 'presence'),
       // Records a peer's boot number (its start count), after which messages from its earlier processes are dropped. It
@@ -138,14 +176,13 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
       await discovery.close();
       await connection.close();
     };
-    return { directory, disk, identity, formation, presence, natsAccess, connection, natsHealth, boots, mesh, close };
+    const network = { natsAccess, connection, natsHealth, boots, mesh };
+    return { directory, disk, identity, credentials, formation, presence, ...network, close };
   } catch (error) {
     endMoving();
     joined?.close();
     await mesh?.close();
     await connection.close();
-    await disk.close();
-    if (error === STOPPED) return null;
     throw error;
   }
 }

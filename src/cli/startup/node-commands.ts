@@ -57,7 +57,8 @@ export function agentCommand(version: string): Command {
   return nodeCommand(
     'agent',
     'start an agent, which runs the jobs that the servers assign to it',
-    '$ carillon agent --join s1 --cluster-key-file carillon.key --tag my_role=web',
+    '$ carillon join-token create --tag my_role=web       # as an admin\n' +
+      '  $ carillon agent --join s1 --join-token TOKEN        # on the new machine',
     async (loaded, load) => {
       const { startAgentNode } = await import('./agent-node.ts');
       await runUntilStopped('agent', loaded.settings, version, startAgentNode(loaded, version, load));

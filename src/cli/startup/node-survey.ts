@@ -6,6 +6,7 @@ import { sha256Hex } from '../../base/hash.ts';
 import { parseNatsUrl } from '../../base/net/nats-url.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { openSurvey, type Survey } from '../../cluster/nats/nats-survey.ts';
+import { authenticationOf } from '../../node/nats-connections.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import type { Member } from './cluster-member.ts';
 import { mint } from './node-parts.ts';
@@ -19,9 +20,10 @@ export function joinSurveys(
   report: () => Promise<NodeReport>,
 ): Survey {
   const { nodeId, boot, nodeName: name, clusterName } = identity;
-  const { key, otherKey } = natsAccess;
-  const speaker = { nodeId, boot, name, isServer, key, ...(otherKey === undefined ? {} : { otherKey }) };
-  return openSurvey({ connection, clusterName, speaker, clock: new SystemClock({ unref: true }), mint, report });
+  const speaker = { nodeId, boot, name, isServer, ...authenticationOf(natsAccess) };
+  const { hearsAgents = false } = natsAccess;
+  const clock = new SystemClock({ unref: true });
+  return openSurvey({ connection, clusterName, speaker, hearsAgents, clock, mint, report });
 }
 
 /** The part of the report that servers and agents have in common. */

@@ -9,6 +9,7 @@ import { createSecureContext } from 'node:tls';
 import type { CertificatePair } from '../../api/transports/fastify-https.ts';
 import { parseNatsAddress } from '../../api/transports/nats-address.ts';
 import { messageOf, type ValidationError } from '../../base/errors.ts';
+import type { JoinToken } from '../../cluster/agents/join-token.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
 import { caCertificateOf } from '../../cluster/tls/worker-issuer.ts';
 import {
@@ -32,6 +33,8 @@ export interface Secrets {
   readonly otherClusterKey?: Uint8Array;
   /** The CAs of `clusterKey` and `otherClusterKey`, in PEM. Empty without the key or with an external NATS. */
   readonly authorities: readonly string[];
+  /** Only on an agent. */
+  readonly joinToken?: JoinToken;
   /** Has no servers if `dev` was started without a NATS URL. */
   readonly nats: NatsEndpoint;
   readonly certificate?: CertificatePair;

@@ -20,6 +20,8 @@ import { serversOf } from '../../raft/model/membership.ts';
 import { readMeta } from '../../scheduler/state/core/state.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
+import { AgentGateway } from './agents/agent-gateway.ts';
+import { KnownAgents } from './agents/known-agents.ts';
 import { startClusterCertificate } from './cluster-certificate.ts';
 import {
   heardName,
@@ -65,7 +67,8 @@ export async function startServerNode(
   const certificate = renewal.certificate ?? issued;
   const encryption = openNatsEncryption(settings, issued, secrets.authorities, log);
   const managed = { settings, secrets, apiToken, encryption, log };
-  const peerPort = peers === null ? undefined : await startManagedNats({ ...managed, peers });
+  const agents = peers === null ? undefined : new KnownAgents();
+  const peerPort = peers && agents ? await startManagedNats({ ...managed, peers, agents }) : undefined;
   const own = peerPort === undefined ? undefined : await OwnAddress.find(settings, peerPort, peers?.addresses ?? []);
   const door = withPeerAddresses(secrets.nats, peers, own);
   const startNats = ({ context, ...rest }: Waiting) =>
@@ -87,6 +90,7 @@ export async function startServerNode(
       onFresh,
     },
     own,
+    agents,
   });
   if (member === null) {
     await waiting.close();
@@ -174,7 +178,19 @@ export async function startServerNode(
     moveNats();
   };
   const endWatching = watchHealth({ service, backend, clock, log, onLeader });
-  const parts = { http, service, node, member, endRefreshing, endWatching, endJobsWatch, stop, log };
+  const { connection } = member;
+  const gateway =
+    agents &&
+    new AgentGateway({
+      registry: backend.agents,
+      known: agents,
+      connection,
+      clusterName: cluster,
+      secrets,
+      clock,
+      log,
+    });
+  const parts = { http, service, node, member, gateway, endRefreshing, endWatching, endJobsWatch, stop, log };
   const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
   const pin = issued !== null && certificate === issued ? { caPin: caPinOf(secrets.clusterKey) } : {};
   return { url, address, directory, nats: member.connection.server, ...pin, ended };
@@ -234,6 +250,7 @@ async function close(parts: {
   readonly service: NatsService;
   readonly node: RunningNode;
   readonly member: Member;
+  readonly gateway: AgentGateway | undefined;
   readonly endRefreshing: () => Promise<void>;
   readonly endWatching: () => void;
   readonly endJobsWatch: () => Promise<void>;
@@ -252,6 +269,7 @@ async function close(parts: {
   // Close after the drain, so that clients waiting for a run get its result.
   await Promise.all([service.stop(GRACE_MS), http.close(GRACE_MS)]);
   await parts.endRefreshing();
+  await parts.gateway?.close();
   // The watcher reads the state, so stop it before the node closes the store.
   await parts.endJobsWatch();
   await node.stop();

@@ -14,6 +14,7 @@ import { type NodeCommand, REQUIRED } from '../settings/definition.ts';
 import type { NotificationSettings } from '../settings/notifications.ts';
 import { checkSettings, type SettingSources, settingsError } from '../settings/read-settings.ts';
 import { type NodeSettings, settingsFor, variableOf } from '../settings/table.ts';
+import { readJoinSettings } from './agents/join-settings.ts';
 import type { LoadedConfig } from './config-reload.ts';
 import { checkSecrets, SecretFileReader } from './secrets.ts';
 
@@ -39,12 +40,22 @@ export async function loadSettings<Read extends NodeSettings>(
 ): Promise<LoadedConfig<Read>> {
   const { settings, faults } = checkSettings(node, await readSources(node, options), openZones());
   const { secrets, faults: ofFiles } = await checkSecrets(settings);
-  const all = [...faults, ...ofFiles, ...checkS3Credentials(settings)];
+  const {
+    faults: ofJoin = [],
+    warnings: joinWarnings = [],
+    ...token
+  } = node === 'agent' ? await readJoinSettings(settings) : {};
+  const all = [...faults, ...ofFiles, ...ofJoin, ...checkS3Credentials(settings)];
   if (all.length > 0) throw settingsError(all);
   const { post, faults: ofMessages, warnings } = await loadNotificationSettings(settings as Read);
   if (ofMessages.length > 0) throw settingsError(ofMessages);
-  const allWarnings = [...secrets.warnings, ...warnings, ...readProxyConfig(settings as Read, ENVIRONMENT).warnings];
-  return { settings: settings as Read, secrets: { ...secrets, warnings: allWarnings }, post };
+  const allWarnings = [
+    ...secrets.warnings,
+    ...joinWarnings,
+    ...warnings,
+    ...readProxyConfig(settings as Read, ENVIRONMENT).warnings,
+  ];
+  return { settings: settings as Read, secrets: { ...secrets, ...token, warnings: allWarnings }, post };
 }
 
 /** S3 credentials come from the standard AWS environment variables, not from settings. */

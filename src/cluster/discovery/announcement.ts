@@ -100,6 +100,20 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
   return { ...fields, learners, membershipIndex, knownLevel, ...links } as unknown as Announcement;
 }
 
+/**
+ * Rebuilds the announcement of an agent that has an identity, without the fields by which it could pose as another node
+ * or stop one from starting. Returns undefined if it is invalid.
+ */
+export function restrictAnnouncement(body: Uint8Array, name: string): Uint8Array | undefined {
+  const here = decodeAnnouncement(body);
+  if (here === undefined) return undefined;
+  const { life, knownLevel, stage, asks, clusterUuid, links } = here;
+  return encodeAnnouncement({
+    ...{ life, name, isServer: false, knownLevel, stage, asks, clusterUuid, ...(links === undefined ? {} : { links }) },
+    ...{ voters: null, learners: [], membershipIndex: 0, voterNames: [], expect: null, promise: null, answers: [] },
+  });
+}
+
 export function isPeerAddress(value: unknown): value is string {
   return typeof value === 'string' && /^[^\s/@,]{1,255}:\d{1,5}$/.test(value);
 }

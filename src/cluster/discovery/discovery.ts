@@ -45,6 +45,8 @@ export interface LocalParticipant extends Participant {
   readonly key: Uint8Array;
   /** A second key that is accepted during key rotation. */
   readonly otherKey?: Uint8Array;
+  /** See `Addressee`. */
+  readonly hasIdentity?: true;
 }
 
 export type DecodedDiscoveryMessage =
@@ -70,10 +72,14 @@ export function encodeDiscoveryMessage(
 /**
  * Accepts messages from a node's earlier processes, and does not check for replays: a cloned or rolled-back directory
  * reuses boot and sequence numbers, and must be heard to be detected. Listeners must allow for stale messages
- * (`conflict-rules.ts`, `formation-rules.ts`).
+ * (`conflict-rules.ts`, `formation-rules.ts`). For `agent`, see `decodeEnvelope`.
  */
-export function decodeDiscoveryMessage(speaker: LocalParticipant, frame: Uint8Array): DecodedDiscoveryMessage {
-  const decoded = decodeEnvelope(frame, 'alive', { ...speaker, cluster: NULL_ID });
+export function decodeDiscoveryMessage(
+  speaker: LocalParticipant,
+  frame: Uint8Array,
+  agent?: string,
+): DecodedDiscoveryMessage {
+  const decoded = decodeEnvelope(frame, 'alive', { ...speaker, cluster: NULL_ID }, agent);
   if (decoded.type === 'refused') return decoded;
   const { from, fromBoot, body } = decoded.envelope;
   return { type: 'word', word: { from, fromBoot, body } };

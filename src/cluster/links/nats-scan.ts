@@ -69,7 +69,7 @@ async function connectAndUse<Value>(
     undefined,
     onFailed,
   ).catch((error: unknown) => {
-    throw new Error(describeDialError(failure ?? error), { cause: error });
+    throw new Error(describeDialError(failure ?? error, endpoint), { cause: error });
   });
   try {
     return await use(client);

@@ -101,6 +101,12 @@ export class NatsConnection {
     if (this.#client !== undefined && !this.#isClosed && steerNats(this.#client, this.#door)) this.#reconnect();
   }
 
+  /** Applies the endpoint's current CAs to later dials. With `reconnect`, also logs in again now. */
+  reloadCredentials({ reconnect }: { readonly reconnect: boolean }): void {
+    this.steer({ servers: this.#door.servers });
+    if (reconnect) this.#reconnect();
+  }
+
   /** Reconnects to another NATS server, if there is one. */
   tryOther(): void {
     const { server } = this;
@@ -140,9 +146,10 @@ export class NatsConnection {
     if (this.#window.mark()) this.#confirmMark(client);
   }
 
-  /** Returns a function that unsubscribes. */
-  subscribe(subject: string, listener: (message: Msg) => void): () => void {
-    const subscription = new PersistentSubscription({ subject, listener, clock: this.#options.clock, log: this.#log });
+  /** Returns a function that unsubscribes. Of the subscribers with the same `queue`, only one gets each message. */
+  subscribe(subject: string, listener: (message: Msg) => void, queue = ''): () => void {
+    const { clock } = this.#options;
+    const subscription = new PersistentSubscription({ subject, queue, listener, clock, log: this.#log });
     this.#subscriptions.add(subscription);
     if (this.#client !== undefined) subscription.attach(this.#client);
     return () => {
@@ -184,7 +191,7 @@ export class NatsConnection {
   }
 
   readonly #onDialFailed = (server: string, error: unknown): void => {
-    this.#setProblem(`${server}: ${describeDialError(error)}`);
+    this.#setProblem(`${server}: ${describeDialError(error, this.#door)}`);
   };
 
   #adopt(client: Client): void {
@@ -206,7 +213,7 @@ export class NatsConnection {
     const { clock } = this.#options;
     this.#log.warn('NATS cannot be reached', { servers: this.#door.servers.join(','), error: messageOf(error) });
     // Keep the more specific reason from a failed dial, if there is one.
-    if (this.#problem === null || this.#problem === NOT_YET) this.#setProblem(describeDialError(error));
+    if (this.#problem === null || this.#problem === NOT_YET) this.#setProblem(describeDialError(error, this.#door));
     this.#retry = clock.after(REDIAL_MS, () => this.#dial());
   }
 
@@ -312,6 +319,7 @@ export class NatsConnection {
 
 interface PersistentSubscriptionOptions {
   readonly subject: string;
+  readonly queue: string;
   readonly listener: (message: Msg) => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -337,6 +345,7 @@ class PersistentSubscription {
     this.#client = client;
     if (this.#isEnded || client.isClosed()) return;
     this.#subscription = client.subscribe(this.#options.subject, {
+      queue: this.#options.queue,
       callback: (error, message) => {
         if (error === null) this.#deliver(message);
         else this.#denied(client, error);

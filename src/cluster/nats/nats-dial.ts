@@ -352,11 +352,24 @@ class PatchedTransport extends NodeTransport {
 }
 
 /** Describes a failed NATS dial, adding the likely cause if the error is a known one. */
-export function describeDialError(error: unknown): string {
+export function describeDialError(error: unknown, endpoint?: NatsEndpoint): string {
   const text = messageOf(error).replace(/^connection refused: /, '');
-  const known = REASONS.find(([sign]) => sign.test(text));
+  const known = [...(endpoint?.nkeySeed === undefined ? [] : IDENTITY_REASONS), ...REASONS].find(([sign]) =>
+    sign.test(text),
+  );
   return known === undefined ? text : `${known[1]} (${text})`;
 }
+
+const IDENTITY_REASONS: readonly (readonly [RegExp, string])[] = [
+  [
+    /authorization/i,
+    'it does not know the identity of this agent: the server is still starting, or the agent was revoked and needs an empty data directory and a new join token',
+  ],
+  [
+    /self.signed certificate/,
+    'its certificate is from another CA: if the cluster key was rotated meanwhile, restart this agent with a new join token',
+  ],
+];
 
 const REASONS: readonly (readonly [RegExp, string])[] = [
   [/ENOTFOUND|EAI_AGAIN|DNS lookup of/, 'the host name cannot be resolved'],

@@ -1,7 +1,13 @@
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { type ConnectionOptions, credsAuthenticator, type Server, usernamePasswordAuthenticator } from 'nats';
+import {
+  type ConnectionOptions,
+  credsAuthenticator,
+  nkeyAuthenticator,
+  type Server,
+  usernamePasswordAuthenticator,
+} from 'nats';
 import { decodeText } from '../../base/text/decode.ts';
 import { isSignedBy } from '../tls/cluster-ca.ts';
 import { BusyServers, RedialDelay } from './reconnect-backoff.ts';
@@ -19,6 +25,8 @@ export interface NatsEndpoint {
   /** The file that the password came from. Reread at each dial, to pick up a rotated password. */
   readonly passwordFile?: string;
   readonly token?: string;
+  /** Returns an agent's private NKey, for each dial. Not plain data, but an agent has only one thread. */
+  readonly nkeySeed?: () => string;
   /** The content of a credentials file. */
   readonly creds?: Uint8Array;
   /** The path of the credentials file. Reread at each dial. */
@@ -49,7 +57,7 @@ export function hostOf(address: string): string {
 
 /** Returns client options that reconnect indefinitely. `name` is the connection name that NATS shows. */
 export function clientOptions(endpoint: NatsEndpoint, name: string, busy = new BusyServers()): ConnectionOptions {
-  const { servers, user, password = '', passwordFile, token, creds, credsFile, tls } = endpoint;
+  const { servers, user, password = '', passwordFile, token, nkeySeed, creds, credsFile, tls } = endpoint;
   const redial = new RedialDelay();
   const readPassword = (): string => readTextFile(passwordFile)?.replace(/[\r\n]+$/, '') ?? password;
   return {
@@ -74,6 +82,7 @@ export function clientOptions(endpoint: NatsEndpoint, name: string, busy = new B
     },
     ...(user === undefined ? {} : { authenticator: usernamePasswordAuthenticator(user, readPassword) }),
     ...(token === undefined ? {} : { token }),
+    ...(nkeySeed === undefined ? {} : { authenticator: nkeyAuthenticator(() => Buffer.from(nkeySeed())) }),
     ...(creds === undefined
       ? {}
       : { authenticator: credsAuthenticator(() => bytesOf(readTextFile(credsFile)) ?? creds) }),

@@ -5,6 +5,7 @@
  *     server ── alive.survey ──► every node ── alive.survey.reply.<server> ──► server
  */
 import type { Clock } from '../../base/clock.ts';
+import { agentSubject, senderOf } from '../agents/agent-subjects.ts';
 import { decodeDiscoveryMessage, encodeDiscoveryMessage, type LocalParticipant } from '../discovery/discovery.ts';
 import { decodeFrame, encodeFrame } from '../transport/json-frame.ts';
 import type { NatsConnection } from './nats-connection.ts';
@@ -14,6 +15,8 @@ export interface SurveyOptions {
   readonly connection: Pick<NatsConnection, 'publish' | 'subscribe'>;
   readonly clusterName: string;
   readonly speaker: LocalParticipant;
+  /** See `NatsTransportOptions`. */
+  readonly hearsAgents?: boolean;
   readonly clock: Clock;
   /** Returns a new random ID. */
   readonly mint: () => string;
@@ -36,14 +39,21 @@ export type Survey = (nodes: readonly string[]) => Promise<ReadonlyMap<string, S
 export const SURVEY_MS = 4_000;
 
 /** Answers surveys until the connection is closed, and returns a function that starts one. */
-export function openSurvey({ connection, clusterName, speaker, clock, mint, report }: SurveyOptions): Survey {
+export function openSurvey(options: SurveyOptions): Survey {
+  const { connection, clusterName, speaker, hearsAgents = false, clock, mint, report } = options;
   // The subjects are below `alive`, where clients may not publish.
   const subject = `${new Subjects(clusterName).of('alive', '')}.survey`;
   const send = (to: string, message: { readonly type: string } & Fields): void =>
     connection.publish(to, encodeDiscoveryMessage(speaker, encodeFrame(message)));
+  const ofAgents = agentSubject(clusterName, '*', `survey.${speaker.nodeId}`);
+  const replySubject = (server: string): string =>
+    speaker.hasIdentity === true
+      ? agentSubject(clusterName, speaker.nodeId, `survey.${server}`)
+      : `${subject}.reply.${server}`;
   const listen = (on: string, type: string, listener: (from: string, fields: Fields) => void): (() => void) =>
-    connection.subscribe(on, ({ data }) => {
-      const heard = decodeDiscoveryMessage(speaker, data);
+    connection.subscribe(on, (message) => {
+      const agent = on === ofAgents ? senderOf(message.subject) : undefined;
+      const heard = decodeDiscoveryMessage(speaker, message.data, agent);
       if (heard.type === 'refused' || heard.word.from === speaker.nodeId) return;
       const fields: Fields = Object(decodeFrame(heard.word.body));
       if (fields['type'] === type) listener(heard.word.from, fields);
@@ -52,7 +62,7 @@ export function openSurvey({ connection, clusterName, speaker, clock, mint, repo
   listen(subject, 'survey', (from, { id }) => {
     const [wallMs, startMs] = [clock.now(), clock.monotonic()];
     void report().then((own) =>
-      send(`${subject}.reply.${from}`, { type: 'reply', id, wallMs, tookMs: clock.monotonic() - startMs, report: own }),
+      send(replySubject(from), { type: 'reply', id, wallMs, tookMs: clock.monotonic() - startMs, report: own }),
     );
   });
 
@@ -65,18 +75,20 @@ export function openSurvey({ connection, clusterName, speaker, clock, mint, repo
       const [askedMs, startMs] = [clock.now(), clock.monotonic()];
       const finish = (): void => {
         timer.cancel();
-        unsubscribe();
+        for (const unsubscribe of subscriptions) unsubscribe();
         resolve(replies);
       };
       const timer = clock.after(SURVEY_MS, finish);
-      const unsubscribe = listen(`${subject}.reply.${speaker.nodeId}`, 'reply', (from, fields) => {
+      const onReply = (from: string, fields: Fields): void => {
         const { wallMs, tookMs } = fields;
         if (fields['id'] !== id || typeof wallMs !== 'number' || typeof tookMs !== 'number') return;
         if (!missing.delete(from)) return;
         const errorMs = Math.max(0, clock.monotonic() - startMs - tookMs) / 2;
         replies.set(from, { report: fields['report'], aheadMs: wallMs - askedMs - errorMs, errorMs });
         if (missing.size === 0) finish();
-      });
+      };
+      const replySubjects = [replySubject(speaker.nodeId), ...(hearsAgents ? [ofAgents] : [])];
+      const subscriptions = replySubjects.map((on) => listen(on, 'reply', onReply));
       send(subject, { type: 'survey', id });
     });
 }

@@ -5,6 +5,7 @@
 import { strict as assert } from 'node:assert';
 import { createInbox, type Msg } from 'nats';
 import { lruSet } from '../../base/lru-map.ts';
+import { agentSubject, senderOf } from '../agents/agent-subjects.ts';
 import type { Participant } from '../discovery/discovery.ts';
 import { type Addressee, NULL_ID, type Thread } from '../transport/envelope.ts';
 import { createRejectionReporter, FrameCodec, type RejectedFramesOptions } from '../transport/frame-codec.ts';
@@ -20,6 +21,8 @@ export interface NatsTransportOptions extends RejectedFramesOptions {
   readonly thread?: Thread;
   /** The channels to subscribe to. Other channels are send-only. */
   readonly hears: readonly Exclude<Channel, 'alive'>[];
+  /** Also receive from agents that have an identity. Safe only on the built-in NATS, which authenticates them. */
+  readonly hearsAgents?: boolean;
   /** Returns the connection that carries a channel in both directions. The caller closes the connections. */
   readonly connectionOf: (channel: Channel) => NatsConnection;
   /** The peers' latest boot numbers. May be shared with other receivers on this thread. */
@@ -33,6 +36,7 @@ export function openNatsTransport(options: NatsTransportOptions): Transport {
 class NatsTransport implements Transport {
   readonly #connectionOf: NatsTransportOptions['connectionOf'];
   readonly #subjects: Subjects;
+  readonly #subjectOf: (channel: Channel, to: string) => string;
   readonly #frames: FrameCodec;
   readonly #refuse: ReturnType<typeof createRejectionReporter>;
   readonly #subscriptions: (() => void)[] = [];
@@ -47,12 +51,20 @@ class NatsTransport implements Transport {
     const { self, clusterName, thread = 'main', hears, connectionOf, clock, boots = new PeerBoots() } = options;
     this.#connectionOf = connectionOf;
     this.#subjects = new Subjects(clusterName);
+    this.#subjectOf =
+      self.hasIdentity === true
+        ? (channel, to) => agentSubject(clusterName, self.nodeId, `${channel}.${to}`)
+        : (channel, to) => this.#subjects.of(channel, to);
     this.#frames = new FrameCodec({ self, thread, boots, clock });
     this.#refuse = createRejectionReporter(options);
     for (const channel of hears) {
       const subject = this.#subjects.of(channel, self.nodeId);
       const unsubscribe = connectionOf(channel).subscribe(subject, ({ data }) => this.#receive(channel, data));
       this.#subscriptions.push(unsubscribe);
+      if (options.hearsAgents !== true || (channel !== 'report' && channel !== 'exec')) continue;
+      const ofAgents = agentSubject(clusterName, '*', `${channel}.${self.nodeId}`);
+      const onAgentFrame = (message: Msg): void => this.#receive(channel, message.data, senderOf(message.subject));
+      this.#subscriptions.push(connectionOf(channel).subscribe(ofAgents, onAgentFrame));
     }
   }
 
@@ -100,11 +112,11 @@ class NatsTransport implements Transport {
 
   #publish(to: string, channel: Channel, body: Uint8Array, reply: string | undefined): void {
     const frame = this.#frames.seal(channel, to, body);
-    this.#connectionOf(channel).publish(this.#subjects.of(channel, to), frame, reply);
+    this.#connectionOf(channel).publish(this.#subjectOf(channel, to), frame, reply);
   }
 
-  #receive(channel: Channel, frame: Uint8Array): void {
-    const opened = this.#frames.open(frame, channel);
+  #receive(channel: Channel, frame: Uint8Array, agent?: string): void {
+    const opened = this.#frames.open(frame, channel, agent);
     if (opened.type === 'refused') this.#refuse(opened.reason, channel);
     else this.#listener?.(opened.arrival);
   }

@@ -44,6 +44,8 @@ export interface Addressee {
   readonly key: Uint8Array;
   /** A second key that is accepted during key rotation. Outgoing frames are always signed with `key`. */
   readonly otherKey?: Uint8Array;
+  /** This agent has an identity instead of the key, and leaves authentication to NATS (`agent-subjects.ts`). */
+  readonly hasIdentity?: true;
 }
 
 /**
@@ -98,8 +100,11 @@ export function encodeEnvelope(envelope: Envelope, key: Uint8Array): Uint8Array 
   return frame;
 }
 
-/** `on` is the channel that the frame arrived on. Never throws. The body is a view into the frame. */
-export function decodeEnvelope(bytes: Uint8Array, on: Channel, addressee: Addressee): Decoded {
+/**
+ * `on` is the channel that the frame arrived on. `agent` is the sender, if NATS has authenticated it as an agent with an
+ * identity. Never throws. The body is a view into the frame.
+ */
+export function decodeEnvelope(bytes: Uint8Array, on: Channel, addressee: Addressee, agent?: string): Decoded {
   const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   // The version determines the layout, so check it before the length.
   if (frame.byteLength > 0 && frame[0] !== VERSION) return refused('version');
@@ -114,10 +119,15 @@ export function decodeEnvelope(bytes: Uint8Array, on: Channel, addressee: Addres
   const ids = frame.toString('hex', CLUSTER_AT, COUNT_AT);
   const cluster = idIn(ids, CLUSTER_AT);
   if (cluster !== addressee.cluster) return refused('cluster');
-  const { key, otherKey } = addressee;
+  const { key, otherKey, hasIdentity = false } = addressee;
+  const from = idIn(ids, FROM_AT);
   const isSignedWith = (candidate: Uint8Array): boolean =>
     timingSafeEqual(frame.subarray(macAt, crcAt), macOf(frame, macAt, candidate));
-  if (!isSignedWith(key) && !(otherKey !== undefined && isSignedWith(otherKey))) return refused('mac');
+  const isAuthentic =
+    agent === undefined
+      ? hasIdentity || isSignedWith(key) || (otherKey !== undefined && isSignedWith(otherKey))
+      : from === agent;
+  if (!isAuthentic) return refused('mac');
   if (channel !== on) return refused('channel');
   const to = idIn(ids, TO_AT);
   const toBoot = frame.readUInt32BE(TO_AT + ID_BYTES);
@@ -128,7 +138,7 @@ export function decodeEnvelope(bytes: Uint8Array, on: Channel, addressee: Addres
     thread,
     group: frame.readUInt16BE(GROUP_AT),
     cluster,
-    from: idIn(ids, FROM_AT),
+    from,
     fromBoot: frame.readUInt32BE(FROM_AT + ID_BYTES),
     to,
     toBoot,

@@ -47,16 +47,18 @@ export class FrameCodec {
     this.#options.boots.record(nodeId, boot);
   }
 
-  open(frame: Uint8Array, channel: Channel): Opened {
+  /** For `agent`, see `decodeEnvelope`. */
+  open(frame: Uint8Array, channel: Channel, agent?: string): Opened {
     const { self, boots, clock } = this.#options;
-    const decoded = decodeEnvelope(frame, channel, self);
+    const decoded = decodeEnvelope(frame, channel, self, agent);
     if (decoded.type === 'refused') return decoded;
     const { group, from, fromBoot, body } = decoded.envelope;
     if (group !== GROUP) return { type: 'refused', reason: 'addressee' };
     if (!boots.record(from, fromBoot)) return { type: 'refused', reason: 'boot' };
     // Check this last, so that a frame rejected for another reason is not recorded as seen.
     if (!this.#seen.take(decoded.envelope, clock.monotonic())) return { type: 'refused', reason: 'replay' };
-    return { type: 'arrival', arrival: { channel, from, fromBoot, body } };
+    const arrival: Arrival = { channel, from, fromBoot, body };
+    return { type: 'arrival', arrival: agent === undefined ? arrival : { ...arrival, isUntrusted: true } };
   }
 }
 

@@ -18,6 +18,8 @@ export interface Arrival {
   readonly from: string;
   readonly fromBoot: number;
   readonly body: Uint8Array;
+  /** The sender is an agent with an identity instead of the cluster key. Only `from` is proven. */
+  readonly isUntrusted?: true;
 }
 
 export interface Transport {

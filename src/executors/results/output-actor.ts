@@ -37,6 +37,8 @@ import {
 
 export type OutputMessage =
   | { readonly type: 'chunk'; readonly node: string; readonly chunk: OutputChunk }
+  /** From an agent that is not trusted to send only its own output. */
+  | { readonly type: 'from-agent'; readonly node: string; readonly message: OutputChunk | PartResponse }
   | { readonly type: 'forget-job'; readonly uid: string }
   /** Replies with `output`. */
   | (OutputRequest & { readonly type: 'find' })
@@ -64,6 +66,11 @@ export interface OutputActorOptions {
   readonly toServer: (server: string, message: OutputPeerMessage) => void;
   /** Whether this server's stored state shows the job as deleted. False for a job it does not know yet. */
   readonly isGone: (uid: string) => boolean;
+  /**
+   * Reports whether the node was assigned the execution, or undefined if that cannot be determined now. The result is
+   * `false` for an execution that no longer exists.
+   */
+  readonly checkAssignee?: (execution: string, node: string, done: (isAssignee: boolean | undefined) => void) => void;
   /** Default 10 MB. */
   readonly jobBytesMax?: number;
 }
@@ -72,6 +79,8 @@ export interface OutputActorOptions {
 const JOB_BYTES_MAX = 10_000_000;
 const PENDING_BYTES_MAX = 64 * 1024 * 1024;
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
+/** Tails whose sender is being checked. Further ones are dropped, and their agents resend them. */
+const CHECKING_MAX = 256;
 const TRIM_ROWS = 256;
 const SWEEP_MS = 60_000;
 /** Jobs per check for deleted jobs. Each is looked up in the state, on the thread that serves clients. */
@@ -95,6 +104,7 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
   /** Tails that are not durable yet, by execution. The first ones may be in the batch being written. */
   readonly #pending = new Map<string, Pending>();
   #pendingBytes = 0;
+  #checking = 0;
   readonly #trims = new Map<string, number>();
   #isBusy = false;
   readonly #search: OutputSearch;
@@ -116,6 +126,9 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
       case 'chunk':
         this.#onChunk(message.node, message.chunk);
         return this.#next();
+      case 'from-agent':
+        if (message.message.type === 'part') return this.#parts.receive(message.message, message.node);
+        return this.#onAgentChunk(message.node, message.message);
       case 'forget-job':
         this.#trims.set(message.uid, 0);
         return this.#next();
@@ -132,6 +145,20 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
       default:
         return unreachable(message);
     }
+  }
+
+  /** Acknowledges a tail that is not wanted too, since the agent would otherwise keep resending it. */
+  #onAgentChunk(node: string, chunk: OutputChunk): void {
+    if (this.#checking >= CHECKING_MAX) return;
+    this.#checking += 1;
+    this.#options.checkAssignee?.(chunk.execution, node, (isAssignee) =>
+      this.#runInActor(null, () => {
+        this.#checking -= 1;
+        if (isAssignee === false) this.#acknowledge(chunk.execution, node);
+        if (isAssignee === true) this.#onChunk(node, chunk);
+        this.#next();
+      }),
+    );
   }
 
   #onChunk(node: string, chunk: OutputChunk): void {

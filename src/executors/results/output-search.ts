@@ -120,7 +120,7 @@ const OPEN_MAX = 10_000;
 /** Requests ranges of live output from nodes. A timeout counts as no output. */
 export class PartRequests {
   readonly #options: PartRequestsOptions;
-  readonly #open = new Map<number, (part: OutputPart | null) => void>();
+  readonly #open = new Map<number, { readonly node: string; readonly done: (part: OutputPart | null) => void }>();
   #last = 0;
 
   constructor(options: PartRequestsOptions) {
@@ -131,18 +131,20 @@ export class PartRequests {
     if (this.#open.size >= OPEN_MAX) return done(null);
     const { server, toNode, after } = this.#options;
     const question = ++this.#last;
-    this.#open.set(question, done);
+    this.#open.set(question, { node, done });
     after(wanted.waitMs + LATE_MS, () => this.#end(question, null));
     toNode(node, { type: 'part-wanted', server, question, ...wanted });
   }
 
-  receive({ type: _type, question, isThere, ...part }: PartResponse): void {
+  /** `agent` is the sender if it is not trusted, and may thus answer only its own requests. */
+  receive({ type: _type, question, isThere, ...part }: PartResponse, agent?: string): void {
+    if (agent !== undefined && agent !== this.#open.get(question)?.node) return;
     this.#end(question, isThere ? part : null);
   }
 
   #end(question: number, part: OutputPart | null): void {
-    const done = this.#open.get(question);
+    const request = this.#open.get(question);
     this.#open.delete(question);
-    done?.(part);
+    request?.done(part);
   }
 }

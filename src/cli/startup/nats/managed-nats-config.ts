@@ -3,6 +3,8 @@
  * key. During key rotation, a node connects with its own key and accepts both.
  */
 import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
+import type { AgentDirectory } from '../../../cluster/agents/agent-registry.ts';
+import { agentUsers, joinUser } from '../../../cluster/agents/agent-subjects.ts';
 import { ROUTE_PORT_OFFSET } from '../../../cluster/links/system-route-probe.ts';
 import type { NatsEndpoint } from '../../../cluster/nats/nats-endpoint.ts';
 import type { Channel } from '../../../cluster/transport/transport.ts';
@@ -43,6 +45,7 @@ export function natsConfig(
   port: number,
   instanceId: string,
   clusterTls?: ClusterTls,
+  { agents, tokens }: AgentDirectory = { agents: [], tokens: [] },
 ): string {
   const { natsPeers, natsPublishers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
   const clusterKeys = otherClusterKey === undefined ? [clusterKey] : [clusterKey, otherClusterKey];
@@ -63,6 +66,10 @@ export function natsConfig(
       return { ...login, permissions: { publish, subscribe: [`${inboxPrefix}.>`] } };
     }),
   );
+  const ofAgents = [
+    ...agents.flatMap((agent) => agentUsers(cluster, agent)),
+    ...tokens.map((token) => joinUser(cluster, token)),
+  ];
   const authorization = account('route', clusterKey);
   return JSON.stringify({
     // Keep the name unique: NATS servers with the same name do not connect, which would hide a duplicate node name.
@@ -72,7 +79,9 @@ export function natsConfig(
     ping_interval: '3s',
     ping_max: 2,
     ...tls,
-    authorization: { users: [...clusterKeys.map((key) => account('node', key)), ...client, ...publishers] },
+    authorization: {
+      users: [...clusterKeys.map((key) => account('node', key)), ...client, ...publishers, ...ofAgents],
+    },
     cluster: { name: cluster, listen: `${host}:${port + ROUTE_PORT_OFFSET}`, authorization, routes, ...routeTls },
   });
 }
@@ -95,9 +104,9 @@ export function ownerOf(serverName: string): string {
 }
 
 /** The third part of every subject that nodes use among themselves. The type forces new channels to be listed here. */
-const NODE_TOKENS: Readonly<Record<Channel | 'unheard' | 'link', true>> = {
+const NODE_TOKENS: Readonly<Record<Channel | 'unheard' | 'link' | 'agent' | 'join', true>> = {
   ...{ raft: true, bulk: true, exec: true, alive: true },
-  ...{ leader: true, forward: true, report: true, unheard: true, link: true },
+  ...{ leader: true, forward: true, report: true, unheard: true, link: true, agent: true, join: true },
 };
 const NODE_SUBJECTS = Object.keys(NODE_TOKENS).flatMap((token) => [`carillon.*.${token}`, `carillon.*.${token}.>`]);
 const NATS_SUBJECTS = ['_INBOX.>', '_R_.>', '$SYS.>', '$JS.>'];

@@ -17,6 +17,7 @@ import { pauseFor, SystemClock } from '../../../base/system-clock.ts';
 import type { Log } from '../../../base/telemetry.ts';
 import { lacksClientAuth } from '../../../cluster/links/system-route-probe.ts';
 import type { NodeSettings } from '../../settings/table.ts';
+import type { KnownAgents } from '../agents/known-agents.ts';
 import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from './managed-nats-config.ts';
 import type { NatsEncryption } from './nats-encryption.ts';
 import type { NatsPeers } from './nats-peers.ts';
@@ -41,11 +42,12 @@ interface ManagedNatsOptions {
   readonly apiToken: (() => string) | null;
   /** Null if NATS does not use the cluster's CA. */
   readonly encryption: NatsEncryption | null;
+  readonly agents: KnownAgents;
   readonly log: Log;
 }
 
 /**
- * Starts the `nats-server` and returns its port. Restarts it if it exits, and reloads it when the peers, API token or
+ * Starts the `nats-server` and returns its port. Restarts it if it exits, and reloads it when its peers, users or
  * certificate change. Throws `settings` if it is not installed.
  */
 export async function startManagedNats(options: ManagedNatsOptions): Promise<number> {
@@ -81,7 +83,7 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<num
     await writeFile(file, wanted.config, { mode: 0o600 });
     written = wanted;
     reloadNatsServer(child);
-    log.info('reloading nats-server: its peers, the API token or its certificate have changed');
+    log.info('reloading nats-server: its peers, users or certificate have changed');
   };
   // Neither the child nor this timer keeps the process alive.
   const clock = new SystemClock({ unref: true });
@@ -94,6 +96,7 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<num
   };
   const scheduleReload = (): void => void clock.after(POLL_MS, () => void reload().then(scheduleReload), POLL_MS / 10);
   scheduleReload();
+  options.agents.onChange = reload;
   options.peers.onChange = () => void reload();
   options.encryption?.onChange(() => void reload());
   await warnOfCertificate(settings, log);
@@ -116,7 +119,7 @@ interface DesiredConfig {
 }
 
 async function readDesired(
-  { settings, peers, secrets, apiToken, encryption }: ManagedNatsOptions,
+  { settings, peers, secrets, apiToken, encryption, agents }: ManagedNatsOptions,
   port: number,
 ): Promise<DesiredConfig> {
   const { natsTlsCert, natsTlsKey } = settings;
@@ -132,6 +135,7 @@ async function readDesired(
       port,
       INSTANCE_ID,
       clusterTls,
+      agents.directory,
     ),
     certificate: files.join('\n'),
   };

@@ -13,7 +13,7 @@ import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
 import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow, RunRow } from '../model/rows.ts';
+import type { ExecutionRow, JobRow, OpenRow, RunRow } from '../model/rows.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
 import { addWait, endWait } from '../queue/job-queue.ts';
@@ -29,6 +29,9 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   const [uid, runKey] = partsOfRun(parts.run);
   const key = keys.execution(uid, runKey, parts.ordinal, parts.attempt);
   const row = state.get<ExecutionRow>(key);
+  const { execution, reporter } = reported;
+  if (reporter !== undefined && reporter !== (row ?? state.get<OpenRow>(keys.open(execution)))?.node)
+    return lateFinish(applying, execution);
   const job = jobRow(state, uid);
   if (job === undefined) endOrphan(state, parts.run, key, row, reported);
   const mayBeLate = reported.outcome === 'succeeded' && isAtLevel(state, 10);

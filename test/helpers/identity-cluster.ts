@@ -1,0 +1,118 @@
+/** A `--join` cluster on loopback with `--encryption required`, whose agents join with tokens. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { AgentCredentials } from '../../src/cli/startup/agents/agent-credentials.ts';
+import { beginNode, type DevNode, type Ended, type Reply, temporaryDirectory, until } from './dev-node.ts';
+import { type InsistOptions, insist } from './insist.ts';
+import { findNatsServer } from './nats-server.ts';
+
+export const CLUSTER = 'demo';
+const environment = { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` };
+
+export async function secretFile(content = randomBytes(32).toString('hex')): Promise<string> {
+  const file = join(await temporaryDirectory(), 'secret');
+  await writeFile(file, content, { mode: 0o600 });
+  return file;
+}
+
+export class IdentityCluster {
+  readonly peers: readonly string[];
+  readonly keyFile: string;
+  readonly token: string;
+  readonly servers = new Map<string, DevNode>();
+  readonly #tokenFile: string;
+  readonly #directories = new Map<string, string>();
+
+  private constructor(peers: readonly string[], keyFile: string, token: string, tokenFile: string) {
+    this.peers = peers;
+    this.keyFile = keyFile;
+    this.token = token;
+    this.#tokenFile = tokenFile;
+  }
+
+  /** Takes 90 ports from `firstPort` on, and as many from 2,000 higher. The servers run no jobs. */
+  static async start(size: number, firstPort: number): Promise<IdentityCluster> {
+    const peers = Array.from({ length: size }, (_, index) => `127.0.0.1:${firstPort + 3 * (process.pid % 30) + index}`);
+    const token = randomBytes(16).toString('hex');
+    const cluster = new IdentityCluster(peers, await secretFile(), token, await secretFile(token));
+    const starting = [];
+    for (const name of peers.map((_, index) => `s${index + 1}`)) {
+      starting.push((await cluster.beginServer(name)).up);
+    }
+    await Promise.all(starting);
+    return cluster;
+  }
+
+  /** Returns once the server has taken its NATS port, for which servers on one machine would otherwise compete. */
+  async beginServer(name: string, keys = ['--cluster-key-file', this.keyFile]): Promise<{ up: Promise<unknown> }> {
+    const args = [...keys, '--encryption', 'required', '--api-token-file', this.#tokenFile, '--slots', '0'];
+    args.push('--http-addr', '127.0.0.1:0', '--bootstrap-expect', String(this.peers.length));
+    const begun = await this.#begin('server', name, args);
+    await until(`${name} has connected`, async () => /connected to NATS.*\n/.exec(begun.log()) ?? undefined, 90_000);
+    const up = begun.up.then((node) => this.servers.set(name, node));
+    up.catch(() => {});
+    return { up };
+  }
+
+  async stopServer(name: string, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+    const server = this.servers.get(name);
+    this.servers.delete(name);
+    await server?.stop(signal);
+  }
+
+  async startAgent(name: string, ...args: readonly string[]): Promise<DevNode> {
+    return (await this.#begin('agent', name, args)).up;
+  }
+
+  beginAgent(name: string, ...args: readonly string[]): ReturnType<typeof beginNode> {
+    return this.#begin('agent', name, args);
+  }
+
+  async refusedAgent(name: string, ...args: readonly string[]): Promise<Ended> {
+    const begun = await this.#begin('agent', name, args);
+    return Promise.race([
+      begun.ended,
+      begun.up.then(
+        () => assert.fail(`${name} was admitted`),
+        () => begun.ended,
+      ),
+    ]);
+  }
+
+  wipe(name: string): void {
+    this.#directories.delete(name);
+  }
+
+  async createToken(body: object = {}): Promise<string> {
+    return String((await this.call('POST', '/v1/join-tokens', { body, status: 201 })).body['token']);
+  }
+
+  call(method: string, path: string, options: InsistOptions = {}): Promise<Reply> {
+    const headers = { Authorization: `Bearer ${this.token}`, ...options.headers };
+    const servers = () => [...this.servers.values()];
+    return insist(servers, method, path, { ...options, headers });
+  }
+
+  untilMember(name: string, status = 'alive'): Promise<Reply['body']> {
+    const find = async () =>
+      (await this.call('GET', '/v1/members')).items.find((one) => one['Name'] === name && one['statusText'] === status);
+    return until(`${name} is ${status}`, find, 60_000);
+  }
+
+  async credentialsOf(name: string): Promise<AgentCredentials> {
+    return JSON.parse(await readFile(this.credentialsFile(name), 'utf8'));
+  }
+
+  credentialsFile(name: string): string {
+    return join(this.#directories.get(name) ?? '', 'agent-credentials.json');
+  }
+
+  async #begin(kind: 'server' | 'agent', name: string, more: readonly string[]): ReturnType<typeof beginNode> {
+    const directory = this.#directories.get(name) ?? (await temporaryDirectory());
+    this.#directories.set(name, directory);
+    const args = ['--node-name', name, '--cluster', CLUSTER, '--join', this.peers.join(), ...more];
+    return beginNode(kind, { directory, args, environment });
+  }
+}
