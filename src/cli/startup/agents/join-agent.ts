@@ -67,12 +67,11 @@ export async function obtainCredentials(options: JoinAgentOptions): Promise<Cred
 
 /** Lets an agent return that was offline during a whole rotation of the cluster key, and so missed the new CA. */
 async function trustNewCa(store: CredentialStore, { id, pin }: JoinToken, { door }: JoinAgentOptions): Promise<void> {
-  const fetched = pin && Promise.any(door.servers.map((address) => fetchPinnedCa(address, pin, 'nats')));
-  const authorities = await Promise.resolve(fetched).then(
-    (ca) => (ca ? [ca] : []),
-    () => undefined,
-  );
-  if (authorities !== undefined) await store.save({ ...store.current, authorities, tokenId: id });
+  const fetches = pin === undefined ? [] : door.servers.map((address) => fetchPinnedCa(address, pin, 'nats'));
+  const ca = await Promise.any(fetches).catch(() => undefined);
+  // If no server has that CA now, the stored ones may still work.
+  if (pin !== undefined && ca === undefined) return;
+  await store.save({ ...store.current, authorities: ca === undefined ? [] : [ca], tokenId: id });
 }
 
 type Accepted = Extract<AgentReply, { readonly type: 'identity' }>;
