@@ -19,11 +19,13 @@ ADD .build/package/carillon-${VERSION}-linux-${ARCHITECTURE}.tar.xz /opt/
 # and an agent without one keeps its data in its container, as long as its name (the container's host name) lasts.
 RUN ln -s "carillon-${VERSION}-linux-${ARCHITECTURE}" /opt/carillon && \
     ln -s /opt/carillon/bin/carillon /opt/carillon/node/node /usr/local/bin/ && \
-    groupadd --gid 1000 node && useradd --uid 1000 --gid node --create-home node && install -d -o node -g node -m 700 /data
+    groupadd --gid 1000 node && useradd --uid 1000 --gid node --create-home node && install -d -o node -g node -m 700 /data && \
+    groupadd --gid 10001 job && useradd --uid 10001 --gid job --create-home job
 
 WORKDIR /opt/carillon
 ENV NODE_ENV=production \
     CARILLON_DATA_DIR=/data
+# To run jobs as the user `job`, start with `--user root --env CARILLON_JOB_USER=job`. The node still runs as `node`.
 USER node
 EXPOSE 8080
 STOPSIGNAL SIGTERM
@@ -31,5 +33,5 @@ STOPSIGNAL SIGTERM
 # hundredth of a Node process; else `carillon health` says why.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s --retries=3 CMD ["bash", "-c", \
   "(exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' >&3 && read -r -t 5 _ status _ <&3 && [ \"$status\" = 200 ]) 2>/dev/null || exec carillon health"]
-ENTRYPOINT ["carillon"]
+ENTRYPOINT ["/opt/carillon/deploy/entrypoint.sh"]
 CMD ["--help"]

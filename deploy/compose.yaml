@@ -18,6 +18,8 @@ x-logging: &logging
 # take more memory than their container has are ended before the node.
 x-node: &node
   image: ${CARILLON_IMAGE}
+  # Root only until the entry point has started the node as the user `node`: see .env.
+  user: ${CARILLON_START_USER:-node}
   # Passes signals on and buries orphans of shell jobs.
   init: true
   restart: unless-stopped
@@ -28,6 +30,7 @@ x-node: &node
 
 x-environment: &environment
   CARILLON_CLUSTER: ${CARILLON_CLUSTER}
+  CARILLON_JOB_USER: ${CARILLON_JOB_USER:-}
   # All three, since a container that is made anew may have another address.
   CARILLON_JOIN: s1,s2,s3
   CARILLON_CLUSTER_KEY_FILE: /run/secrets/cluster-key

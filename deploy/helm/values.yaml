@@ -19,6 +19,11 @@ nats:
   url: ""
   user: node
 
+# Whether jobs run as a separate user, who cannot read the secret or the data: see docs/job-isolation.md. Containers then
+# start as root, which the Pod Security Standard `baseline` allows and `restricted` does not; the node runs as user 1000.
+# Null: true for a new installation without kubernetesJobs, and unchanged by an upgrade.
+isolateJobs: null
+
 # Lets jobs use the executor `kubernetes`: the pods get a service account that may run Jobs.
 kubernetesJobs:
   # All jobs can use the account then, and thereby any secret in these namespaces.

@@ -9,6 +9,14 @@ install -d -o carillon -g carillon -m 700 /etc/carillon /var/lib/carillon
 
 cd /usr/lib/carillon
 [ -e /etc/default/carillon ] || install -D -m 600 package/deploy/package/environment /etc/default/carillon
+# Only a first installation isolates jobs, because existing jobs may depend on their user. Debian passes `configure`
+# without a previous version, RPM the number 1. Data can be left from an earlier installation, with or without isolation.
+case "${1:-}:${2:-}" in configure: | 1:)
+  if [ -z "$(ls -A /var/lib/carillon)" ] || getent passwd carillon-job >/dev/null; then
+    package/deploy/package/isolate-jobs.sh
+  fi
+  ;;
+esac
 new=$(mktemp -d running.XXXXXX)
 chmod 755 "$new"
 cp -al package/. "$new"

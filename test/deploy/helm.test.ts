@@ -28,9 +28,12 @@ interface Rendered {
 
 describe('the Helm chart', { skip }, () => {
   /** With values under paths such as `agents.replicas`. */
-  async function render(set: Readonly<Record<string, unknown>> = {}): Promise<readonly Rendered[]> {
+  async function render(
+    set: Readonly<Record<string, unknown>> = {},
+    flags: readonly string[] = [],
+  ): Promise<readonly Rendered[]> {
     const values = Object.entries(set).flatMap(([path, value]) => ['--set-json', `${path}=${JSON.stringify(value)}`]);
-    const { stdout } = await run(helm, ['template', 'carillon', CHART, ...KUBERNETES, ...values]);
+    const { stdout } = await run(helm, ['template', 'carillon', CHART, ...KUBERNETES, ...values, ...flags]);
     return parseAllDocuments(stdout).flatMap((document) => (document.toJS() as Rendered | null) ?? []);
   }
 
@@ -92,6 +95,23 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(found, new Array(2).fill({ name: 'CARILLON_HTTP_ADDR', value: '0.0.0.0:8080' }));
   });
 
+  test('isolates jobs in a new installation, but not where one may already exist', async () => {
+    const startUsers = async (values: Readonly<Record<string, unknown>>, ...flags: readonly string[]) =>
+      podsOf(await render(values, flags)).map(({ securityContext, containers }) => [
+        securityContext.runAsUser,
+        containers[0]?.env.some(({ name }) => name === 'CARILLON_JOB_USER'),
+      ]);
+    const [isolated, shared] = [new Array(2).fill([0, true]), new Array(2).fill([1000, false])];
+
+    assert.deepEqual(await startUsers({}), isolated);
+    assert.deepEqual(await startUsers({ isolateJobs: true }, '--is-upgrade'), isolated);
+    assert.deepEqual(await startUsers({}, '--is-upgrade'), shared);
+    assert.deepEqual(await startUsers({ existingSecret: 'keys' }), shared);
+    assert.deepEqual(await startUsers({ isolateJobs: false }), shared);
+    assert.deepEqual(await startUsers({ 'kubernetesJobs.enabled': true }), shared);
+    await assert.rejects(render({ isolateJobs: true, 'kubernetesJobs.enabled': true }), /cannot be combined/);
+  });
+
   test('obeys the number of agents, and leaves it to the load where that decides', async () => {
     const replicas = async (agents: object) =>
       (await render({ agents })).find(({ kind }) => kind === 'Deployment')?.spec?.['replicas'];
@@ -105,6 +125,7 @@ describe('the Helm chart', { skip }, () => {
 });
 
 interface PodSpec {
+  readonly securityContext: { readonly runAsUser: number };
   readonly containers: readonly {
     readonly env: readonly { readonly name: string }[];
     readonly volumeMounts: readonly object[];

@@ -44,7 +44,9 @@ test('on a Debian without Node a package leads to a job, is upgraded under one t
   assert.match(printed, /^ {2}carillon job fires hello$/m);
   assert.match(printed, /^one plus one is 2$/m);
   assert.match(printed, /^went on$/m);
-  // But the user.
+  assert.match(printed, /^Environment=CARILLON_JOB_USER=carillon-job$/m);
+  assert.match(printed, /^job directory: carillon-job 751$/m);
+  // But the users.
   assert.match(printed, /^left:$/m);
 });
 
@@ -61,6 +63,8 @@ exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root chroot "$0" sh -euc "$
 const JOBS = `
 cd
 dpkg --install carillon.deb
+cat /etc/systemd/system/carillon@.service.d/job-user.conf
+stat --format='job directory: %U %a' /var/lib/carillon-jobs
 begin() {
   carillon "$@" >>log 2>&1 &
   node=$!
@@ -98,4 +102,4 @@ carillon run wait "$run"
 end
 
 dpkg --purge carillon
-echo left: $(ls --directory /usr/lib/carillon /usr/bin/carillon /etc/carillon /var/lib/carillon 2>/dev/null)`;
+echo left: $(ls --directory /usr/lib/carillon /usr/bin/carillon /etc/carillon /var/lib/carillon /etc/systemd/system/carillon* 2>/dev/null)`;

@@ -27,6 +27,24 @@ test('the sample settings and the environment file lead to jobs that can write t
   assert.doesNotMatch(await machine.journal(), /^\{/m);
 });
 
+test('a job cannot read the cluster key or signal the service, and su works for listed users', async (t) => {
+  const machine = await singleServer(t, { 'su-users': 'games' });
+  const attempt = async (name: string, command: string, options = '') => {
+    await machine.run(`carillon job put --name ${name} --schedule @manually --command '${command}' ${options}`);
+    const { stdout, stderr } = await machine.attempt(`carillon job run ${name}`);
+    return stdout + stderr;
+  };
+  const pid = await serviceProperty(machine, 'MainPID');
+
+  assert.equal(await machine.run(`stat --format=%U /proc/${pid}`), 'carillon');
+  assert.match(await attempt('key', `carillon cluster token ${KEY_FILE}`), /carillon\.key cannot be read/);
+  assert.match(await attempt('data', 'ls /var/lib/carillon'), /permission denied/i);
+  assert.match(await attempt('signal', `kill -0 ${pid}`), /not permitted/i);
+  assert.match(await attempt('status', 'cat /proc/self/status'), /^CapPrm:\s+0+$.*^NoNewPrivs:\s+1$/ms);
+  assert.match(await attempt('listed', 'id -un', '--executor-config su=games'), /^games$/m);
+  assert.match(await attempt('root', 'id -un', '--executor-config su=root'), /does not allow that user/);
+});
+
 test('the journal has priorities, and its messages are still JSON', async (t) => {
   const machine = await singleServer(t);
 
@@ -67,7 +85,7 @@ test('a server run by hand as root logs text on a terminal, and the service take
 
     await machine.run('systemctl start carillon@server');
     await machine.until('carillon health');
-    assert.match(await machine.run(`carillon job run ${job}`), /^carillon$/m);
+    assert.match(await machine.run(`carillon job run ${job}`), /^carillon-job$/m);
     assert.equal(await serviceProperty(machine, 'NRestarts'), '0');
     await machine.run('systemctl stop carillon@server');
   }
@@ -82,7 +100,7 @@ test('removal gives jobs their grace period and leaves no process; a purge keeps
 
   assert.ok(await hasCleanedUp(machine, 'long'));
   assert.match(await machine.journal(), /SIGINT: shutting down.*server has stopped/s);
-  await machine.until('! pgrep --uid carillon', 20_000);
+  await machine.until('! pgrep --uid carillon,carillon-job', 20_000);
 
   const printed = await machine.run('apt-get purge --yes carillon');
 
@@ -107,5 +125,5 @@ test('removal also terminates the jobs that a stopped node has left running', as
 
   assert.ok(await hasCleanedUp(machine, 'long'));
   assert.doesNotMatch(await machine.run('journalctl --unit stop-carillon-jobs'), /timed out|failed/i);
-  await machine.until('! pgrep --uid carillon', 20_000);
+  await machine.until('! pgrep --uid carillon,carillon-job', 20_000);
 });

@@ -20,7 +20,7 @@ XZ_OPT=-0 DPKG_DEB_COMPRESSOR_TYPE=none npm run package
 mv .build/package/*.deb "$2.new"
 mv "$2.new" "$2"`;
 
-test('an upgrade keeps a running job, the data and the working directory, and the next reboot is graceful', async (t) => {
+test("an upgrade keeps a running job, the data, the working directory and the jobs' user, and the next reboot is graceful", async (t) => {
   const machine = await singleServer(t, { 'drain-timeout': '1s' }, await releasedPackage());
   const before = await machine.run('carillon --version');
   await machine.run('carillon job put --name where --schedule @manually --command pwd');
@@ -43,6 +43,15 @@ test('an upgrade keeps a running job, the data and the working directory, and th
 
   assert.ok(await hasCleanedUp(machine, 'next'));
   await machine.until('carillon health');
+
+  // Jobs keep their user and their privileges until the administrator opts in.
+  await machine.run(
+    `carillon job put --name who --schedule @manually --command 'id -un; grep NoNewPrivs /proc/self/status'`,
+  );
+  assert.match(await machine.run('carillon job run who'), /^carillon\nNoNewPrivs:\s+0$/m);
+  await machine.run('/usr/lib/carillon/package/deploy/package/isolate-jobs.sh; systemctl restart carillon@server');
+  await machine.until('carillon health');
+  assert.match(await machine.run('carillon job run who'), /^carillon-job\nNoNewPrivs:\s+1$/m);
 });
 
 /** Builds it once, with that commit's own scripts. */

@@ -24,6 +24,25 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- range $place := until (int .Values.servers.replicas) }}{{ if $place }},{{ end }}{{ $name }}-{{ $place }}.{{ $name }}-peers:4222{{ end }}
 {{- end }}
 
+{{- /*
+"true" or empty. Existing jobs may depend on their user, so an upgrade keeps what is deployed. `helm template` and Argo CD
+always report an installation; they are recognised by an existingSecret that cannot be looked up.
+*/ -}}
+{{- define "carillon.isolatesJobs" -}}
+{{- if kindIs "bool" .Values.isolateJobs }}
+{{- if and .Values.isolateJobs .Values.kubernetesJobs.enabled }}
+{{- fail "isolateJobs cannot be combined with kubernetesJobs.enabled: the job user cannot read the service account's token" }}
+{{- end }}
+{{- if .Values.isolateJobs }}true{{ end }}
+{{- else if .Values.kubernetesJobs.enabled }}
+{{- else if .Release.IsInstall }}
+{{- if not .Values.existingSecret }}true{{ else if lookup "v1" "Secret" .Release.Namespace .Values.existingSecret }}true{{ end }}
+{{- else }}
+{{- $servers := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "carillon.name" .) }}
+{{- if eq (dig "spec" "template" "spec" "securityContext" "runAsUser" 1000 $servers | toString) "0" }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{- /* What servers and agents are told alike. */ -}}
 {{- define "carillon.env" -}}
 - name: POD_NAME
@@ -36,6 +55,10 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
   value: /run/secrets/carillon/cluster-key
 - name: CARILLON_API_TOKEN_FILE
   value: /run/secrets/carillon/api-token
+{{- if include "carillon.isolatesJobs" . }}
+- name: CARILLON_JOB_USER
+  value: job
+{{- end }}
 {{- if .Values.nats.url }}
 - name: CARILLON_NATS_URL
   value: {{ .Values.nats.url | quote }}
@@ -93,7 +116,11 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
-  capabilities: { drop: [ALL] }
+  capabilities:
+    drop: [ALL]
+    {{- if include "carillon.isolatesJobs" . }}
+    add: [SETUID, SETGID, KILL]
+    {{- end }}
 livenessProbe:
   httpGet: { path: /livez, port: http }
   periodSeconds: 10
@@ -121,8 +148,13 @@ enableServiceLinks: false
 imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
 securityContext:
+  {{- if include "carillon.isolatesJobs" . }}
+  # Only root gets capabilities. The image's entry point starts the node as user 1000.
+  runAsUser: 0
+  {{- else }}
   runAsNonRoot: true
   runAsUser: 1000
+  {{- end }}
   runAsGroup: 1000
   fsGroup: 1000
   seccompProfile: { type: RuntimeDefault }

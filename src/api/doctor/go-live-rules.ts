@@ -12,6 +12,7 @@ export const GO_LIVE_RULES = {
   versions: checkVersions,
   tokens: checkTokens,
   encryption: checkEncryption,
+  isolation: checkIsolation,
   timeouts: checkTimeouts,
 };
 
@@ -237,6 +238,19 @@ function checkEncryption(facts: Facts): readonly Result[] {
     ...silentServers(facts),
   ];
   return unlessAny(problems, 'the API and NATS use TLS, or only loopback addresses');
+}
+
+function checkIsolation(facts: Facts): readonly Result[] {
+  const nodes = reportingNodes(facts);
+  const shared = about(
+    nodes.filter(({ reply }) => reply?.report.sharesUser === true),
+    (names) =>
+      failed(
+        `jobs can read the node's keys and data on ${names}`,
+        'Set job-user; docs/job-isolation.md has the steps. If only administrators can create jobs, use --skip isolation.',
+      ),
+  );
+  return unlessAny([...shared, ...silentNodes(nodes)], 'every node that runs jobs runs them as a separate user');
 }
 
 function checkTimeouts(facts: Facts): readonly Result[] {

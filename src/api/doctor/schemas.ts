@@ -19,6 +19,7 @@ export const CHECKS = {
   versions: 'go-live',
   tokens: 'go-live',
   encryption: 'go-live',
+  isolation: 'go-live',
   timeouts: 'go-live',
 } as const satisfies Record<string, (typeof GROUPS)[number]>;
 

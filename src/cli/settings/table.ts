@@ -215,6 +215,22 @@ export const SETTINGS = {
     meaning:
       "working directory of shell jobs, and the base of a relative `cwd`. Defaults to the node's working directory, which is `/` under systemd",
   }),
+  'job-user': text('jobUser', 'USER', forAllNodes(''), {
+    allowed: "a user other than root and the node's own",
+    help: "run jobs as this user, who cannot read the node's keys and data",
+    meaning:
+      "run jobs as this user, who cannot read the node's keys and data: see [job isolation](../job-isolation.md). The node needs `CAP_SETUID`, `CAP_SETGID` and `CAP_KILL`",
+  }),
+  'su-users': {
+    key: 'suUsers',
+    placeholder: 'USERS',
+    standards: forAllNodes(''),
+    allowed: 'user or user:group, comma-separated',
+    isRepeatable: true,
+    help: 'users that jobs may specify in su; requires job-user',
+    meaning: 'the users that jobs may specify in `su`. Requires `job-user`',
+    read: (given: string): readonly string[] => given.split(/[\s,]+/).filter((name) => name !== ''),
+  },
   'job-nice': {
     key: 'jobNice',
     placeholder: 'N',

@@ -1,4 +1,5 @@
 /** The commands that start a node: `carillon dev`, `server` and `agent`. */
+
 import { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { createPinoLog, logsText } from '../../base/log/pino-log.ts';
@@ -14,6 +15,7 @@ import { describeSearch, describeUp } from './banners.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { deferEarlySighup, type LoadedConfig } from './config-reload.ts';
 import { asDirectoryError, checkJobDirectory, ownershipWarning } from './directories.ts';
+import { prepareJobUsers } from './job-users.ts';
 import { addSettingOptions, loadSettings, type NodeOptions } from './setting-options.ts';
 
 export function devCommand(version: string): Command {
@@ -90,6 +92,7 @@ function nodeCommand(
         setProxy(readProxyConfig(loaded.settings, process.env));
         exportLogSettings(loaded.settings);
         checkJobDirectory(loaded.settings.jobDir);
+        await prepareJobUsers(loaded.settings, (message) => startupLog(loaded.settings.logLevel).warn(message));
         dataDir = loaded.settings.dataDir;
         const warning = ownershipWarning(dataDir);
         if (warning !== undefined) startupLog(loaded.settings.logLevel).warn(warning);

@@ -1,7 +1,9 @@
 /** Creates a node's executors, which each run one kind of job (shell, HTTP, function, container and so on). */
+
 import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { jobUsers } from '../../base/process/system-job-users.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { createClientExecutor } from '../../executors/clients/client-executor.ts';
 import { RemoteWorkExecutor, removeByClient } from '../../executors/clients/common/remote-work-executor.ts';
@@ -10,6 +12,7 @@ import { BOOT_VARIABLE, OWNER_VARIABLE } from '../../executors/clients/container
 import { containerRemoval, findEngine } from '../../executors/clients/container/system-container-engine.ts';
 import type { Executor } from '../../executors/executor.ts';
 import { FunctionExecutor } from '../../executors/functions/function-executor.ts';
+import { environmentForUser } from '../../executors/hosts/system-environment.ts';
 import { setNiceness } from '../../executors/hosts/system-host-channel.ts';
 import { HttpExecutor } from '../../executors/http/http-executor.ts';
 import { isProgramInstalled, type Program, readPrograms } from '../../executors/programs/system-programs.ts';
@@ -53,7 +56,9 @@ export function createExecutors(
   directory: string,
 ): NodeExecutors {
   setNiceness(NODE_NICENESS);
-  const common = { environment: process.env, inheritEnvironment: settings.inheritEnv, niceness: settings.jobNice, log };
+  const user = jobUsers()?.jobUser;
+  const passed = user === undefined ? process.env : environmentForUser(process.env, settings.inheritEnv, user);
+  const common = { environment: passed, inheritEnvironment: settings.inheritEnv, niceness: settings.jobNice, log };
   const { dataDir, surviveRestarts, restartMs } = settings;
   const programs = readPrograms(settings.executorsDir, log);
   const shell = new ShellExecutor({
@@ -74,7 +79,7 @@ export function createExecutors(
     [OWNER_VARIABLE]: `${settings.cluster}/${settings.nodeName} ${resolve(directory)}`,
     [BOOT_VARIABLE]: randomUUID(),
   };
-  const environment = { ...process.env, ...owner };
+  const environment = { ...passed, ...owner };
   const proxy = { CARILLON_PROXY: settings.proxy, CARILLON_PROXY_BYPASS: settings.proxyBypass };
   const clients = createClientExecutor({ ...common, environment: { ...environment, ...proxy } });
   const containers = new RemoteWorkExecutor({ clients, ...containerRemoval(environment) });

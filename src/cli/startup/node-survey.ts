@@ -40,6 +40,7 @@ export function basicReport(settings: NodeSettings): NodeReport {
     nats: protectionOf(natsHosts, hasNatsTls || isRequired),
     natsUrls: external?.servers.length ?? 0,
     ...(natsPeers.length > 0 && clusterKeyFile !== '' && !hasNatsTls ? { encryption } : {}),
+    sharesUser: settings.jobUser === '' && settings.slots !== 0,
   };
 }
 

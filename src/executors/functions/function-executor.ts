@@ -3,6 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { CONNECT_ATTEMPT_MS, trustedFile } from '../../base/net/system-outgoing.ts';
+import { jobUsers } from '../../base/process/system-job-users.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { type FunctionOptions, readFunctionOptions } from '../../jobs/options/function-options.ts';
 import type { Task } from '../executor.ts';
@@ -46,10 +47,19 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
         Math.floor((givenBytesMax ?? RESIDENT_BYTES_MAX) / THREAD_BYTES),
       );
     const residentBytesMax = givenBytesMax ?? Math.max(RESIDENT_BYTES_MAX, threadsMax * threadBytes);
+    const user = jobUsers()?.jobUser ?? null;
     super({
       name: options.name ?? 'function host',
       entry: new URL('./function-host.worker.js', import.meta.url),
-      args: [options.niceness ?? 0, directory, threadsMax, options.callBytesMax ?? CALL_BYTES_MAX, residentBytesMax],
+      args: [
+        options.niceness ?? 0,
+        directory,
+        threadsMax,
+        options.callBytesMax ?? CALL_BYTES_MAX,
+        residentBytesMax,
+        JSON.stringify(user),
+      ],
+      isUnprivileged: user !== null,
       // No heap size flag here: it would override each thread's own limit.
       execArgv: [`--network-family-autoselection-attempt-timeout=${CONNECT_ATTEMPT_MS}`],
       environment: {

@@ -1,10 +1,11 @@
 /** Entry point of the function host, the child process that runs JavaScript functions for the node. */
 
+import { becomeUser, type UserInfo } from '../../base/process/system-job-users.ts';
 import { openHost } from '../hosts/system-host-channel.ts';
 import { raiseOomScore } from '../hosts/system-processes.ts';
 import { FunctionHost } from './piscina-host.ts';
 
-const [niceness, directory = '', threadsMax, callBytesMax, residentBytesMax] = process.argv.slice(2);
+const [niceness, directory = '', threadsMax, callBytesMax, residentBytesMax, userJson = 'null'] = process.argv.slice(2);
 const options = {
   directory,
   threadsMax: Number(threadsMax),
@@ -12,4 +13,9 @@ const options = {
   residentBytesMax: Number(residentBytesMax),
 };
 raiseOomScore(process.pid);
-openHost(Number(niceness), (send) => new FunctionHost({ ...options, send }));
+const user = JSON.parse(userJson) as UserInfo | null;
+openHost(Number(niceness), (send) => {
+  // By now, the descriptors inherited from the node are closed.
+  if (user !== null) becomeUser(user);
+  return new FunctionHost({ ...options, send });
+});

@@ -4,6 +4,7 @@
  */
 
 import type { Readable } from 'node:stream';
+import type { UserInfo } from '../../base/process/system-job-users.ts';
 import type { RetryHint } from '../../jobs/execution.ts';
 import type { FunctionOptions } from '../../jobs/options/function-options.ts';
 import type { ShellOptions } from '../../jobs/options/shell-options.ts';
@@ -130,6 +131,8 @@ export interface ChildCommand extends ShellOptions {
   /** Time between TERM and KILL whenever it is terminated early. */
   readonly graceMs: number;
   readonly isSplit: boolean;
+  /** Set by `UserLauncher` on a node with `job-user`. It takes precedence over `user`. */
+  readonly runAs?: UserInfo;
 }
 
 export interface LaunchListener {

@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import type { UserInfo } from '../../base/process/system-job-users.ts';
 import type { EndedBatch } from '../../jobs/runs/ended-batch.ts';
 import type { ParentRun, Task, TaskWorkflow } from '../executor.ts';
 
@@ -113,6 +114,23 @@ export function withoutUser(environment: Readonly<Record<string, string>>): Read
   return rest;
 }
 
+/** The node's settings, and its credentials for backups and traces. */
+const NODE_VARIABLE = /^(CARILLON_|AWS_|OTEL_|CREDENTIALS_DIRECTORY$)/;
+/** What the clients of brokers, container engines and clusters read. */
+const CLIENT_VARIABLE =
+  /^(DOCKER_|KUBECONFIG$|KUBERNETES_|GOOGLE_|GCE_|PUBSUB_|GRPC_|SSL_CERT_|NODE_EXTRA_CA_CERTS$|XDG_RUNTIME_DIR$|(https?|no|grpc|no_grpc)_proxy$)/i;
+
+/** Returns the part of the node's environment that hosts get if jobs run as a separate user. */
+export function environmentForUser(
+  environment: Readonly<Record<string, string | undefined>>,
+  inherit: boolean,
+  user: UserInfo,
+): Readonly<Record<string, string | undefined>> {
+  const isPassed = (name: string): boolean =>
+    inherit ? !NODE_VARIABLE.test(name) : PASSED.has(name) || CLIENT_VARIABLE.test(name);
+  return { ...Object.fromEntries(Object.entries(environment).filter(([name]) => isPassed(name))), ...user.environment };
+}
+
 const PASSED: ReadonlySet<string> = new Set(['PATH', 'HOME', 'LANG', 'TZ']);
 
 /** Resolves a program as if run from `directory` (empty for the current one). Returns undefined if it is not found. */
@@ -136,22 +154,19 @@ export function isExecutable(file: string): boolean {
   }
 }
 
-export interface UserInfo {
-  readonly uid: number;
-  readonly gid: number;
-  /** Includes `gid`. */
-  readonly groups: readonly number[];
-  readonly environment: Readonly<Record<'HOME' | 'USER' | 'LOGNAME' | 'SHELL', string>>;
-}
-
 /** A network user directory may be slow or unreachable. */
 const LOOKUP_TIMEOUT_MS = 10_000;
 
-/** Looks up `user` or `user:group`, by name or ID. Returns an error message on failure. */
+/** Looks up the user of `su` on a node without `job-user`. Returns an error message on failure. */
 export async function findUser(text: string): Promise<UserInfo | string> {
-  if (process.getuid?.() !== 0) return 'only a node that runs as root can change the user';
+  if (process.getuid?.() === 0) return lookUpUser(text);
+  return 'only a node that runs as root can change the user, or one with job-user and su-users';
+}
+
+/** Looks up `user` or `user:group`, by name or ID. Returns an error message on failure. */
+export async function lookUpUser(text: string): Promise<UserInfo | string> {
   const [userName = '', groupName = ''] = text.split(':');
-  const user = await findRow('passwd', userName);
+  const user = userName === '' ? undefined : await findRow('passwd', userName);
   if (user === undefined) return `no user ${userName}`;
   const [name = '', , uid, primaryGid, , home = '/', shell = ''] = user;
   const gid = groupName === '' ? primaryGid : (await findRow('group', groupName))?.[2];

@@ -1,3 +1,4 @@
+import { asSelf } from '../../base/process/system-job-users.ts';
 import { type Shortage, shortageOf } from '../../store/disk-space.ts';
 import { SystemDiskSpace } from '../../store/system-disk-space.ts';
 
@@ -32,7 +33,7 @@ export class OutputBudget {
   async isLeft(): Promise<boolean> {
     if (this.#usedBytes >= this.#bytesMax) return false;
     if (this.#minFreeBytes === 0) return true;
-    this.#shortage = shortageOf(await this.#disk.measure(), this.#minFreeBytes, this.#shortage);
+    this.#shortage = shortageOf(await asSelf(() => this.#disk.measure()), this.#minFreeBytes, this.#shortage);
     return this.#shortage === null;
   }
 

@@ -2,6 +2,15 @@
 
 import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
+import {
+  asOwnerOf,
+  asUser,
+  canActAs,
+  jobOwnerOf,
+  jobUsers,
+  runAs,
+  type UserInfo,
+} from '../../base/process/system-job-users.ts';
 import { isOutputPipe } from './system-pipes.ts';
 
 export interface ProcessInfo {
@@ -71,6 +80,48 @@ export function executionOf(process: ProcessInfo, nodePid: string): string | und
   return variables.get('CARILLON_NODE_PID') === nodePid ? variables.get('CARILLON_EXECUTION') : undefined;
 }
 
+/**
+ * Call this before `executionOf` or `isStartedBy`. With `job-user`, only a job's own user can read its environment, and
+ * switching to that user once for all its processes is much cheaper than for each.
+ */
+export function withVariables(processes: readonly ProcessInfo[]): readonly ProcessInfo[] {
+  const users = jobUsers();
+  if (users === null) return processes;
+  const groups = new Map<string, { readonly owner: UserInfo; readonly owned: ProcessInfo[] }>();
+  for (const one of processes) {
+    if (variablesOf.has(one)) continue;
+    variablesOf.set(one, NO_VARIABLES);
+    const owner = jobOwnerOf(`/proc/${one.pid}`);
+    if (owner === undefined) continue;
+    const key = `${owner.uid}:${owner.gid}`;
+    groups.set(key, groups.get(key) ?? { owner, owned: [] });
+    groups.get(key)?.owned.push(one);
+  }
+  for (const { owner, owned } of groups.values()) {
+    if (canActAs(owner)) {
+      asUser(owner, () => {
+        for (const one of owned) variablesOf.set(one, readCarillonVariables(one.pid));
+      });
+      continue;
+    }
+    // Root's processes cannot be inspected. Only the node gets further, and only after a host has died.
+    if (owner.uid === 0) continue;
+    const files = owned.map(({ pid }) => `/proc/${pid}/environ`);
+    const { output } = runAs(users, owner, ['grep', '-azHsE', '^CARILLON_(NODE_PID|EXECUTION)=', ...files]);
+    const rows = output.toString('latin1').split('\0');
+    for (const one of owned) {
+      const prefix = `/proc/${one.pid}/environ:`;
+      variablesOf.set(
+        one,
+        variablesIn(rows.flatMap((row) => (row.startsWith(prefix) ? [row.slice(prefix.length)] : []))),
+      );
+    }
+  }
+  return processes;
+}
+
+const NO_VARIABLES: ReadonlyMap<string, string> = new Map();
+
 /** Cached because reading a file per process is slow, and many runs may query the same list. */
 const variablesOf = new WeakMap<ProcessInfo, ReadonlyMap<string, string>>();
 
@@ -84,7 +135,8 @@ export function memoryBytesOf(processes: readonly ProcessInfo[], enoughBytes: nu
 /** Returns the PSS, or undefined for another user's process, one that has exited, or before Linux 4.14. */
 function pssBytes(pid: number): number | undefined {
   try {
-    const [, kib] = /^Pss:\s+([0-9]+) kB$/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1')) ?? [];
+    const text = asOwnerOf(`/proc/${pid}`, () => readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'));
+    const [, kib] = /^Pss:\s+([0-9]+) kB$/m.exec(text) ?? [];
     return kib === undefined ? undefined : Number(kib) * 1_024;
   } catch {
     return undefined;
@@ -111,7 +163,9 @@ export function raiseOomScore(pid: number): void {
 export function holdsOutput(pid: number): boolean {
   try {
     const directory = `/proc/${pid}/fd`;
-    return readdirSync(directory).some((file) => isOutputPipe(readlinkSync(`${directory}/${file}`)));
+    return asOwnerOf(directory, () =>
+      readdirSync(directory).some((file) => isOutputPipe(readlinkSync(`${directory}/${file}`))),
+    );
   } catch {
     // The process has exited or belongs to another user.
     return false;
@@ -145,13 +199,16 @@ export function nameOfSignal(number: number): string | null {
 
 function readCarillonVariables(pid: number): ReadonlyMap<string, string> {
   try {
-    const rows = readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0');
-    const variables = rows.filter((row) => row.startsWith('CARILLON_'));
-    return new Map(variables.map((row) => [row.slice(0, row.indexOf('=')), row.slice(row.indexOf('=') + 1)]));
+    return variablesIn(readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0'));
   } catch {
     // The process has exited or belongs to another user.
-    return new Map();
+    return NO_VARIABLES;
   }
+}
+
+function variablesIn(rows: readonly string[]): ReadonlyMap<string, string> {
+  const variables = rows.filter((row) => row.startsWith('CARILLON_'));
+  return new Map(variables.map((row) => [row.slice(0, row.indexOf('=')), row.slice(row.indexOf('=') + 1)]));
 }
 
 /** Returns undefined if there is no such process, or no /proc. */
@@ -226,7 +283,7 @@ export class RunProcesses {
   }
 
   allIn(processes: readonly ProcessInfo[]): readonly ProcessInfo[] {
-    const started = processes.filter((one) => isStartedBy(one, this.#execution, this.#nodePid));
+    const started = withVariables(processes).filter((one) => isStartedBy(one, this.#execution, this.#nodePid));
     return [...new Set([...this.membersIn(processes), ...started])];
   }
 

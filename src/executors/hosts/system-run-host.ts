@@ -13,7 +13,7 @@ import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executo
 import type { FromHost, KeptUntil, ToDetachableHost, ToHost } from './host-protocol.ts';
 import { replacementDirectory } from './system-directory.ts';
 import { toMachineMs } from './system-host-channel.ts';
-import { isStartedBy, listProcesses, readProcess, signal } from './system-processes.ts';
+import { isStartedBy, listProcesses, readProcess, signal, withVariables } from './system-processes.ts';
 
 export interface UserWorkOptions {
   /** The node's environment. Jobs inherit PATH, HOME, LANG and TZ, or everything with `inheritEnvironment`. */
@@ -35,6 +35,8 @@ export interface RunHostOptions<Work> {
   readonly residentBytesMax: number | null;
   /** Whether running work survives a restart of the node. Default: false. */
   readonly outlives?: boolean;
+  /** The host runs as the job user, so it shares no descriptor with the node and cannot have processes killed. */
+  readonly isUnprivileged?: boolean;
   /** Converts a task to the host's work item, or returns an error message. */
   readonly workOf: (task: Task) => Work | string;
   readonly log: Log;
@@ -204,14 +206,14 @@ export class RunHost<Work extends object> implements Executor {
   }
 
   #fork(): ChildProcess {
-    const { entry, args, execArgv, environment, outlives = false } = this.#options;
+    const { entry, args, execArgv, environment, outlives = false, isUnprivileged = false } = this.#options;
     if (identityOf(entry) !== this.#program) {
       this.#options.log.warn(
         'the program files of this node were replaced since it started: restart it, or jobs may fail',
       );
     }
     const directory = replacementDirectory();
-    return fork(entry, args.map(String), {
+    const child = fork(entry, args.map(String), {
       ...(directory === null ? {} : { cwd: directory }),
       execArgv: [...execArgv],
       env: environment,
@@ -219,8 +221,10 @@ export class RunHost<Work extends object> implements Executor {
       detached: true,
       serialization: 'advanced',
       // A host that outlives the node must not keep its stderr open, or die when the reader closes it.
-      stdio: ['ignore', 'ignore', outlives ? 'ignore' : 'inherit', 'ipc'],
+      stdio: ['ignore', 'ignore', outlives ? 'ignore' : isUnprivileged ? 'pipe' : 'inherit', 'ipc'],
     });
+    child.stderr?.pipe(process.stderr, { end: false });
+    return child;
   }
 
   #onMessages(list: readonly FromHost[]): void {
@@ -236,7 +240,7 @@ export class RunHost<Work extends object> implements Executor {
       const ended = this.#running.get(execution);
       if (ended === undefined) continue;
       if (message.type === 'leads-group') {
-        this.#groups.set(execution, message.pid);
+        if (this.#options.isUnprivileged !== true) this.#groups.set(execution, message.pid);
         continue;
       }
       this.#running.delete(execution);
@@ -276,7 +280,7 @@ export class RunHost<Work extends object> implements Executor {
     this.#groups.clear();
     // Also kill processes that have just started or have left their group.
     const executions = [...this.#running.keys()];
-    const processes = executions.length === 0 ? [] : listProcesses();
+    const processes = executions.length === 0 ? [] : withVariables(listProcesses());
     for (const one of processes) {
       if (executions.some((execution) => isStartedBy(one, execution, String(process.pid)))) signal(one.pid, 'SIGKILL');
     }

@@ -1,9 +1,11 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import type { Agent, ClientRequest } from 'node:http';
+import { resolve } from 'node:path';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { lruSet } from '../../base/lru-map.ts';
 import { createPool, openRequest } from '../../base/net/system-outbound-request.ts';
 import { fileStamp, trustedCas } from '../../base/net/system-outgoing.ts';
+import { jobUsers, runAs } from '../../base/process/system-job-users.ts';
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
 import { type Hop, isSafeMethod } from './http-redirect.ts';
 
@@ -81,15 +83,26 @@ function tlsAgent(tls: TlsOptions, idleMs: number): TlsAgent {
     rejectUnauthorized: tls.verifyPeer,
     // Created once, because loading all CAs takes about 30 ms.
     secureContext: createSecureContext({
-      ca: tls.rootsFile === '' ? trustedCas().certificates : readFileSync(tls.rootsFile),
+      ca: tls.rootsFile === '' ? trustedCas().certificates : readJobFile(tls.rootsFile),
       // As in Go and curl, the file may contain the server's own certificate or an intermediate CA.
       allowPartialTrustChain: true,
-      ...(tls.certificateFile === '' ? {} : { cert: readFileSync(tls.certificateFile) }),
-      ...(tls.keyFile === '' ? {} : { key: readFileSync(tls.keyFile) }),
+      ...(tls.certificateFile === '' ? {} : { cert: readJobFile(tls.certificateFile) }),
+      ...(tls.keyFile === '' ? {} : { key: readJobFile(tls.keyFile) }),
     }),
   };
   const pool = createPool('https:', { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs, ...trust });
   return { pool, trust };
+}
+
+/** Reads a file that a job has specified. With `job-user`, the job must not be able to use the node's own keys. */
+function readJobFile(path: string): Buffer {
+  const users = jobUsers();
+  if (users === null) return readFileSync(path);
+  // Reading a FIFO would block the node.
+  if (!statSync(path).isFile()) throw new Error(`${path} is not a regular file`);
+  const { output, failure } = runAs(users, users.jobUser, ['cat', resolve(path)]);
+  if (failure !== '') throw new Error(`the user ${users.jobUser.environment.USER} cannot read ${path}: ${failure}`);
+  return output;
 }
 
 /** Returns the job's headers plus the defaults that Go's client and curl add. */

@@ -1,6 +1,7 @@
 /** Runs shell jobs and custom executors through the shell host, a child process that can outlive the node. */
 
 import { dirname, resolve } from 'node:path';
+import { jobUsers } from '../../base/process/system-job-users.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { KEEP_OUTPUT_MAX } from '../../jobs/fields/run-fields.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
@@ -46,7 +47,10 @@ export class ShellExecutor extends RunHost<ChildWork> {
   constructor(options: ShellExecutorOptions) {
     const { hostsFolder = '', outlivedMs = 0 } = options;
     const outlives = outlivedMs > 0;
-    const environment = environmentForChildren(options.environment, options.inheritEnvironment);
+    const users = jobUsers();
+    const passed = environmentForChildren(options.environment, options.inheritEnvironment);
+    // With `job-user`, the host adds the variables of each job's user.
+    const environment = users === null ? passed : withoutUser(passed);
     const kept = options.outputDirectory === undefined ? null : new KeptOutputs(options.outputDirectory);
     super({
       name: 'shell host',
@@ -59,6 +63,7 @@ export class ShellExecutor extends RunHost<ChildWork> {
         // The host measures free space in the parent directory, which exists before any output is written.
         dirname(options.outputDirectory ?? ''),
         options.minFreeBytes ?? 0,
+        JSON.stringify(users),
       ],
       execArgv: ['--max-old-space-size=96', '--max-semi-space-size=2'],
       environment,

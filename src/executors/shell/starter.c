@@ -8,17 +8,27 @@
  *
  * Each child leads its own session, with default signal handling and only stdio open. This program never reads the
  * output of longer runs, so a run that writes continuously cannot block others. It exits when its host does.
+ *
+ * On a node with `job-user`, this program is also the only way in which a command changes its user:
+ *
+ *   starter UID GID GROUPS                        serves orders as above, and runs each child as that user
+ *   starter UID GID GROUPS DIRECTORY PROGRAM...   becomes that user and executes one program
  */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -58,6 +68,73 @@ static char reports[4 * OUTPUT_BYTES_MAX];
 static size_t reports_length;
 static int nothing;
 static posix_spawnattr_t attributes;
+
+/* From linux/capability.h, which not every C library provides. */
+#define CAPABILITY_VERSION_3 0x20080522
+#define GROUPS_MAX 65536
+
+/* The user of all children. Without one, they keep the user of this process. */
+static struct {
+  int is_set;
+  uid_t uid;
+  gid_t gid;
+  size_t group_count;
+  gid_t groups[GROUPS_MAX];
+} user;
+
+static void read_user(char **words) {
+  user.is_set = 1;
+  user.uid = strtoul(words[0], NULL, 10);
+  user.gid = strtoul(words[1], NULL, 10);
+  for (char *group = strtok(words[2], ","); group != NULL && user.group_count < GROUPS_MAX; group = strtok(NULL, ","))
+    user.groups[user.group_count++] = strtoul(group, NULL, 10);
+}
+
+/* Exits with the status that a shell would use. */
+static _Noreturn void fail(const char *action, const char *name) {
+  int error = errno;
+  dprintf(2, "cannot %s %s: %s\n", action, name, strerror(error));
+  _exit(error == ENOENT ? 127 : 126);
+}
+
+/* Uses nothing that a job has specified until the process has the user's rights and no others. */
+static _Noreturn void execute_as_user(char *directory, char **words, char **variables) {
+  uint32_t header[2] = {CAPABILITY_VERSION_3, 0}, no_capabilities[6] = {0};
+  if (setgroups(user.group_count, user.groups) != 0 || setresgid(user.gid, user.gid, user.gid) != 0 ||
+      setresuid(user.uid, user.uid, user.uid) != 0)
+    fail("change", "the user");
+  /* Until exec, this process holds the starter's memory and descriptors, so other jobs must not trace it. */
+  if (prctl(PR_SET_DUMPABLE, 0) != 0) fail("protect", "the process");
+  /* Capabilities survive a change between two users other than root. This also clears the ambient set. */
+  if (syscall(SYS_capset, header, no_capabilities) != 0) fail("drop", "capabilities");
+  if (chdir(directory) != 0) fail("enter", directory);
+  environ = variables;
+  execvp(words[0], words);
+  fail("start", words[0]);
+}
+
+/* The caller prefixes each variable with "+", so that none of them affects how this program is loaded. */
+static _Noreturn void execute_one(char *directory, char **words) {
+  /* As JOB_OOM_SCORE in system-processes.ts. The parent cannot set it for another user. */
+  int score = user.uid == getuid() ? -1 : open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+  if (score >= 0) dprintf(score, "500");
+  for (char **variable = environ; *variable != NULL; variable++)
+    if (**variable == '+') ++*variable;
+  execute_as_user(directory, words, environ);
+}
+
+/* posix_spawn cannot change the user. Returns the child's PID, or 0 on failure. */
+static pid_t fork_as_user(char *directory, char **words, char **variables, int output) {
+  pid_t pid = fork();
+  if (pid != 0) return pid > 0 ? pid : 0;
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, NULL);
+  /* The mode lets the user reopen the pipe as /dev/stdout. */
+  if (dup2(nothing, 0) < 0 || dup2(output, 1) < 0 || dup2(output, 2) < 0 || fchmod(output, 0666) != 0 || setsid() < 0)
+    fail("prepare", words[0]);
+  execute_as_user(directory, words, variables);
+}
 
 static int64_t now_ms(void) {
   struct timespec now;
@@ -151,6 +228,7 @@ static pid_t spawn(struct order order, char *text, int output) {
   char *directory = text, *program = directory + strlen(directory) + 1;
   char **words = lists, **variables = lists + order.words + 1;
   read_list(read_list(program + strlen(program) + 1, order.words, words), order.variables, variables);
+  if (user.is_set) return fork_as_user(directory, words, variables, output);
 
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
@@ -215,7 +293,11 @@ static int tell_of_older(void) {
 
 static void on_child_signal(int number) { (void)number; }
 
-int main(void) {
+int main(int count, char **words) {
+  if (count >= 4) read_user(words + 1);
+  if (count >= 6) execute_one(words[4], words + 5);
+  if (count != 1 && count != 4) return 2;
+
   /* SIGCHLD is unblocked only during ppoll. */
   sigset_t none, child_signal;
   sigemptyset(&none);

@@ -6,7 +6,7 @@ import type { Log } from '../../base/telemetry.ts';
 import { failedEnding } from '../endings.ts';
 import type { Ending, OutputPart, OutputRange, ResumedRun } from '../executor.ts';
 import { toMachineMs } from '../hosts/system-host-channel.ts';
-import { isStartedBy, listProcesses, signal } from '../hosts/system-processes.ts';
+import { isStartedBy, listProcesses, signal, withVariables } from '../hosts/system-processes.ts';
 import { type DetachedRun, encodeLine, type FromDetachedHost, type ToDetachedHost } from './detached-host-protocol.ts';
 import { connectTo, readMessages, socketsIn } from './system-host-sockets.ts';
 
@@ -128,7 +128,7 @@ export class DetachedHost {
   #onGone(): void {
     for (const answer of this.#pendingReads.values()) answer(null);
     this.#pendingReads.clear();
-    const processes = this.#open.size === 0 ? [] : listProcesses();
+    const processes = this.#open.size === 0 ? [] : withVariables(listProcesses());
     for (const { run, ended } of this.#open.values()) {
       for (const one of processes) if (isStartedBy(one, run.execution, run.nodePid)) signal(one.pid, 'SIGKILL');
       ended(failedEnding('run host died'));

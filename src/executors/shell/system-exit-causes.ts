@@ -1,7 +1,9 @@
 /** Explains what an exit status alone does not: an out-of-memory (OOM) kill, or why a command could not start. */
+
 import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
+import { asUser, jobUsers } from '../../base/process/system-job-users.ts';
 import type { ChildCommand } from '../hosts/host-protocol.ts';
 import { isExecutable } from '../hosts/system-environment.ts';
 
@@ -27,7 +29,7 @@ export function kernelKills(read: (path: string) => string = (path) => readFileS
 /** Explains the shell's exit codes 126 and 127. */
 export function notStartedText(exitCode: number, { user, directory, environment }: ChildCommand): string {
   const what = exitCode === 127 ? 'a command was not found' : 'a command is not executable';
-  const where = `as ${user || ownName()} in ${directory || process.cwd()}`;
+  const where = `as ${user || (jobUsers()?.jobUser.environment.USER ?? ownName())} in ${directory || process.cwd()}`;
   return `exit status ${exitCode} usually means that ${what}: the job ran ${where}, with PATH=${environment['PATH'] ?? ''}`;
 }
 
@@ -56,7 +58,8 @@ export function diagnoseScript(words: readonly string[], directory: string): str
   // In a shell command line, any word may be the script.
   const names = words.flatMap((word) => word.split(/[\s;&|<>()'"`]+/)).filter((name) => name !== '');
   for (const name of names.slice(0, NAMES_MAX)) {
-    const problem = problemOf(resolve(directory, name));
+    // The explanation must not reveal anything about files that only the node can read.
+    const problem = asUser(jobUsers()?.jobUser, () => problemOf(resolve(directory, name)));
     if (problem !== undefined) return `${name} ${problem}`;
   }
   return undefined;
@@ -73,7 +76,17 @@ function problemOf(file: string): string | undefined {
   if (isMeantToRun && /^[\t -~]*\r$/.test(line)) return 'has Windows line endings (CRLF): convert it to LF';
   if (interpreter === undefined) return undefined;
   if (!existsSync(interpreter)) return `needs ${interpreter}, which does not exist`;
-  return isExecutable(file) ? undefined : 'is not executable: run chmod +x on it';
+  return mayExecute(file) ? undefined : 'is not executable: run chmod +x on it';
+}
+
+/** With `job-user`, `access` would check the node's user instead of the job's. */
+function mayExecute(file: string): boolean {
+  if (jobUsers() === null) return isExecutable(file);
+  try {
+    return (statSync(file).mode & 0o111) !== 0;
+  } catch {
+    return false;
+  }
 }
 
 /** Returns undefined for anything but a readable regular file. */

@@ -3,6 +3,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
+import { asUser, canActAs } from '../../base/process/system-job-users.ts';
 import { isShell } from '../../jobs/options/shell-syntax.ts';
 import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram } from '../hosts/system-environment.ts';
@@ -33,11 +34,17 @@ export class InterpreterLauncher implements Launcher {
   #launchScript(command: ChildCommand, reader: readonly string[], text: string, listener: LaunchListener): void {
     let file: string;
     try {
-      file = writeScript(text, command);
+      file = asUser(command.runAs, () => writeScript(text, command));
     } catch (error) {
       return listener.failed(`shell: cannot write the script of the command: ${messageOf(error)}`);
     }
-    const remove = () => rmSync(dirname(file), { recursive: true, force: true });
+    const remove = (): void => {
+      try {
+        asUser(command.runAs, () => rmSync(dirname(file), { recursive: true, force: true }));
+      } catch {
+        // The job has changed the directory's permissions.
+      }
+    };
     this.#next.launch(
       { ...command, words: wordsOf([...reader, file]) },
       {
@@ -93,11 +100,11 @@ function isInstalled(interpreter: readonly string[], { environment, directory }:
 }
 
 /** Writes the script to its own directory, named after the job so that `$0` and process listings show that name. */
-function writeScript(text: string, { user, environment }: ChildCommand): string {
+function writeScript(text: string, { user, runAs, environment }: ChildCommand): string {
   const directory = mkdtempSync(join(tmpdir(), 'carillon-script-'));
   const file = join(directory, environment['CARILLON_JOB'] || 'script');
   writeFileSync(file, text, { mode: 0o600 });
-  if (user !== '') {
+  if (user !== '' && !canActAs(runAs)) {
     // The job's user must be able to read it.
     chmodSync(directory, 0o711);
     chmodSync(file, 0o644);

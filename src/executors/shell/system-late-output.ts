@@ -5,7 +5,9 @@
  *  cmd > >(tee log)     `tee` drains a pipe that has no writer left. It is about to exit, so the run waits for it.
  *  service & echo ok    `service` is independent. The run ends without it once the output goes quiet.
  */
+
 import { readdirSync, readlinkSync } from 'node:fs';
+import { asOwnerOf } from '../../base/process/system-job-users.ts';
 import { holdsOutput, type ProcessInfo } from '../hosts/system-processes.ts';
 
 /** The run ends after this long without output or process activity. */
@@ -53,7 +55,9 @@ interface OpenPipes {
 function pipesOf(pid: number): OpenPipes {
   const directory = `/proc/${pid}/fd`;
   try {
-    const open = readdirSync(directory).map((file) => [file, readlinkSync(`${directory}/${file}`)] as const);
+    const open = asOwnerOf(directory, () =>
+      readdirSync(directory).map((file) => [file, readlinkSync(`${directory}/${file}`)] as const),
+    );
     const pipes = open.filter(([, target]) => target.startsWith('pipe:'));
     const [input] = pipes.filter(([file]) => file === '0').map(([, target]) => target);
     return { input, others: pipes.filter(([file]) => file !== '0').map(([, target]) => target) };

@@ -3,8 +3,10 @@
  * range and is named after its first byte offset; data that could not be written leaves a gap between files. The file
  * `end` records the totals once the output is complete.
  */
+
 import { type FileHandle, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { asSelf } from '../../base/process/system-job-users.ts';
 import type { OutputBudget } from '../hosts/system-output-budget.ts';
 import type { StreamChange } from '../streams.ts';
 
@@ -74,7 +76,7 @@ export class OutputFiles {
     for (const { bytes } of this.#files) this.#budget.giveBack(bytes);
     if (this.#files.length === 0) return;
     const end: OutputEnd = { writtenBytes, keptFrom: Math.max(0, writtenBytes - this.#bytesMax), changes };
-    await writeFile(join(this.#directory, END), JSON.stringify(end), { mode: 0o600 }).catch(() => {});
+    await asSelf(() => writeFile(join(this.#directory, END), JSON.stringify(end), { mode: 0o600 })).catch(() => {});
   }
 
   async #write(): Promise<void> {
@@ -119,14 +121,14 @@ export class OutputFiles {
   }
 
   async #rotate(from: number): Promise<void> {
-    if (this.#file === null) await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    if (this.#file === null) await asSelf(() => mkdir(this.#directory, { recursive: true, mode: 0o700 }));
     await this.#file?.close();
-    this.#file = await open(join(this.#directory, nameOf(from)), 'a', 0o600);
+    this.#file = await asSelf(() => open(join(this.#directory, nameOf(from)), 'a', 0o600));
     this.#files.push({ start: from, bytes: 0 });
     const firstKept = this.#files.findLastIndex(({ start }) => start <= from - this.#bytesMax);
     for (const { start, bytes } of this.#files.splice(0, Math.max(0, firstKept))) {
       this.#budget.giveBack(bytes);
-      await rm(join(this.#directory, nameOf(start)), { force: true });
+      await asSelf(() => rm(join(this.#directory, nameOf(start)), { force: true }));
     }
   }
 }
@@ -145,7 +147,7 @@ export async function readPiece(directory: string, from: number, bytesMax: numbe
 }
 
 async function readBytes(path: string, from: number, bytesMax: number): Promise<Uint8Array> {
-  const file = await open(path);
+  const file = await asSelf(() => open(path));
   try {
     const { bytesRead, buffer } = await file.read(Buffer.alloc(bytesMax), 0, bytesMax, from);
     return buffer.subarray(0, bytesRead);
@@ -164,7 +166,7 @@ export async function readEnd(directory: string): Promise<OutputEnd | undefined>
 }
 
 async function startsIn(directory: string): Promise<readonly number[]> {
-  const names = await readdir(directory).catch(() => []);
+  const names = await asSelf(() => readdir(directory)).catch(() => []);
   return names
     .filter((name) => name !== END)
     .map(Number)

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { closeSync, constants, fstatSync, lstatSync, openSync, readSync, unlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { asOwnerOf } from '../../base/process/system-job-users.ts';
 import { type Report, readReport } from '../report-text.ts';
 
 /** Only the end of a longer file is read. */
@@ -28,7 +29,7 @@ export class ReportFile {
     if (this.#stampNow() === '') return NOTHING;
     const report = this.#read();
     try {
-      unlinkSync(this.path);
+      asOwnerOf(this.path, () => unlinkSync(this.path));
     } catch {
       // It belongs to another user, in a sticky directory.
     }
@@ -47,7 +48,7 @@ export class ReportFile {
 
   #read(): Report {
     try {
-      const file = openSync(this.path, FLAGS);
+      const file = asOwnerOf(this.path, () => openSync(this.path, FLAGS));
       try {
         const { size, nlink } = fstatSync(file);
         if (nlink !== 1) return NOTHING;

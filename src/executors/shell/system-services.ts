@@ -1,9 +1,17 @@
 /** Handles services: processes that outlive their run, and so get the system's normal priority back. */
+
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import type { Readable } from 'node:stream';
-import { executionOf, JOB_OOM_SCORE, listProcesses, type ProcessInfo } from '../hosts/system-processes.ts';
+import { asOwnerOf } from '../../base/process/system-job-users.ts';
+import {
+  executionOf,
+  JOB_OOM_SCORE,
+  listProcesses,
+  type ProcessInfo,
+  withVariables,
+} from '../hosts/system-processes.ts';
 
 /** Scans are batched because listing all processes takes several milliseconds. */
 const SCAN_DELAY_MS = 1_000;
@@ -30,6 +38,7 @@ export class Services {
     clearTimeout(this.#timer);
     this.#timer = null;
     const processes = listProcesses();
+    withVariables(processes.filter(({ pid }) => !this.#known.has(pid)));
     const known = new Set<number>();
     for (const one of processes) {
       const execution = this.#known.has(one.pid) ? undefined : executionOf(one, this.#nodePid);
@@ -45,7 +54,7 @@ export class Services {
 export function makeService({ pid }: ProcessInfo): void {
   try {
     const score = `/proc/${pid}/oom_score_adj`;
-    if (Number(readFileSync(score, 'latin1')) === JOB_OOM_SCORE) writeFileSync(score, '0');
+    if (Number(readFileSync(score, 'latin1')) === JOB_OOM_SCORE) asOwnerOf(score, () => writeFileSync(score, '0'));
     // On Linux, niceness is per thread.
     const jobNice = getPriority();
     for (const thread of jobNice > 0 ? readdirSync(`/proc/${pid}/task`).map(Number) : []) {

@@ -78,6 +78,7 @@ export class ShLauncher implements Launcher {
   /** Returns the command line for a helper, or null if helpers cannot run this command. */
   #lineFor(command: ChildCommand): string | null {
     const { words, environment, directory, user, payload, isSplit } = command;
+    if (command.runAs !== undefined) return null;
     if (user !== '' || payload !== null || isSplit || !Object.keys(environment).every(canExport)) return null;
     const isInstalled = findProgram(words[0], environment['PATH'] ?? '', directory) !== undefined;
     if (!isInstalled || !isDirectory(directory)) return null;

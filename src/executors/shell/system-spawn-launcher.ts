@@ -1,9 +1,11 @@
 import { spawn } from 'node:child_process';
-import { closeSync, fchownSync } from 'node:fs';
+import { closeSync, fchmodSync, fchownSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
+import { commandAs, jobUsers, type Spawnable, type UserInfo } from '../../base/process/system-job-users.ts';
 import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
-import { findProgram, findUser, setprivPrefix, type UserInfo } from '../hosts/system-environment.ts';
+import { findProgram, findUser, setprivPrefix } from '../hosts/system-environment.ts';
 import { openBytes, type Pipe, Pipes } from '../hosts/system-pipes.ts';
 import { raiseOomScore } from '../hosts/system-processes.ts';
 import { diagnoseScript } from './system-exit-causes.ts';
@@ -20,7 +22,7 @@ export class SpawnLauncher implements Launcher {
   }
 
   async #launch(command: ChildCommand, listener: LaunchListener): Promise<void> {
-    if (command.user === '') return this.#spawn(command, listener);
+    if (command.user === '' || command.runAs !== undefined) return this.#spawn(command, listener);
     const user = await findUser(command.user);
     if (typeof user === 'string') return listener.failed(`shell: su ${command.user}: ${user}`);
     const environment: ChildCommand['environment'] = { ...user.environment, ...command.environment };
@@ -40,7 +42,7 @@ export class SpawnLauncher implements Launcher {
     user: UserInfo | null = null,
     prefix: readonly string[] = [],
   ): void {
-    const [program = '', ...rest] = [...prefix, ...command.words];
+    const { program, args, ...place } = invocationOf(command, prefix);
     const pipes = command.isSplit ? [this.#pipes.take(), this.#pipes.take()] : [this.#pipes.take()];
     const input = command.payload === null ? 'ignore' : (openBytes(command.payload) ?? 'pipe');
     const [output = 'pipe', errors = output] = pipes.map((pipe) => pipe?.writeEnd ?? 'pipe');
@@ -48,10 +50,12 @@ export class SpawnLauncher implements Launcher {
     try {
       // Only their owner can reopen them by name.
       if (user !== null) for (const end of [input, output, errors]) giveTo(user, end);
-      const child = spawn(program, rest, {
-        ...(command.directory === '' ? {} : { cwd: command.directory }),
+      // Changing the owner would require CAP_CHOWN. They have no name, so only their holders can reach them.
+      if (command.runAs !== undefined)
+        for (const end of [input, output, errors]) if (typeof end === 'number') fchmodSync(end, 0o666);
+      const child = spawn(program, args, {
+        ...place,
         ...(user === null || prefix.length > 0 ? {} : { uid: user.uid, gid: user.gid }),
-        env: command.environment,
         detached: true,
         stdio: [input, output, errors],
       });
@@ -78,6 +82,16 @@ export class SpawnLauncher implements Launcher {
       for (const pipe of pipes) if (pipe !== null && !isStarted) closeSync(pipe.readEnd);
     }
   }
+}
+
+function invocationOf(
+  { words, directory, environment, runAs }: ChildCommand,
+  prefix: readonly string[],
+): Spawnable & { readonly cwd?: string } {
+  const users = jobUsers();
+  if (users !== null) return commandAs(users, runAs ?? users.jobUser, words, resolve(directory), environment);
+  const [program = '', ...args] = [...prefix, ...words];
+  return { program, args, env: environment, ...(directory === '' ? {} : { cwd: directory }) };
 }
 
 function readerOf({ readEnd }: Pipe): Socket {

@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
-import { isAbsolute } from 'node:path';
+import { isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { jobUsers, userArguments } from '../../base/process/system-job-users.ts';
 import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 import { Starter } from './system-starter.ts';
 
 /** Built from `starter.c` for this platform, if a compiler is available. */
-const PROGRAM = fileURLToPath(new URL(`./starter-${process.platform}-${process.arch}`, import.meta.url));
+export const STARTER_PROGRAM = fileURLToPath(new URL(`./starter-${process.platform}-${process.arch}`, import.meta.url));
 /** Size limit of an order, the encoded command sent to the starter. Must match `ORDER_BYTES_MAX` in `starter.c`. */
 const ORDER_BYTES_MAX = 131_072;
 
@@ -28,7 +29,7 @@ export class StarterLauncher implements Launcher {
   }
 
   /** Returns `next` itself if the starter was not built. */
-  static create(next: Launcher, environment: Readonly<Record<string, string>>, program = PROGRAM): Launcher {
+  static create(next: Launcher, environment: Readonly<Record<string, string>>, program = STARTER_PROGRAM): Launcher {
     return existsSync(program) ? new StarterLauncher(next, program, environment) : next;
   }
 
@@ -44,8 +45,10 @@ export class StarterLauncher implements Launcher {
   }
 
   #start(): Starter {
+    const users = jobUsers();
     return new Starter({
       program: this.#program,
+      args: users === null ? [] : userArguments(users.jobUser),
       environment: this.#environment,
       refused: ({ command, listener }) => this.#next.launch(command, listener),
       gone: (hasBegun) => {
@@ -58,13 +61,15 @@ export class StarterLauncher implements Launcher {
 }
 
 /** Returns null if the starter cannot run this command. */
-function orderOf({ words, environment, directory, user, payload, isSplit }: ChildCommand) {
+function orderOf({ words, environment, directory, user, runAs, payload, isSplit }: ChildCommand) {
   if (user !== '' || payload !== null || isSplit) return null;
   const [name] = words;
-  const program = name.includes('/') ? name : findProgram(name, environment['PATH'] ?? '', directory);
+  // With `job-user`, the starter searches the PATH and enters the directory itself, with that user's rights.
+  const program =
+    name.includes('/') || runAs !== undefined ? name : findProgram(name, environment['PATH'] ?? '', directory);
   if (program === undefined || !(program === name || isAbsolute(program))) return null;
   const variables = Object.entries(environment).map(([variable, value]) => `${variable}=${value}`);
-  const texts = [directory, program, ...words, ...variables];
+  const texts = [runAs === undefined ? directory : resolve(directory), program, ...words, ...variables];
   const text = `${texts.join('\0')}\0`;
   const isWhole = !texts.some((one) => one.includes('\0'));
   return isWhole && Buffer.byteLength(text) <= ORDER_BYTES_MAX ? { text, variables: variables.length } : null;

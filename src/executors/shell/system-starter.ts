@@ -5,7 +5,14 @@ import { closeSync, openSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import type { ChildCommand, LaunchListener } from '../hosts/host-protocol.ts';
 import { openOutput } from '../hosts/system-pipes.ts';
-import { executionOf, listProcesses, nameOfSignal, raiseOomScore, signal } from '../hosts/system-processes.ts';
+import {
+  executionOf,
+  listProcesses,
+  nameOfSignal,
+  raiseOomScore,
+  signal,
+  withVariables,
+} from '../hosts/system-processes.ts';
 
 export interface StarterRun {
   readonly command: ChildCommand;
@@ -17,6 +24,7 @@ export interface StarterRun {
 
 export interface StarterOptions {
   readonly program: string;
+  readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   /** Called for a run that the starter did not start. */
   readonly refused: (run: StarterRun) => void;
@@ -51,7 +59,7 @@ export class Starter {
 
   constructor(options: StarterOptions) {
     this.#options = options;
-    this.#process = spawn(options.program, [], {
+    this.#process = spawn(options.program, options.args, {
       env: options.environment,
       detached: true,
       stdio: ['pipe', 'pipe', 'ignore'],
@@ -191,7 +199,7 @@ function killAll(runs: readonly SubmittedRun[]): void {
   for (const { pid } of runs) if (pid !== 0) signal(-pid, 'SIGKILL');
   const nodePid = runs[0]?.command.environment['CARILLON_NODE_PID'] ?? '';
   const executions = new Set(runs.map(({ command }) => command.environment['CARILLON_EXECUTION']));
-  for (const one of listProcesses()) {
+  for (const one of withVariables(listProcesses())) {
     const execution = executionOf(one, nodePid);
     if (execution !== undefined && executions.has(execution)) signal(one.pid, 'SIGKILL');
   }

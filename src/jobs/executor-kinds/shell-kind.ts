@@ -27,7 +27,7 @@ export const SHELL = executorKind({
     processes: text({ meaning: 'same as the job field `processes`', standard: '1024' }),
     su: text({
       meaning:
-        '`user` or `user:group` that the command runs as, with the groups, HOME, USER, LOGNAME and SHELL of that user; the node must run as root',
+        '`user` or `user:group` that the command runs as, with the groups, HOME, USER, LOGNAME and SHELL of that user; the node must list it in `su-users`, or run as root without `job-user`',
     }),
     payload: base64({ meaning: "the command's standard input" }),
   },

@@ -1,7 +1,5 @@
-import { spawn } from 'node:child_process';
-import { text } from 'node:stream/consumers';
-import { oneLine } from '../plain-text.ts';
 import type { Result } from './processor.ts';
+import { runForJob } from './system-command.ts';
 
 /**
  * A syslog message is limited to 1,024 bytes, including time and host (RFC 3164, 4.1). `logger` would split a longer
@@ -25,24 +23,10 @@ export async function writeSyslog(
     .join('');
   const args = ['-t', 'carillon', '-p', 'cron.info', ...(socket.trim() === '' ? [] : ['-u', socket.trim()])];
   // Without this option, `logger` silently drops lines if the socket has no listener.
-  let failure = await runLogger(['--socket-errors=on', ...args], input, signal);
+  let failure = await runForJob(['logger', '--socket-errors=on', ...args], input, signal);
   // BusyBox lacks the option, and fails before it has logged anything.
-  if (failure.includes('unrecognized option')) failure = await runLogger(args, input, signal);
+  if (failure.includes('unrecognized option')) failure = await runForJob(['logger', ...args], input, signal);
   if (failure !== '') throw new Error(failure);
-}
-
-/** Returns the error message, or '' on success. */
-async function runLogger(args: readonly string[], input: string, signal: AbortSignal): Promise<string> {
-  const logger = spawn('logger', args, { stdio: ['pipe', 'ignore', 'pipe'], signal });
-  const ended = new Promise<number | null>((resolve, reject) => {
-    logger.on('error', reject);
-    logger.on('close', resolve);
-  });
-  // `logger` may exit before reading all input.
-  logger.stdin.on('error', () => {});
-  logger.stdin.end(input);
-  const [code, stderr] = await Promise.all([ended, text(logger.stderr)]);
-  return oneLine(stderr) || (code === 0 ? '' : `logger: exit code ${code}`);
 }
 
 /** Splits at character boundaries. */

@@ -138,6 +138,8 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
     factsOf({}, { jobs: [jobOf('a'), jobOf('b', { hasTimeLimit: false })] }),
     /^failed: .*: b$/,
   ],
+  ['isolation', 'isolated jobs pass', factsOf({}), /^ok/],
+  ['isolation', 'a shared user fails', factsOf({ a2: { report: { sharesUser: true } } }), /^failed: .* on a2$/],
   ['timeouts', 'unread jobs are unknown', factsOf({}, { unreadJobs: 1 }), /^unknown/],
 ];
 
@@ -147,6 +149,6 @@ for (const [check, name, facts, expected] of CASES)
 test('no check that depends on reports passes while a server sends none', () => {
   const facts = factsOf({ s2: { isSilent: true } });
 
-  for (const check of ['clocks', 'disks', 'backups', 'notifications', 'tokens', 'encryption'] as const)
+  for (const check of ['clocks', 'disks', 'backups', 'notifications', 'tokens', 'encryption', 'isolation'] as const)
     assert.equal(linesOf(GO_LIVE_RULES[check](facts)), 'unknown: no report from s2', check);
 });

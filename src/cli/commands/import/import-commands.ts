@@ -24,7 +24,7 @@ function addCrontab(group: Command): void {
     .argument('<file>', 'crontab file, or - for standard input, as in crontab -l | carillon import crontab -')
     .option('--user-column', 'entries have a user column, as in /etc/crontab (default: detect)')
     .option('--no-user-column', 'entries have no user column')
-    .option('--user <name>', 'run the commands as this user; the nodes must run as root')
+    .option('--user <name>', 'run the commands as this user; the nodes must list it in su-users, or run as root')
     .option('--home <dir>', "the user's home directory, in which cron starts commands")
     .option(
       '--host <name>',

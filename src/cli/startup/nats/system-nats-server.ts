@@ -1,7 +1,9 @@
 /** Runs a local `nats-server` that exits with this process, even after SIGKILL. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
+import { withoutCapabilities } from '../../../base/process/system-job-users.ts';
 import { findProgram } from '../../../executors/hosts/system-environment.ts';
 
 /**
@@ -28,7 +30,9 @@ export function findNatsServer(): string | undefined {
 
 /** The child emits `exit` when the server stops; the server's log is on its `stderr`. */
 export function startNatsServer(binary: string, args: readonly string[]): ChildProcess {
-  const child = spawn('/bin/sh', ['-c', WRAPPER_SCRIPT, 'sh', binary, ...args], {
+  const wrapper = withoutCapabilities('/bin/sh', ['-c', WRAPPER_SCRIPT, 'sh', binary, ...args]);
+  const child = spawn(wrapper.program, wrapper.args, {
+    env: wrapper.env,
     stdio: ['pipe', 'ignore', 'pipe'],
     detached: true,
   });
