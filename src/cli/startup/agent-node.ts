@@ -2,6 +2,7 @@
 import { askPromise } from '../../actors/ask.ts';
 import { systemTurns } from '../../actors/system-turns.ts';
 import { diskSpaceCheck } from '../../api/backend/state-checks.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { LeaderlessFailover } from '../../cluster/nats/leaderless-failover.ts';
 import { openZones } from '../../jobs/schedule/time/system-zones.ts';
@@ -21,6 +22,7 @@ import { basicReport, joinSurveys } from './node-survey.ts';
 const GRACE_MS = 1_000;
 const INSPECT_MS = 2_000;
 const POLL_MS = 2_000;
+const OUTAGE_LINES_PER_MINUTE = 2;
 
 /** Returns null if a signal arrives before the node has joined a cluster. */
 export async function startAgentNode(
@@ -87,10 +89,13 @@ export async function startAgentNode(
   joinSurveys(member, false, () => Promise.resolve(basicReport(settings)));
   const endPushing = mainMetrics.push(settings, () => mainMetrics.text(), log);
   const lonely = new LeaderlessFailover();
+  const outageLog = rateLimited(log, clock, OUTAGE_LINES_PER_MINUTE);
   const poll = async () => {
     // Schedule before awaiting, so that a shutdown in the meantime can cancel the timer and the process can exit.
     pollTimer = clock.after(POLL_MS, () => void poll(), POLL_MS / 10);
     const { isOk: hasLeader } = await leaderCheck(node);
+    const problem = hasLeader ? undefined : natsHealth.problemOf('exec');
+    if (problem !== undefined) outageLog.warn(`this agent cannot connect to NATS: ${problem}`);
     if (member.mesh !== null) member.mesh.observe(hasLeader);
     else if (lonely.shouldMove(hasLeader, clock.monotonic())) member.connection.tryOther();
   };
