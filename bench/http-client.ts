@@ -4,6 +4,7 @@
  * `Content-Length`, a body.
  */
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 
 export interface HttpAnswer {
   readonly status: number;
@@ -32,10 +33,13 @@ export class HttpConnection {
   #ended: Error | null = null;
 
   constructor(url: string) {
-    const { hostname, port, host } = new URL(url);
+    const { protocol, hostname, port, host } = new URL(url);
     this.url = url;
     this.#host = host;
-    this.#socket = connect({ host: hostname, port: Number(port), noDelay: true });
+    const address = { host: hostname, port: Number(port) };
+    // The load carries no token, so the server need not be verified.
+    this.#socket = protocol === 'https:' ? connectTls({ ...address, rejectUnauthorized: false }) : connect(address);
+    this.#socket.setNoDelay(true);
     this.#open = new Promise((resolve, reject) => {
       this.#socket.once('connect', resolve).once('error', reject);
     });

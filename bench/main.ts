@@ -7,6 +7,7 @@ import { bulk } from './bulk.ts';
 import { startCluster } from './cluster.ts';
 import { cost } from './cost.ts';
 import { dkron } from './dkron.ts';
+import { ENCRYPTION_FLOORS, encryption } from './encryption.ts';
 import { entries } from './entries.ts';
 import { etcd } from './etcd.ts';
 import {
@@ -64,6 +65,7 @@ const QUESTIONS: ReadonlyMap<string, Question> = new Map([
   ['dkron', dkron],
   ['queues', queues],
   ['delayed', delayed],
+  ['encryption', encryption],
   ['way', way],
 ]);
 
@@ -113,6 +115,7 @@ const floors = [
   ...DKRON_FLOORS,
   ...QUEUE_FLOORS,
   ...WORKFLOW_FLOORS,
+  ...ENCRYPTION_FLOORS,
 ];
 const asked = floors.filter((floor) => sections.some(({ question }) => question === floor.question));
 const report = makeReport(machine, scale, sections, asked);

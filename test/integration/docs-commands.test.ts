@@ -70,6 +70,10 @@ const NOTES: Readonly<Record<string, readonly Note[]>> = {
     { begins: 'token=$(carillon token create', before: 'carillon dev; until_up' },
     { begins: 'carillon job versions', skipped: 'names a version by its number: audit-command.test.ts restores one' },
   ],
+  'docs/encryption.md': [
+    { begins: 'carillon cluster key', skipped: 'needs several machines: threats/network.test.ts has them' },
+    { begins: 'carillon cluster ca', before: 'carillon cluster key carillon.key' },
+  ],
   'docs/operations.md': [
     {
       begins: 'carillon run failures',

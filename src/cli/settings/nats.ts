@@ -64,7 +64,7 @@ export const NATS_SETTINGS = {
     allowed: 'off, optional or required',
     help: 'with --join or --nats-peers: TLS with certificates that the servers issue themselves',
     meaning:
-      'with `join` or `nats-peers`: TLS with certificates that the servers issue themselves. Use `required` for a new cluster. `optional` also accepts plain text, for migrating a running cluster',
+      'with `join` or `nats-peers`: [TLS](../encryption.md) with certificates that the servers issue themselves. Use `required` for a new cluster. `optional` also accepts plain text, for migrating a running cluster',
     read: oneOf(ENCRYPTION_MODES),
   },
   'nats-publishers': {

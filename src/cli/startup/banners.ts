@@ -34,17 +34,20 @@ export function describeUp(
   const isJoined = settings.join.length > 0;
   const shownUrl = isJoined ? url.replace(/(?<=\/\/).*/, address) : url;
   const secureUrl = shownUrl.replace('http:', 'https:');
+  const here = url === '' ? '' : localUrl(url, shownUrl, caPin);
+  // With `--encryption required`, plain HTTP works only on loopback.
+  const httpUrl = caPin !== undefined && url.startsWith('https:') ? here : shownUrl;
   return text(
     `carillon ${version}: ${kind} ${nodeName} of cluster ${cluster} is up`,
     '',
     ...(isJoined && kind === 'server' ? [`Page   ${shownUrl}/ui/`] : []),
-    ...(url === '' ? [] : [`HTTP   ${shownUrl}`]),
+    ...(url === '' ? [] : [`HTTP   ${httpUrl}`]),
     ...(caPin === undefined ? [] : [`HTTPS  ${secureUrl} with --ca-pin ${caPin}`]),
     // Prefer the connected server: the configured peers may have been replaced.
     `NATS   ${natsPeers.length === 0 ? redactUrl(natsUrl) : (nats ?? natsPeers.join(', '))}`,
     `Data   ${directory}`,
     '',
-    ...(isJoined && kind === 'server' ? firstSteps(settings, localUrl(url, shownUrl, caPin), caPin) : []),
+    ...(isJoined && kind === 'server' ? firstSteps(settings, here, caPin) : []),
     ...(isService ? [] : ['Ctrl-C stops it.']),
   );
 }
