@@ -68,7 +68,8 @@ export async function checkSecrets(
   const isTls = address.tls !== undefined || caFile !== undefined || certFile !== undefined;
   const peers = natsPeers.length === 0 ? {} : peerEndpoint(natsPeers, clusterKey ?? NO_KEY);
   const caKeys = natsPeers.length === 0 ? [] : [clusterKey, otherKey].filter((key) => key !== undefined);
-  const authorities = await Promise.all(caKeys.map(caCertificateOf));
+  const authorities: string[] = [];
+  for (const key of caKeys) authorities.push(await caCertificateOf(key));
   const nats: NatsEndpoint = {
     servers: address.servers,
     ...(authorities.length === 0 ? {} : { tls: { ca: authorities, isOptional: settings.encryption !== 'required' } }),

@@ -1,8 +1,8 @@
-/** Creates one certificate and exits, so that the X.509 library does not stay in the node's memory. */
+/** Creates certificates. The thread ends when idle, so that the X.509 library does not stay in the node's memory. */
 import 'reflect-metadata';
 import { createPublicKey, generateKeyPairSync, type KeyObject, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
-import { parentPort, workerData } from 'node:worker_threads';
+import { parentPort } from 'node:worker_threads';
 import * as x509 from '@peculiar/x509';
 import { caKeyOf, caPinOf } from './cluster-ca.ts';
 import type { Issued, IssueRequest } from './worker-issuer.ts';
@@ -56,4 +56,5 @@ function pemOf(certificate: x509.X509Certificate): string {
   return `${certificate.toString('pem').trim()}\n`;
 }
 
-parentPort?.postMessage(await issue(workerData as IssueRequest));
+// A failure is an unhandled rejection, which ends the thread and reaches the parent as an error.
+parentPort?.on('message', async (request: IssueRequest) => parentPort?.postMessage(await issue(request)));

@@ -1,4 +1,5 @@
-/** Issues the certificates of the cluster's CA, each on a short-lived thread. */
+/** Issues the certificates of the cluster's CA, on a short-lived thread. */
+import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { caPinOf } from './cluster-ca.ts';
 
@@ -39,11 +40,26 @@ export async function issueServerCertificate(clusterKey: Uint8Array, server: Ser
   return { cert: `${cert}${await caCertificateOf(clusterKey)}`, key };
 }
 
-function issue(workerData: IssueRequest): Promise<Issued> {
-  return new Promise((resolve, reject) => {
-    new Worker(new URL('./issuer.worker.js', import.meta.url), { workerData })
-      .once('message', resolve)
-      .once('error', reject)
-      .once('exit', (code) => reject(new Error(`the thread that issues certificates exited with code ${code}`)));
-  });
+/** Loading the library takes far longer than signing, so the certificates of a node's start share one thread. */
+const IDLE_MS = 2_000;
+let idle: { readonly worker: Worker; readonly timer: NodeJS.Timeout } | undefined;
+
+async function issue(request: IssueRequest): Promise<Issued> {
+  const worker = idle?.worker ?? new Worker(new URL('./issuer.worker.js', import.meta.url));
+  clearTimeout(idle?.timer);
+  idle = undefined;
+  worker.ref();
+  worker.postMessage(request);
+  // If this rejects, the thread has ended.
+  const [issued] = (await once(worker, 'message')) as [Issued];
+  worker.unref();
+  endIdleThread();
+  idle = { worker, timer: setTimeout(endIdleThread, IDLE_MS).unref() };
+  return issued;
+}
+
+function endIdleThread(): void {
+  clearTimeout(idle?.timer);
+  void idle?.worker.terminate();
+  idle = undefined;
 }
