@@ -297,8 +297,7 @@ test('a word with any one field spoilt is not understood', () => {
       assert.equal(decodeAnnouncement(body), undefined, `${field}: ${JSON.stringify(value)}`);
     }
     // Earlier builds say nothing of learners and levels, and a node with another NATS has no peer.
-    if (['learners', 'membershipIndex', 'knownLevel', 'natsPeer', 'newAddress', 'hadJobs', 'wallMs'].includes(field))
-      continue;
+    if (/^(learners|membershipIndex|knownLevel|natsPeer|encryption|newAddress|hadJobs|wallMs)$/.test(field)) continue;
     const { [field as keyof Announcement]: _, ...rest } = whole;
     assert.equal(decodeAnnouncement(encodeFrame({ type: 'here', ...rest })), undefined, `no ${field}`);
   }

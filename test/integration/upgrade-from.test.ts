@@ -18,8 +18,8 @@ import { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { endFires } from '../helpers/end-fires.ts';
 import { assertNoHole, describeFires, firstSecondMs } from '../helpers/fires.ts';
-import { JoinedCluster } from '../helpers/joined-cluster.ts';
 import { HalfFinishedJoins } from '../helpers/half-finished-joins.ts';
+import { JoinedCluster } from '../helpers/joined-cluster.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { QueuedRuns } from '../helpers/queued-runs.ts';
 
@@ -107,7 +107,8 @@ test('a running --join cluster moves to encryption and a new key, and a job due 
 }, async (t) => {
   const folder = await temporaryDirectory();
   const [oldKey = '', newKey = '', tokenFile = ''] = ['old', 'new', 'token'].map((name) => join(folder, name));
-  for (const file of [oldKey, newKey, tokenFile]) await writeFile(file, randomBytes(32).toString('hex'), { mode: 0o600 });
+  for (const file of [oldKey, newKey, tokenFile])
+    await writeFile(file, randomBytes(32).toString('hex'), { mode: 0o600 });
   const cluster = await JoinedCluster.create(SERVERS, await readFile(tokenFile, 'utf8'));
   t.after(() => cluster.close());
   const earlier = [process.execPath, await earlierMain()] as const;
@@ -125,12 +126,22 @@ test('a running --join cluster moves to encryption and a new key, and a job due 
   const all = [...SERVERS, 'a1'];
   await Promise.all(all.map((name) => cluster.start(name, flagsOf(name, oldKey), earlier)));
   await cluster.untilHealthy();
-  const body = { name: 'tick', schedule: '@every 1s', targets: 1, command: 'true', keep_runs: 5_000, start_within: '10s' };
+  const body = {
+    name: 'tick',
+    schedule: '@every 1s',
+    targets: 1,
+    command: 'true',
+    keep_runs: 5_000,
+    start_within: '10s',
+  };
   const { body: job } = await cluster.call('POST', '/v1/jobs', { status: 201, body });
 
   await restartAll(all, oldKey, '--encryption', 'optional');
   for (const name of SERVERS)
-    await until(`${name} encrypts routes`, async () => cluster.nodes.get(name)?.log().includes('new routes use TLS') || undefined);
+    await until(
+      `${name} encrypts routes`,
+      async () => cluster.nodes.get(name)?.log().includes('new routes use TLS') || undefined,
+    );
   const required = ['--encryption', 'required'];
   await restartAll(all, oldKey, ...required);
   await restartAll(all, oldKey, ...required, '--other-cluster-key-file', newKey);
