@@ -5,6 +5,8 @@ import { freeJoinPort } from './free-port.ts';
 import { type InsistOptions, insist } from './insist.ts';
 import { findNatsServer } from './nats-server.ts';
 
+const HEALTHY_MS = 60_000;
+
 export class JoinedCluster {
   /** Running nodes. Those whose names start with `s` are servers. */
   readonly nodes = new Map<string, DevNode>();
@@ -53,7 +55,7 @@ export class JoinedCluster {
       const { items } = await this.call('GET', '/v1/members?consistent=true');
       const isAlive = items.filter((member) => member['statusText'] === 'alive').length === this.nodes.size;
       return (isAlive && (await this.linkStatus()) !== 'broken') || undefined;
-    });
+    }, HEALTHY_MS);
   }
 
   /** Undefined for a build that does not check links. */

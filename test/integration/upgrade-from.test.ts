@@ -14,6 +14,7 @@ import { promisify } from 'node:util';
 import { connect } from '../../src/client/connect.ts';
 import { caPinOf } from '../../src/cluster/tls/cluster-ca.ts';
 import { fetchPinnedCa } from '../../src/cluster/tls/system-pinned-ca.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { endFires } from '../helpers/end-fires.ts';
@@ -102,7 +103,7 @@ test('servers are upgraded one by one, and keep token, jobs, clients, waiting ru
   );
 });
 
-test('a running --join cluster moves to encryption and a new key, and a job due every second misses nothing', {
+test('a running --join cluster moves to encryption, agent identities and a new key, and a job due every second misses nothing', {
   skip: COMMIT === undefined && 'npm run test:upgrade',
 }, async (t) => {
   const folder = await temporaryDirectory();
@@ -121,7 +122,7 @@ test('a running --join cluster moves to encryption and a new key, and a job due 
       await cluster.start(name, flagsOf(name, key, ...more));
       await cluster.untilHealthy();
     }
-    await until('all links work', async () => (await cluster.linkStatus()) === 'ok' || undefined);
+    await until('all links work', async () => (await cluster.linkStatus()) === 'ok' || undefined, 60_000);
   };
   const all = [...SERVERS, 'a1'];
   await Promise.all(all.map((name) => cluster.start(name, flagsOf(name, oldKey), earlier)));
@@ -136,17 +137,27 @@ test('a running --join cluster moves to encryption and a new key, and a job due 
   };
   const { body: job } = await cluster.call('POST', '/v1/jobs', { status: 201, body });
 
-  await restartAll(all, oldKey, '--encryption', 'optional');
+  await restartAll(SERVERS, oldKey, '--encryption', 'optional');
   for (const name of SERVERS)
     await until(
       `${name} encrypts routes`,
       async () => cluster.nodes.get(name)?.log().includes('new routes use TLS') || undefined,
     );
   const required = ['--encryption', 'required'];
-  await restartAll(all, oldKey, ...required);
-  await restartAll(all, oldKey, ...required, '--other-cluster-key-file', newKey);
-  await restartAll(all, newKey, ...required, '--other-cluster-key-file', oldKey);
-  await restartAll(all, newKey, ...required);
+  await until('the cluster works at the newest feature level', async () => {
+    return (await cluster.call('GET', '/v1/cluster')).body['feature_level'] === KNOWN_LEVEL || undefined;
+  });
+  const { body: created } = await cluster.call('POST', '/v1/join-tokens', { status: 201, body: {} });
+  await cluster.start('a1', flagsOf('a1', oldKey, '--join-token', String(created['token'])));
+  await cluster.start('a1', []);
+  await cluster.untilHealthy();
+  await restartAll(SERVERS, oldKey, ...required);
+  await restartAll(SERVERS, oldKey, ...required, '--other-cluster-key-file', newKey);
+  const credentials = join(cluster.nodes.get('a1')?.directory ?? '', 'agent-credentials.json');
+  const trustsBoth = async () => JSON.parse(await readFile(credentials, 'utf8')).authorities.length === 2 || undefined;
+  await until('the agent trusts both CAs', trustsBoth, 60_000);
+  await restartAll(SERVERS, newKey, ...required, '--other-cluster-key-file', oldKey);
+  await restartAll(SERVERS, newKey, ...required);
 
   const { fires, untilMs } = await endFires(cluster, 'tick');
   t.diagnostic(describeFires(fires));
