@@ -44,6 +44,7 @@ test('without files there is no token, an empty key and a bare way to NATS', asy
   assert.deepEqual(secrets, {
     apiToken: null,
     clusterKey: new Uint8Array(0),
+    authorities: [],
     nats: { servers: ['127.0.0.1:4222'] },
     warnings: [],
   });
