@@ -8,7 +8,6 @@ import type {
   OutputSearch,
   Submitted,
 } from '../../src/api/backend/backend.ts';
-import type { CapRequest } from '../../src/api/backend/waiting-caps.ts';
 import { API } from '../../src/api/dispatch.ts';
 import type { ChangeListener } from '../../src/api/reads/change-feed.ts';
 import type { StartsRange } from '../../src/api/reads/count-starts.ts';
@@ -106,10 +105,8 @@ export class FakeBackend implements Backend {
   isLeader = true;
   index = 41;
   failure: Error | undefined;
-
-  async servers(): Promise<KnownServers> {
-    return this.knownServers;
-  }
+  servers: Backend['servers'] = async () => this.knownServers;
+  waitingCap: Backend['waitingCap'] = async ({ id, max }) => ({ counter: id, ceiling: max, max });
 
   async membership(request: MembershipRequest): Promise<MembershipAnswer> {
     this.membershipRequests.push(request);
@@ -371,10 +368,6 @@ export class FakeBackend implements Backend {
 
   async secrets() {
     return [];
-  }
-
-  async waitingCap({ id, max }: CapRequest) {
-    return { counter: id, ceiling: max, max };
   }
 
   hasSecret(_name: string) {

@@ -115,3 +115,22 @@ test('a state that a snapshot brings is read once the reader sees it', async () 
   assert.equal(await asking, 'a b');
   assert.equal(await namesAt(9), 'a b');
 });
+
+test("a scope's backlog is counted once, and then updated from the jobs that have changed", async () => {
+  const names = ['a', 'b', 'c', 'other'];
+  const { machine, index, tell, flush } = world(names);
+  const enqueue = (name: string) => machine.submit({ type: 'run-job', name, terms: { delayMs: 60_000 } });
+  const tested: string[] = [];
+  const scope = { id: 'team', fits: ({ name }: { name: string }) => tested.push(name) > 0 && name !== 'other' };
+  for (const name of names) enqueue(name);
+  flush();
+  assert.equal(await index.backlog(1, scope), 3);
+  tested.length = 0;
+
+  enqueue('a');
+  flush();
+  tell({ ...NOTHING_CHANGED, jobs: [machine.uid('a') as string] }, 2);
+
+  assert.equal(await index.backlog(2, scope), 4);
+  assert.deepEqual(new Set(tested), new Set(['a']));
+});

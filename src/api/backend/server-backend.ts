@@ -1,13 +1,11 @@
 /** The production backend. Writes go to the actor that forwards them to the leader; reads use the state on disk. */
 
-import type { ActorRef } from '../../actors/actor.ts';
 import { askPromise } from '../../actors/ask.ts';
 import { type BackupScope, refusePartial } from '../../backup/state-items.ts';
 import { lruSet } from '../../base/lru-map.ts';
-import type { CallsAnswer, CallsMessage, SubmitAnswer, WaitAnswer } from '../../calls/calls-message.ts';
+import type { SubmitAnswer, WaitAnswer } from '../../calls/calls-message.ts';
 import type { MembershipAnswer, MembershipRequest } from '../../calls/membership-requests.ts';
 import type { OutputPart, OutputRange } from '../../executors/executor.ts';
-import type { OutputMessage, OutputReply } from '../../executors/results/output-actor.ts';
 import { parseRunId } from '../../jobs/ids.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
@@ -17,9 +15,8 @@ import type { RecordKind, RecordRow } from '../../scheduler/state/model/record-r
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow, NameRow, NodeRow, RunRow } from '../../scheduler/state/model/rows.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
-import type { Progress } from '../../scheduler/storage/state-actor.ts';
 import { type BatchRange, readBatch } from '../reads/batch-results.ts';
-import type { ChangeFeed, ChangeListener, JobNames } from '../reads/change-feed.ts';
+import type { ChangeListener } from '../reads/change-feed.ts';
 import { countFinished, countStarts, type StartsRange } from '../reads/count-starts.ts';
 import type { DiskReader } from '../reads/disk-reader.ts';
 import { JobIndex } from '../reads/job-index.ts';
@@ -45,7 +42,6 @@ import type {
   HealthView,
   Indexed,
   JobToRun,
-  KnownServer,
   KnownServers,
   OutputSearch,
   Submitted,
@@ -53,33 +49,11 @@ import type {
 import { BackupStreams } from './backup-streams.ts';
 import { ClusterInfoCache } from './cluster-info.ts';
 import { Freshness } from './freshness.ts';
-import { ReadableState, type ReadableStateOptions } from './readable-state.ts';
+import { ReadableState } from './readable-state.ts';
+import type { ServerBackendOptions } from './server-backend-options.ts';
 import { whyNoLeader } from './state-checks.ts';
 import { StoredAgents } from './stored-agents.ts';
 import { type CapRequest, WaitingCaps } from './waiting-caps.ts';
-
-interface ServerBackendOptions extends ReadableStateOptions {
-  readonly cluster: string;
-  readonly clusterUuid: string;
-  readonly version: string;
-  readonly schedules: Schedules;
-  readonly changes: ChangeFeed;
-  readonly names: JobNames;
-  readonly calls: ActorRef<CallsMessage, CallsAnswer>;
-  /** Node IDs in this server's current Raft configuration. */
-  readonly servers: () => readonly string[];
-  /** Discovered servers that belong to no cluster. */
-  readonly waitingServers: () => readonly KnownServer[];
-  /** Returns the name that a server has announced. Used until its node record is stored, as in a new cluster. */
-  readonly heardName: (node: string) => string | undefined;
-  /** Returns the state actor's latest report of Raft status: role, leader, term and log indexes. */
-  readonly progressNow: () => Progress;
-  readonly readOutput: (execution: string) => Uint8Array | undefined;
-  /** The output actor, which fetches output from other nodes. Null if there are none. */
-  readonly outputs: ActorRef<OutputMessage, OutputReply> | null;
-  readonly checks: () => HealthView['checks'];
-  readonly metrics: () => Promise<string>;
-}
 
 const SUBMIT_MS = 15_000;
 /** Longer than a membership change's own timeouts for finding a leader and getting its response. */
