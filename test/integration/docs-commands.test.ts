@@ -103,6 +103,10 @@ const NOTES: Readonly<Record<string, readonly Note[]>> = {
     { begins: 'carillon health --json', skipped: ROOT },
     { begins: 'carillon backup show', skipped: 'needs the backup of a lost cluster' },
   ],
+  'docs/agents.md': [
+    { begins: 'carillon join-token create', skipped: 'needs a cluster: cluster-identities.test.ts has one' },
+    { begins: 'carillon node identities', skipped: 'needs a cluster: cluster-identities.test.ts has one' },
+  ],
   'docs/webhooks.md': [{ begins: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/secrets.md': [{ begins: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/troubleshooting.md': [
