@@ -277,7 +277,7 @@ test("an agent's machine cannot crash a server or break its API with malformed r
   assert.match((await cluster.call('GET', '/v1/identities')).text, /"web"/);
 });
 
-test("an agent's machine cannot join again, or stay connected, once it is revoked", async () => {
+test("an agent's machine cannot reconnect, or stay connected, once it is revoked", async () => {
   await cluster.call('POST', '/v1/nodes/web/revoke');
 
   await until('NATS disconnects it', async () => denials.find((text) => /authorization violation/i.test(text)));
