@@ -30,7 +30,9 @@ describe('machines that join', { skip: obstacle !== undefined }, () => {
     for (const node of [s1, s2, s3, a1]) await node.prints(IS_UP);
 
     const [, first = ''] = await s1.prints(/Begin here with:\n((?: {4}.*\n)+)/);
-    const [, more = ''] = await s3.prints(/To add a machine that runs jobs:\n {4}(carillon agent .*)\n/);
+    const [, create = ''] = await s3.prints(/To add a machine that runs jobs:\n {4}(carillon join-token create)/);
+    const created = await machines.answer('s3', `CARILLON_TOKEN=$(carillon cluster token key) ${create}`);
+    const [more = ''] = /carillon agent --join s1 --join-token \w+/.exec(created) ?? [];
     const a2 = machines.type('a2', more);
     await a2.prints(IS_UP);
     const status = await machines.answer('s1', first);

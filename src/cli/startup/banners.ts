@@ -85,8 +85,13 @@ function firstSteps(settings: Shown, here: string, caPin: string | undefined): r
     '  carillon cluster status',
     "  carillon job put --name first --schedule '@every 5s' --command date",
     '',
-    ...(isOnOneMachine(settings) ? [] : ['To add a machine that runs jobs:', `  ${commandFor('agent', settings)}`, '']),
+    ...(isOnOneMachine(settings) ? [] : ['To add a machine that runs jobs:', `  ${agentStep(settings)}`, '']),
   ];
+}
+
+function agentStep(settings: Shown): string {
+  if (settings.encryption === 'off') return commandFor('agent', settings);
+  return 'carillon join-token create     # prints the command to run there';
 }
 
 /** Returns the command that starts another node. It is the same on every machine. */
