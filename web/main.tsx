@@ -17,6 +17,7 @@ import './styles/changes.css';
 import './styles/queues.css';
 import './styles/queue-runs.css';
 import './styles/workflows.css';
+import './styles/admin.css';
 import { QueryClientProvider } from '@tanstack/react-query';
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
@@ -25,6 +26,7 @@ import { client, startEvents } from './api/queries.ts';
 import { fromDkron } from './app/dkron-links.ts';
 import { Layout } from './app/layout.tsx';
 import { EmptyState } from './components/card.tsx';
+import { AdminPage } from './pages/admin.tsx';
 import { CalendarsPage } from './pages/calendars.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
 import { EditorPage } from './pages/editor.tsx';
@@ -92,6 +94,7 @@ if (root !== null) {
               <Route path="/calendars" component={CalendarsPage} />
               <Route path="/nodes" component={NodesPage} />
               <Route path="/cluster" component={ClusterPage} />
+              <Route path="/admin/:section?">{({ section }) => <AdminPage section={section} />}</Route>
               <Route path="/jobs/:job">{({ job }) => <JobPage key={job} name={job} />}</Route>
               <Route path="/jobs/:job/runs/:run">{({ job, run }) => <RunPage key={run} job={job} id={run} />}</Route>
               <Route>

@@ -33,6 +33,7 @@ const PAGES: Readonly<Record<string, string>> = {
   upcoming: 'upcoming?span=5m',
   nodes: 'nodes',
   cluster: 'cluster',
+  admin: 'admin/agents',
 };
 
 const browser = await startBrowser();

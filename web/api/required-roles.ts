@@ -25,6 +25,7 @@ export const REQUIRED_ROLES = {
   'node-drain': 'operator',
   'server-add': 'admin',
   transfer: 'admin',
+  'token-list': 'admin',
 } as const satisfies Readonly<Record<string, Role>>;
 
 export type UiOperation = keyof typeof REQUIRED_ROLES;

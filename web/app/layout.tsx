@@ -139,9 +139,10 @@ function Unreachable({ isOnline }: { readonly isOnline: boolean }) {
 function Menu() {
   const [location] = useLocation();
   const path = MENU_PARENTS[location] ?? location;
+  const items = usePermissions().may('token-list') ? [...MENU, ['/admin', 'Admin'] as const] : MENU;
   return (
     <nav className="menu" aria-label="Pages">
-      {MENU.map(([href, text]) => {
+      {items.map(([href, text]) => {
         const isHere = href === '/' ? path === '/' : path.startsWith(href);
         return (
           <Link

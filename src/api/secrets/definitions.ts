@@ -1,23 +1,8 @@
-/** Operation definitions and response schemas for secrets. No operation returns a secret's value. */
-import { bool, integer, listOf, object, optional, text, time, type ValueOf } from '../../base/json/shape.ts';
+/** Operation definitions for secrets. No operation returns a secret's value. */
+import { listOf } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { plain } from '../query-parsers.ts';
-
-export const SECRET = object(
-  {
-    name: text('the name that job options use in `secret:NAME`'),
-    created_at: time('creation time'),
-    modified_at: time('last update time'),
-    by: optional(text('who last set it')),
-    is_old_key: optional(
-      bool('whether it is encrypted with an earlier cluster key; `carillon secret rekey` re-encrypts it'),
-    ),
-  },
-  'Secret',
-);
-export type Secret = ValueOf<typeof SECRET>;
-
-export const REKEYED = object({ rekeyed: integer('the number of secrets re-encrypted') }, 'Rekeyed');
+import { REKEYED, SECRET } from './schemas.ts';
 
 export const SECRET_OPERATIONS = {
   secrets: {

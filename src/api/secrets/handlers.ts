@@ -20,7 +20,7 @@ import { parseJson, shorten } from '../json.ts';
 import { invalid } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
-import type { Secret } from './definitions.ts';
+import type { Secret } from './schemas.ts';
 
 export const SECRET_HANDLERS = {
   secrets: listSecrets,

@@ -1,0 +1,31 @@
+/** The commands for join tokens and agent identities, against a real server and agent. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { carillon, until } from '../helpers/dev-node.ts';
+import { CLUSTER, IdentityCluster } from '../helpers/identity-cluster.ts';
+
+test('an admin creates a join token, sees the agent that joined with it, and revokes both', async (t) => {
+  const cluster = await IdentityCluster.start(1, 3_500);
+  t.after(() => cluster.stopServer('s1'));
+  const environment = { CARILLON_URL: cluster.servers.get('s1')?.url ?? '', CARILLON_TOKEN: cluster.token };
+  const cli = (line: string) => carillon(line.split(' '), environment);
+  await cluster.createToken({ any_tags: true, expires: 'never', uses: 'unlimited' });
+
+  const made = await cli('join-token create --tag role=web --uses 2 --description rack-7');
+  const [token = '', id = ''] = /^carillon_join_(\w{12})_\w{48}_\w{64}(?=\n$)/.exec(made.out) ?? [];
+  const command = `carillon agent --join ${cluster.peers[0]} --cluster ${CLUSTER} --join-token ${token}\n`;
+  assert.ok(made.error.endsWith(command), made.error);
+  const agent = await cluster.startAgent('web1', '--join-token', token);
+  t.after(() => agent.stop('SIGKILL'));
+  await until('the agent is listed', async () => (await cluster.call('GET', '/v1/members')).items[1]);
+
+  const lists = await Promise.all(['join-token list', 'node identities', 'cluster members'].map(cli));
+  const [tokens = '', identities = '', members = ''] = lists.map(({ out }) => out);
+  assert.match(tokens, new RegExp(`${id} +active +1/2 .* role=web .* rack-7\n.* 0/unlimited +never +any `));
+  assert.match(identities, new RegExp(`^web1 +\\w{32} +role=web .* ${id}$`, 'm'));
+  assert.match(members, /^web1 +agent \(identity\) +alive/m);
+
+  assert.equal((await cli('node revoke web1')).out, 'agent web1 is revoked\n');
+  assert.equal((await cli(`join-token revoke ${id}`)).code, 0);
+  assert.match((await cli(`join-token revoke ${id}`)).error, /there is no join token .*carillon join-token list/);
+});

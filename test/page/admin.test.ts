@@ -1,0 +1,194 @@
+/** The admin area, in a real browser on a server that agents can join. */
+import assert from 'node:assert/strict';
+import { after, before, type TestContext, test } from 'node:test';
+import { IdentityCluster } from '../helpers/identity-cluster.ts';
+import { accessibilityFaults } from './accessibility.ts';
+import { type Browser, type Place, startBrowser, type Tab } from './browser.ts';
+
+let browser: Browser;
+let cluster: IdentityCluster;
+
+before(async () => {
+  cluster = await IdentityCluster.start(1, 3_600);
+  browser = await startBrowser();
+});
+
+after(async () => {
+  await browser?.close();
+  await cluster?.stopServer('s1');
+});
+
+async function open(t: TestContext, path: string, { token = cluster.token, width = 1_280 } = {}): Promise<Tab> {
+  const context = await browser.newContext({ viewport: { width, height: 900 } });
+  t.after(() => context.close());
+  const tab = await context.newPage();
+  await tab.goto(`${cluster.servers.get('s1')?.url}/ui/${path}`);
+  await tab.getByLabel('Token', { exact: true }).fill(token);
+  await button(tab, 'Sign in').click();
+  return tab;
+}
+
+function button(within: Pick<Tab, 'getByRole'>, name: string): Place {
+  return within.getByRole('button', { name, exact: true });
+}
+
+async function fill(tab: Tab, fields: Readonly<Record<string, string>>): Promise<void> {
+  for (const [name, text] of Object.entries(fields)) await tab.getByRole('textbox', { name, exact: true }).fill(text);
+}
+
+function row(tab: Tab, hasText: string | RegExp): Place {
+  return tab.locator('tbody tr').filter({ hasText });
+}
+
+async function remove(tab: Tab, verb: string, name: string): Promise<void> {
+  await button(tab, `${verb} ${name}`).click();
+  await button(tab.getByRole('dialog'), verb).click();
+  await tab.getByText(`${name} was ${verb.toLowerCase()}d.`).waitFor();
+}
+
+/** Presses a copy button, and returns what pasting yields. */
+async function copied(tab: Tab, name: string): Promise<string> {
+  await button(tab, `Copy ${name}`).press('Enter');
+  await tab.getByText(`The ${name} was copied.`).waitFor();
+  const search = tab.locator('.find input');
+  await search.press('Control+v');
+  const text = await search.inputValue();
+  await search.fill('');
+  return text;
+}
+
+const pageText = async (tab: Tab): Promise<string> => String(await tab.evaluate('document.body.innerHTML'));
+
+test('an admin creates a scoped token, copies it once, and revokes it', async (t) => {
+  const tab = await open(t, '');
+  await tab.getByRole('link', { name: 'Admin' }).click();
+  await tab.getByText('No tokens yet').waitFor();
+  await button(tab, 'New token').press('Enter');
+  await tab.getByLabel('Role').selectOption('operator');
+  await fill(tab, { Name: 'deploy', Jobs: 'db-*, etl', Labels: 'team=db', 'Shared limits': 'none', Expires: 'soon' });
+  await fill(tab, { 'NATS subjects': 'orders.>', 'Waiting runs': '500' });
+  await button(tab, 'Create').click();
+  await tab.locator('[aria-invalid=true] + small').filter({ hasText: 'a future time' }).waitFor();
+  assert.deepEqual(await accessibilityFaults(tab), []);
+
+  await fill(tab, { Expires: '' });
+  await tab.getByLabel('Expires').press('Enter');
+
+  await tab.locator('.shown-once:focus').waitFor();
+  const token = await copied(tab, 'token');
+  const headers = { Authorization: `Bearer ${token}` };
+  const { body } = await cluster.call('GET', '/v1/whoami', { headers });
+  assert.deepEqual(
+    ['role', 'jobs', 'labels', 'limits', 'subjects', 'max_waiting', 'expires_at'].map((field) => body[field]),
+    ['operator', ['db-*', 'etl'], { team: 'db' }, [], ['orders.>'], 500, null],
+  );
+  await row(tab, /deploy.*operator.*jobs db-\*.*may use no limits.*at most 500 waiting.*never/).waitFor();
+  assert.deepEqual(await accessibilityFaults(tab), []);
+  await button(tab, 'Done').click();
+  assert.ok(!(await pageText(tab)).includes(token));
+
+  await button(tab, 'Revoke deploy').press('Enter');
+  await button(tab, 'Cancel').press('Escape');
+  await tab.locator('[aria-label="Revoke deploy"]:focus').waitFor();
+  await remove(tab, 'Revoke', 'deploy');
+  await cluster.call('GET', '/v1/whoami', { headers, status: 401 });
+});
+
+test('an admin sets, replaces and deletes a secret, whose value is never shown', async (t) => {
+  const tab = await open(t, 'admin/secrets');
+  await tab.getByText('No secrets yet').waitFor();
+  await button(tab, 'New secret').click();
+  await fill(tab, { Name: '../db', Value: 'correct horse' });
+  assert.equal(await button(tab, 'Save').isDisabled(), true);
+  await fill(tab, { Name: 'db' });
+  await button(tab, 'Save').click();
+  await tab.getByText('Secret db was saved.').waitFor();
+  assert.ok(!(await pageText(tab)).includes('correct horse'));
+
+  await button(tab, 'Update db').click();
+  assert.equal(await tab.getByLabel('Value').inputValue(), '');
+  await fill(tab, { Value: 'pin' });
+  assert.deepEqual(await accessibilityFaults(tab), []);
+  await button(tab, 'Replace').click();
+  await tab.getByText('it is not masked in job output').waitFor();
+
+  await remove(tab, 'Delete', 'db');
+  assert.deepEqual((await cluster.call('GET', '/v1/secrets')).items, []);
+});
+
+test('an agent joins with the command that the page shows, and an admin revokes it', async (t) => {
+  const tab = await open(t, 'admin/agents');
+  await tab.getByText('No agents yet').waitFor();
+  await tab.getByRole('link', { name: 'Add an agent' }).click();
+  await button(tab, 'New join token').click();
+  await fill(tab, { Description: '<b>rack 7</b>', Tags: 'role=web' });
+  assert.deepEqual(await accessibilityFaults(tab), []);
+  await button(tab, 'Create').click();
+  // As on a page that is served over plain HTTP.
+  await tab.evaluate("Object.defineProperty(navigator, 'clipboard', { value: undefined }) && true");
+
+  const [program, command, ...flags] = (await copied(tab, 'command')).split(' ');
+  const agents = await Promise.all([
+    cluster.startAgent('web1', ...flags.slice(flags.indexOf('--join-token'))),
+    cluster.startAgent('old1', '--cluster-key-file', cluster.keyFile, '--encryption', 'required'),
+  ]);
+  t.after(() => Promise.all(agents.map((agent) => agent.stop('SIGKILL'))));
+
+  assert.deepEqual([program, command, ...flags.slice(0, 2)], ['carillon', 'agent', '--join', cluster.peers[0]]);
+  await row(tab, /<b>rack 7<\/b>.*used up.*1 of 1.*role=web/).waitFor();
+  await remove(tab, 'Revoke', flags.at(-1)?.split('_')[2] ?? '');
+  await tab.getByRole('link', { name: 'Agents' }).click();
+  await row(tab, /web1.*online.*identity.*role=web/).waitFor();
+  await row(tab, /old1.*online.*cluster key/).waitFor();
+  assert.equal(await button(tab, 'Revoke old1').isVisible(), false);
+  assert.deepEqual(await accessibilityFaults(tab), []);
+
+  await remove(tab, 'Revoke', 'web1');
+  await row(tab, /web1.*revoked/).waitFor();
+  assert.deepEqual((await cluster.call('GET', '/v1/identities')).items, []);
+});
+
+test('an operator sees no admin area', async (t) => {
+  const { body } = await cluster.call('POST', '/v1/tokens/ann', { body: { role: 'operator' }, status: 201 });
+
+  const tab = await open(t, 'admin/secrets', { token: String(body['token']) });
+
+  await tab.getByRole('heading', { name: 'This page is for admins' }).waitFor();
+  assert.equal(await tab.getByRole('link', { name: 'Admin' }).isVisible(), false);
+});
+
+test('a list shows that it is loading, and why it failed', async (t) => {
+  const tab = await open(t, 'admin');
+  let answer = (): void => {};
+  const asked = new Promise<void>((resolve) => {
+    answer = resolve;
+  });
+  await tab.route(/v1\/secrets$/, async (route) => {
+    await asked;
+    await route.fulfill({ status: 409, json: { detail: 'upgrade the others first' } });
+  });
+
+  await tab.getByRole('link', { name: 'Secrets' }).click();
+
+  await tab.getByText('Loading…').waitFor();
+  answer();
+  await tab.getByRole('alert').filter({ hasText: 'upgrade the others first' }).waitFor();
+  assert.doesNotMatch(await pageText(tab), /No secrets yet|Loading…/);
+});
+
+test('every admin page fits a phone, and long lists can be filtered', async (t) => {
+  const long = 'x'.repeat(63);
+  await cluster.call('POST', `/v1/tokens/${long}`, { body: { role: 'runner', jobs: [long] }, status: 201 });
+  await cluster.call('PUT', `/v1/secrets/${long}`, { body: { value: 'a long value' } });
+  for (let rack = 0; rack < 11; rack += 1) await cluster.createToken({ description: `rack ${rack}`, tags: { long } });
+  const tab = await open(t, 'admin', { width: 360 });
+
+  for (const name of ['Tokens', 'Secrets', 'Agents', 'Join tokens']) {
+    await tab.getByRole('link', { name, exact: true }).click();
+    await tab.getByRole('table', { name: new RegExp(`^${name}$`, 'i') }).waitFor();
+    assert.equal(await tab.evaluate('document.documentElement.scrollWidth'), 360, name);
+    assert.deepEqual(await accessibilityFaults(tab), [], name);
+  }
+  await tab.getByLabel('Filter join tokens').fill('RACK 10');
+  assert.equal(await tab.evaluate("document.querySelectorAll('tbody tr').length"), 1);
+});

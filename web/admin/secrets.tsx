@@ -1,0 +1,125 @@
+/** Lists, sets and deletes secrets. No response contains a value. */
+import { type ReactNode, useState } from 'react';
+import type { Secret } from '../../src/api/secrets/schemas.ts';
+import { encodeSegment } from '../api/client.ts';
+import { useApi } from '../api/queries.ts';
+import { PageHeader } from '../components/card.tsx';
+import { showToast } from '../components/toast.ts';
+import { Field, FormDialog, nameFault, RemoveDialog } from './dialogs.tsx';
+import { ListCard, RowButton, When } from './list-card.tsx';
+
+export function SecretsSection(): ReactNode {
+  const { data, error } = useApi<readonly Secret[]>('/v1/secrets');
+  // The name of the secret to update, or '' for a new one.
+  const [setting, setSetting] = useState<string>();
+  const [deleting, setDeleting] = useState<string>();
+  const [warning, setWarning] = useState<string>();
+  const create = (
+    <button type="button" className="main" onClick={() => setSetting('')}>
+      New secret
+    </button>
+  );
+  return (
+    <>
+      <PageHeader title="Secrets" actions={create}>
+        <p>
+          Jobs refer to a secret as <code>secret:NAME</code>. Values are stored encrypted and are never shown.
+        </p>
+        {warning !== undefined && <p className="warning">{warning}</p>}
+      </PageHeader>
+      <ListCard
+        noun="secret"
+        items={data?.body}
+        error={error}
+        empty="No secrets yet. Store passwords and API keys here instead of in jobs."
+        keyOf={({ name }) => name}
+        columns={[
+          ['Name', (secret) => <Name secret={secret} />],
+          ['Updated', ({ modified_at: at, by }) => <When at={at} by={by} />],
+          ['Created', ({ created_at: at }) => <When at={at} />],
+        ]}
+        actions={({ name }) => (
+          <>
+            <RowButton verb="Update" of={name} onClick={() => setSetting(name)} />{' '}
+            <RowButton verb="Delete" of={name} onClick={() => setDeleting(name)} />
+          </>
+        )}
+      />
+      {setting !== undefined && (
+        <SecretDialog
+          updated={setting}
+          known={data?.body ?? []}
+          onSaved={(name, text) => {
+            showToast(`Secret ${name} was saved.`);
+            setWarning(text === null ? undefined : `Secret ${name}: ${text}.`);
+          }}
+          onClose={() => setSetting(undefined)}
+        />
+      )}
+      {deleting !== undefined && (
+        <RemoveDialog
+          verb="Delete"
+          what={`secret ${deleting}`}
+          request={{ method: 'DELETE', path: `/v1/secrets/${encodeSegment(deleting)}` }}
+          onClose={() => setDeleting(undefined)}
+        >
+          Later runs of the jobs that use it fail. This cannot be undone.
+        </RemoveDialog>
+      )}
+    </>
+  );
+}
+
+function Name({ secret }: { readonly secret: Secret }): ReactNode {
+  return (
+    <>
+      {secret.name}
+      {secret.is_old_key === true && <small>encrypted with an earlier cluster key: run carillon secret rekey</small>}
+    </>
+  );
+}
+
+interface SecretDialogProps {
+  readonly updated: string;
+  readonly known: readonly Secret[];
+  readonly onSaved: (name: string, warning: string | null) => void;
+  readonly onClose: () => void;
+}
+
+function SecretDialog({ updated, known, onSaved, onClose }: SecretDialogProps): ReactNode {
+  const [name, setName] = useState(updated);
+  const [value, setValue] = useState('');
+  const isReplacing = known.some((secret) => secret.name === name);
+  const isValid = name !== '' && nameFault(name) === undefined && value !== '';
+  return (
+    <FormDialog
+      title={updated === '' ? 'New secret' : `Update secret ${updated}`}
+      yes={isReplacing ? 'Replace' : 'Save'}
+      request={isValid ? { method: 'PUT', path: `/v1/secrets/${encodeSegment(name)}`, body: { value } } : undefined}
+      onDone={({ warning }) => onSaved(name, warning)}
+      onClose={onClose}
+    >
+      {(faultOf) => (
+        <>
+          {updated === '' && (
+            <Field
+              label="Name"
+              value={name}
+              onChange={setName}
+              hint={isReplacing ? 'This secret exists. Its value will be replaced.' : 'Such as db-password.'}
+              fault={nameFault(name)}
+            />
+          )}
+          <Field
+            label="Value"
+            value={value}
+            onChange={setValue}
+            hint="Stored exactly as entered, including line breaks. At most 16 KiB."
+            fault={faultOf('value')}
+            isMultiline
+          />
+        </>
+      )}
+    </FormDialog>
+  );
+}
