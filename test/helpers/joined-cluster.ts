@@ -45,17 +45,22 @@ export class JoinedCluster {
   }
 
   call(method: string, path: string, options: InsistOptions = {}): Promise<Reply> {
-    const servers = () => [...this.nodes].flatMap(([name, node]) => (this.addresses.has(name) ? [node] : []));
+    const servers = () =>
+      [...this.nodes].flatMap(([name, node]) => (this.addresses.has(name) ? [uncheckedCalls(node)] : []));
     return insist(servers, method, path, { ...options, headers: { Authorization: `Bearer ${this.#token}` } });
   }
 
   /** Waits as an operator does between restarts: until all nodes are alive and no link is known to be broken. */
   async untilHealthy(): Promise<void> {
-    await until('all nodes are alive and linked', async () => {
-      const { items } = await this.call('GET', '/v1/members?consistent=true');
-      const isAlive = items.filter((member) => member['statusText'] === 'alive').length === this.nodes.size;
-      return (isAlive && (await this.linkStatus()) !== 'broken') || undefined;
-    }, HEALTHY_MS);
+    await until(
+      'all nodes are alive and linked',
+      async () => {
+        const { items } = await this.call('GET', '/v1/members?consistent=true');
+        const isAlive = items.filter((member) => member['statusText'] === 'alive').length === this.nodes.size;
+        return (isAlive && (await this.linkStatus()) !== 'broken') || undefined;
+      },
+      HEALTHY_MS,
+    );
   }
 
   /** Undefined for a build that does not check links. */
@@ -67,4 +72,17 @@ export class JoinedCluster {
   async close(): Promise<void> {
     await Promise.all([...this.nodes.values()].map((node) => node.stop('SIGKILL')));
   }
+}
+
+/** `DevNode.call` checks responses against this build's schemas, whose new fields an earlier build lacks. */
+function uncheckedCalls({ url }: DevNode): Pick<DevNode, 'call'> {
+  return {
+    async call(method, path, { body, headers = {}, timeoutMs = 30_000 } = {}) {
+      const sent = body === undefined ? {} : { body: JSON.stringify(body) };
+      const response = await fetch(url + path, { method, headers, signal: AbortSignal.timeout(timeoutMs), ...sent });
+      const text = await response.text();
+      const value = JSON.parse(text);
+      return { status: response.status, headers: {}, text, body: value, items: value };
+    },
+  };
 }

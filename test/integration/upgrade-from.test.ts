@@ -137,7 +137,7 @@ test('a running --join cluster moves to encryption, agent identities and a new k
   };
   const { body: job } = await cluster.call('POST', '/v1/jobs', { status: 201, body });
 
-  await restartAll(SERVERS, oldKey, '--encryption', 'optional');
+  await restartAll(all, oldKey, '--encryption', 'optional');
   for (const name of SERVERS)
     await until(
       `${name} encrypts routes`,
