@@ -23,6 +23,7 @@ import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { Route, Router, Switch } from 'wouter';
 import { client, startEvents } from './api/queries.ts';
+import { resumeSignIn } from './api/sign-in.ts';
 import { fromDkron } from './app/dkron-links.ts';
 import { Layout } from './app/layout.tsx';
 import { EmptyState } from './components/card.tsx';
@@ -68,6 +69,7 @@ function filterClick(event: MouseEvent): void {
 const base = new URL(document.baseURI).pathname.replace(/\/$/, '');
 const redirect = fromDkron(location.hash);
 if (redirect !== undefined) history.replaceState(null, '', `${base}${redirect}`);
+await resumeSignIn();
 const root = document.getElementById('page');
 if (root !== null) {
   startEvents();

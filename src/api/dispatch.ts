@@ -57,6 +57,7 @@ import { RUN_READ_HANDLERS } from './runs/read-handlers.ts';
 import { countRefusedRun } from './runs/refused-runs.ts';
 import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
+import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
 import { WEBHOOK_HANDLERS } from './webhooks/handlers.ts';
 import { handleWorkerHeartbeat, handleWorkerPoll } from './workers/handlers.ts';
 import { handleWorkerStream } from './workers/stream-handler.ts';
@@ -104,6 +105,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...NOTIFICATION_HANDLERS,
   ...ACCESS_HANDLERS,
   ...AGENT_HANDLERS,
+  ...SIGN_IN_HANDLERS,
   ...AUDIT_HANDLERS,
   ...SECRET_HANDLERS,
   ...CALENDAR_HANDLERS,

@@ -20,6 +20,7 @@ import { QUEUE_OPERATIONS } from './queues/definitions.ts';
 import { PURGE_OPERATIONS } from './queues/purge-definitions.ts';
 import { RUN_OPERATIONS } from './runs/definitions.ts';
 import { SECRET_OPERATIONS } from './secrets/definitions.ts';
+import { SIGN_IN_OPERATIONS } from './sign-in/definitions.ts';
 import { WORKER_OPERATIONS } from './workers/definitions.ts';
 import { WORKFLOW_OPERATIONS } from './workflows/definitions.ts';
 
@@ -31,6 +32,7 @@ export const OPERATIONS = {
   ...MESSAGE_OPERATIONS,
   ...ACCESS_OPERATIONS,
   ...AGENT_OPERATIONS,
+  ...SIGN_IN_OPERATIONS,
   ...AUDIT_OPERATIONS,
   ...BACKUP_OPERATIONS,
   ...SECRET_OPERATIONS,

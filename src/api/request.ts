@@ -21,12 +21,14 @@ import type { JobView } from '../scheduler/state/model/views.ts';
 import type { Changes } from '../scheduler/storage/changes.ts';
 import type { AuthPolicy, CallerPermissions } from './access/authenticate.ts';
 import type { Denial } from './access/denials.ts';
+import type { People } from './access/people.ts';
 import type { TokenCache } from './access/token-cache.ts';
 import type { Backend } from './backend/backend.ts';
 import type { JsonOut } from './json.ts';
 import type { Tested } from './notifications/schemas.ts';
 import type { OperationDefinition } from './operation-definition.ts';
 import type { Gap, OutputPiece } from './runs/output-text.ts';
+import type { OidcClient } from './sign-in/oidc-client.ts';
 import type { writeRun } from './view-json.ts';
 import type { DeliveryRecorder } from './webhooks/delivery-recorder.ts';
 
@@ -95,10 +97,26 @@ export interface Access {
   readonly apiToken: (() => string) | null;
   /** The role of NATS requests without a token; null denies them. */
   readonly natsRole: Role | null;
+  /** Absent without `--sso-file`. */
+  readonly sso?: SingleSignOn;
 }
 
-export function authPolicyOf({ tokens, apiToken, natsRole }: Access, transport: ApiTransport): AuthPolicy {
-  return { tokens, apiToken, openTo: transport === 'nats' ? natsRole : apiToken === null ? 'admin' : null };
+export interface SingleSignOn {
+  readonly people: People;
+  readonly provider: OidcClient;
+  /** Not restricted to the caller's scope. */
+  readonly backend: Backend;
+  /** Limits its warnings, since anyone can cause them. */
+  readonly log: Log;
+}
+
+export function authPolicyOf({ tokens, apiToken, natsRole, sso }: Access, transport: ApiTransport): AuthPolicy {
+  return {
+    tokens,
+    apiToken,
+    people: sso?.people,
+    openTo: transport === 'nats' ? natsRole : apiToken === null ? 'admin' : null,
+  };
 }
 
 /** `warnings` are returned to callers who set a secret. */

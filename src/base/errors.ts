@@ -39,6 +39,11 @@ export const ERROR_REASONS = [
   'token-wrong',
   'token-unknown',
   'token-expired',
+  'session-expired',
+  'session-ended',
+  'no-role',
+  'proxy-refused',
+  'provider-unavailable',
   'expired',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];

@@ -8,8 +8,10 @@ export interface Caller {
   readonly hasToken?: true;
   /** The token's name; absent for the token from `--api-token-file`. Since feature level 8. */
   readonly token?: string;
-  /** Unverified name supplied by the client or by a proxy, such as `ann@laptop`. */
+  /** A name such as `ann@laptop`, supplied by the client or by a proxy. It is unverified unless `signIn` is set. */
   readonly name?: string;
+  /** How the person in `name` was authenticated. */
+  readonly signIn?: SignInMethod;
   /** The client's NATS account, if NATS reports it. */
   readonly account?: string;
   readonly address?: string;
@@ -17,13 +19,23 @@ export interface Caller {
   readonly behind?: string;
 }
 
+export type SignInMethod = 'oidc' | 'proxy';
+
 /** A row that records who changed it. `by` is absent if the cluster itself did, or an old version wrote the row. */
 export interface Attributed {
   readonly by?: Caller;
 }
 
-/** Formats a caller as `ann@laptop (10.0.0.7)` or `ann@laptop with token deploy (10.0.0.7)`. */
-export function formatCaller({ door, name: given, token, account, address, behind }: Caller): string {
+/**
+ * Formats a caller as `ann@laptop (10.0.0.7)`, `ann@laptop with token deploy (10.0.0.7)` or
+ * `ann@example.org (10.0.0.7) via SSO`. The mark of a sign-in follows the address, where no client can put it.
+ */
+export function formatCaller(caller: Caller): string {
+  const { signIn } = caller;
+  return nameAndAddress(caller) + (signIn === undefined ? '' : signIn === 'oidc' ? ' via SSO' : ' via trusted proxy');
+}
+
+function nameAndAddress({ door, name: given, token, account, address, behind }: Caller): string {
   const name = token === undefined ? given : `${given === undefined ? '' : `${given} with `}token ${token}`;
   const through = [behind, address].filter((one) => one !== undefined).join(' through ') || undefined;
   const where = door === 'nats' ? `NATS${account === undefined ? '' : ` account ${account}`}` : through;

@@ -142,7 +142,9 @@ export class Cluster {
   async leader(): Promise<string> {
     return until('a server leads', async () => {
       for (const [name, server] of this.servers) {
-        const reply = await server.call('GET', '/v1/isleader', { timeoutMs: 2_000 }).catch(() => undefined);
+        const reply = await server
+          .call('GET', '/v1/isleader', { headers: this.#headers, timeoutMs: 2_000 })
+          .catch(() => undefined);
         if (reply?.status === 200) return name;
       }
       return undefined;

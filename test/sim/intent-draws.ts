@@ -247,7 +247,7 @@ const INTENTS: IntentDraws = {
     draw: ({ random, nowMs, state }) => {
       // Calendars change what jobs do, the others nothing that is looked at here.
       const isCalendar = isAtLevel(state, 9) && chance(random, 0.6);
-      const kind = isCalendar ? 'calendar' : pick(random, Object.keys(RECORDS) as RecordKind[]);
+      const kind = isCalendar ? 'calendar' : pick(random, Object.keys(RECORDS) as DrawnKind[]);
       const value = chance(random, 0.2) ? null : RECORDS[kind](random, nowMs);
       const isNew = value !== null && chance(random, 0.2) ? { isNew: true } : {};
       return { type: 'set-record', kind, name: pick(random, TEAMS), value, ...isNew } as {
@@ -367,7 +367,10 @@ const PAUSED: { readonly [Type in PauseChange['of']['type']]: (random: Random) =
   all: () => ({ type: 'all' }),
 };
 
-const RECORDS: { readonly [Kind in RecordKind]: (random: Random, nowMs: number) => Records[Kind] } = {
+/** Sign-outs need feature level 10, and are applied like tokens. */
+type DrawnKind = Exclude<RecordKind, 'sign-out'>;
+
+const RECORDS: { readonly [Kind in DrawnKind]: (random: Random, nowMs: number) => Records[Kind] } = {
   token: (random) => ({ hash: sha256Hex(String(random())), role: pick(random, ['admin', 'operator'] as const) }),
   secret: (random) => ({ sealed: sha256Hex(String(random())) }),
   calendar: (random, nowMs) => ({ closed: [drawClosure(random, nowMs)] }),

@@ -2,20 +2,19 @@
 import { Component, type ReactNode, useState, useSyncExternalStore } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
-import type { Role } from '../../src/jobs/role.ts';
 import { type Staleness, stalenessText } from '../../src/jobs/staleness.ts';
 import { ApiError } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { FAST_POLL_MS, PROBE_PATH, useApi, useStaleness } from '../api/queries.ts';
-import { storedToken, storeToken } from '../api/token-store.ts';
 import { EmptyState } from '../components/card.tsx';
-import { DropdownMenu } from '../components/dropdown-menu.tsx';
 import { useToast } from '../components/toast.ts';
-import { capitalize, pairsOf } from '../format/text.ts';
+import { capitalize } from '../format/text.ts';
 import { formatTimeWithZone, useZone, type ZoneChoice, ZoneContext } from '../format/time.ts';
 import { describeOutage } from '../monitoring/health.ts';
 import { GlobalSearch } from './global-search.tsx';
+import { SignInPage } from './sign-in-page.tsx';
+import { UserMenu } from './user-menu.tsx';
 
 const MENU = [
   ['/', 'Overview'],
@@ -88,7 +87,7 @@ export function Layout({ children }: { readonly children: ReactNode }) {
       <main id="content" tabIndex={-1}>
         <ErrorBoundary key={path}>
           {authError !== undefined ? (
-            <TokenForm refusal={authError} />
+            <SignInPage refusal={authError} />
           ) : isUnreachable && server.data === undefined ? (
             <Unreachable isOnline={isOnline} />
           ) : (
@@ -200,99 +199,4 @@ class ErrorBoundary extends Component<{ readonly children: ReactNode }, State> {
       </EmptyState>
     );
   }
-}
-
-function TokenForm({ refusal }: { readonly refusal: ApiError }) {
-  const [text, setText] = useState('');
-  const token = tokenIn(text);
-  const isInvalid = text.trim() !== '' && !/^[!-~]+$/.test(token);
-  return (
-    <form
-      className="card token"
-      onSubmit={(event) => {
-        event.preventDefault();
-        storeToken(token);
-      }}
-    >
-      <h1>Sign in</h1>
-      <p className="soft">
-        Paste your token. This browser keeps it until you sign out. An admin can create one with{' '}
-        <code>carillon token create</code>.
-      </p>
-      <label>
-        Token
-        <input type="password" autoComplete="off" value={text} onChange={({ target }) => setText(target.value)} />
-      </label>
-      {isInvalid && (
-        <p className="fault">A token contains only ASCII letters, digits and punctuation, with no spaces.</p>
-      )}
-      {storedToken() !== null && text === '' && (
-        <p className="fault" role="alert">
-          {capitalize(whyRefused(refusal))}.
-        </p>
-      )}
-      <button type="submit" className="main" disabled={token === '' || isInvalid}>
-        Sign in
-      </button>
-    </form>
-  );
-}
-
-/** The server's own messages add advice for API clients. */
-function whyRefused({ reason, message }: ApiError): string {
-  if (reason === 'token-wrong') return 'invalid token';
-  if (reason === 'token-expired') return 'the token has expired';
-  return reason === 'token-unknown' ? 'this cluster does not know the token, which may have been revoked' : message;
-}
-
-/** Also accepts a pasted `Authorization` header or a quoted token. */
-function tokenIn(text: string): string {
-  return text
-    .trim()
-    .replace(/^(authorization:\s*)?(bearer\s+)?/i, '')
-    .replace(/^(["'])(.*)\1$/, '$2');
-}
-
-const ROLE_DESCRIPTIONS: Readonly<Record<Role, string>> = {
-  viewer: 'has read-only access',
-  runner: 'can run and stop jobs, but not edit them',
-  operator: 'can run and edit jobs, and drain nodes',
-  admin: 'has full access',
-};
-
-/** The user menu: name, permissions and sign-out. */
-function UserMenu() {
-  const { caller } = usePermissions();
-  const isSignedIn = storedToken() !== null;
-  // There is no user to show if the node does not require authentication.
-  if (caller === undefined || (!isSignedIn && caller.name === '')) return null;
-  const { name, role, expires_at: until } = caller;
-  const limits = [
-    ...(caller.jobs ?? []).map((pattern) => `jobs ${pattern}`),
-    ...pairsOf(caller.labels ?? {}),
-    ...pairsOf(caller.nodes ?? {}).map((tag) => `nodes ${tag}`),
-  ];
-  return (
-    <div className="who">
-      <DropdownMenu
-        label={
-          <>
-            {name === '' ? role : name}
-            {name !== '' && <span>, {role}</span>}
-          </>
-        }
-      >
-        <p>
-          {name === '' ? 'This token' : name} {ROLE_DESCRIPTIONS[role]}.
-          {limits.length > 0 && ` Limited to ${limits.join(', ')}.`}
-          {until !== null && ` Expires ${formatTimeWithZone(until, 'UTC')}.`}
-        </p>
-        {isSignedIn && (
-          <button type="button" onClick={() => storeToken(null)}>
-            Sign out
-          </button>
-        )}
-      </DropdownMenu>
-    </div>
-  );
 }

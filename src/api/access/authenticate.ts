@@ -1,17 +1,18 @@
-/** Determines a caller's role and token from the `Authorization` header. */
+/** Determines a caller's role from the `Authorization` header, or else from the headers of a trusted proxy. */
 
 import { CodedError, type ErrorReason } from '../../base/errors.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Role } from '../../jobs/role.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { type Credential, INVALID_SESSION, type Peer, type People, sessionEnded, sessionExpired } from './people.ts';
 import type { Token, TokenCache } from './token-cache.ts';
-import { bearerToken, hashOfToken, isSameToken } from './token-format.ts';
+import { bearerToken, hashOfToken, isSameToken, SESSION_PREFIX } from './token-format.ts';
 
 export interface CallerPermissions {
   readonly role: Role;
-  /** The caller sent a valid token: either `token` or the one from `--api-token-file`. */
+  /** The caller is authenticated: by `token`, or by the token from `--api-token-file`. */
   readonly hasToken?: true;
-  readonly token?: Token;
+  readonly token?: Credential;
 }
 
 export interface AuthPolicy {
@@ -19,6 +20,8 @@ export interface AuthPolicy {
   readonly apiToken: (() => string) | null;
   /** Looks up client tokens. Null on a node without replicated state, such as an agent. */
   readonly tokens: Pick<TokenCache, 'find'> | null;
+  /** Absent without `--sso-file`. */
+  readonly people?: Pick<People, 'authenticateSession' | 'authenticateProxied'> | undefined;
   /** The role of requests without a token; null denies them. */
   readonly openTo: Role | null;
 }
@@ -32,9 +35,10 @@ export interface AuthFailure {
 
 /** Throws if this server does not know the token and cannot check with a leader whether it was just created. */
 export async function authenticateCaller(
-  { apiToken, tokens, openTo }: AuthPolicy,
+  { apiToken, tokens, people, openTo }: AuthPolicy,
   authorization: string | undefined,
   nowMs: number,
+  peer?: Peer,
 ): Promise<CallerPermissions | AuthFailure> {
   const given = bearerToken(authorization);
   if (given !== undefined && apiToken !== null && isSameToken(given, apiToken())) return ADMIN;
@@ -44,6 +48,10 @@ export async function authenticateCaller(
     if (token === undefined) return UNKNOWN;
     return hasExpired(token, nowMs) ? expired(token) : { role: token.value.role, hasToken: true, token };
   }
+  if (given?.startsWith(SESSION_PREFIX)) return people?.authenticateSession(given, nowMs) ?? INVALID_SESSION;
+  // A proxy may pass on its own `Authorization` header.
+  const proxied = peer && (await people?.authenticateProxied(peer, nowMs));
+  if (proxied !== undefined) return proxied;
   // If no token is required, a bearer token that is not in our format is ignored.
   if (openTo !== null) return { role: openTo };
   return given === undefined ? NONE : OTHER;
@@ -55,6 +63,7 @@ export function hasExpired({ value: { expiresMs } }: Token, nowMs: number): bool
 
 export function withToken(by: Caller, { hasToken, token }: CallerPermissions): Caller {
   if (hasToken === undefined) return by;
+  if (token?.person !== undefined) return { ...by, hasToken, name: token.name, signIn: token.person.method };
   return { ...by, hasToken, ...(token === undefined ? {} : { token: token.name }) };
 }
 
@@ -79,7 +88,12 @@ const UNKNOWN: AuthFailure = {
 };
 
 /** The error for a token that expired or was revoked while its request was in progress. */
-export function invalidatedTokenError(token: Token, nowMs: number): CodedError {
+export function invalidatedTokenError(token: Credential, nowMs: number): CodedError {
+  const { name, person, value } = token;
+  if (person !== undefined)
+    return unauthorizedError(
+      hasExpired(token, nowMs) ? sessionExpired(name, value.expiresMs ?? 0) : sessionEnded(name),
+    );
   return unauthorizedError(hasExpired(token, nowMs) ? expired(token) : UNKNOWN);
 }
 

@@ -31,10 +31,10 @@ import {
   unauthorizedError,
   withToken,
 } from './authenticate.ts';
+import type { Credential } from './people.ts';
 import { describeScope } from './scope.ts';
 import { scopedBackend } from './scoped-backend.ts';
 import { authorizeIntent, authorizeRun } from './scoped-writes.ts';
-import type { Token } from './token-cache.ts';
 
 export interface Authorized {
   readonly context: ApiContext;
@@ -65,7 +65,7 @@ export async function authorizeRequest(
   const { limits } = token.value;
   if (limits === undefined) return { context: watched, call: request };
   const forbid = (what: string, why = `it is for ${describeScope(limits)}`): CodedError =>
-    noted(forbidden(`'${operation.name}': token ${token.name} may not access ${what}: ${why}`));
+    noted(forbidden(rights, `'${operation.name}': ${callerOf(rights)} may not access ${what}: ${why}`));
   const { messages } = context;
   const backend = scopedBackend(context.backend, limits, forbid);
   const judging = { backend, limits, refuse: forbid };
@@ -119,15 +119,17 @@ export function insufficientRole(rights: CallerPermissions, what: string, role: 
   const limits = rights.token?.value.limits;
   const only = limits === undefined ? '' : `, for ${describeScope(limits)}`;
   const why = `${what} needs the role ${role}, and ${callerOf(rights)} has the role ${rights.role}${only}${hint}`;
-  return forbidden(why, ` <name> --role ${role}`);
+  return forbidden(rights, why, ` <name> --role ${role}`);
 }
 
-function forbidden(why: string, flags = ''): CodedError {
+function forbidden({ token }: CallerPermissions, why: string, flags = ''): CodedError {
+  if (token?.person !== undefined)
+    return new CodedError('forbidden', `${why}. An admin can change that in the SSO file`);
   return new CodedError('forbidden', `${why}. An admin can create another token with: carillon token create${flags}`);
 }
 
 function callerOf({ token, hasToken }: CallerPermissions): string {
-  if (token !== undefined) return `token ${token.name}`;
+  if (token !== undefined) return `${token.person === undefined ? 'token' : 'user'} ${token.name}`;
   return hasToken === true ? 'the token of --api-token-file' : 'a request without a token';
 }
 
@@ -154,13 +156,18 @@ type Checking = Pick<ApiContext, 'access' | 'clock'>;
 const WAIT_MS_MAX = 86_400_000;
 
 /** Returns the result of `waiting`, or throws `unauthorized` as soon as the token is revoked or expires. */
-export async function unlessRevoked<Value>(context: Checking, token: Token, waiting: Promise<Value>): Promise<Value> {
+export async function unlessRevoked<Value>(
+  context: Checking,
+  token: Credential,
+  waiting: Promise<Value>,
+): Promise<Value> {
   const { access, clock } = context;
   let timer: Timer | undefined;
   let unwatch = (): void => {};
   const ended = new Promise<never>((_resolve, reject) => {
     const end = (): void => reject(unauthorized(context, token));
-    unwatch = access.tokens.watch(token.value.hash, end);
+    const { person, value } = token;
+    unwatch = (person && access.sso?.people.watch(person, value, end)) ?? access.tokens.watch(value.hash, end);
     const leftMs = (token.value.expiresMs ?? Number.POSITIVE_INFINITY) - clock.now();
     if (leftMs <= WAIT_MS_MAX) timer = clock.after(Math.max(0, leftMs), end);
   });
@@ -178,7 +185,7 @@ export async function unlessRevoked<Value>(context: Checking, token: Token, wait
 /** Fails the download at its next chunk, so that a partial file is not mistaken for a complete one. */
 async function* checkedChunks(
   context: Checking,
-  token: Token,
+  token: Credential,
   file: AsyncGenerator<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   for await (const chunk of file) {
@@ -187,11 +194,12 @@ async function* checkedChunks(
   }
 }
 
-export async function isValid({ access, clock }: Checking, token: Token): Promise<boolean> {
+export async function isValid({ access, clock }: Checking, token: Credential): Promise<boolean> {
+  if (token.person !== undefined) return access.sso?.people.isValid(token.person, token.value, clock.now()) ?? false;
   return !hasExpired(token, clock.now()) && (await access.tokens.findLocal(token.value.hash)) !== undefined;
 }
 
-function unauthorized({ clock }: Checking, token: Token): CodedError {
+function unauthorized({ clock }: Checking, token: Credential): CodedError {
   return invalidatedTokenError(token, clock.now());
 }
 

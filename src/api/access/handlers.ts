@@ -24,8 +24,10 @@ import {
 import { expectResult, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import type { CallerPermissions } from './authenticate.ts';
+import type { Person } from './people.ts';
 import type { TokenAnswer, Whoami } from './schemas.ts';
 import { type Fail, readScope, scopeNeedsLevel10, writeScope } from './scope-parser.ts';
+import { findMapping, mappedGroups } from './sso-config.ts';
 import type { Token } from './token-cache.ts';
 import { makeToken } from './token-format.ts';
 
@@ -36,14 +38,21 @@ export const ACCESS_HANDLERS = {
   'token-revoke': revokeToken,
 };
 
-async function whoAmI(_context: ApiContext, { by, rights }: ApiRequest): Promise<ApiResponse> {
+async function whoAmI({ access }: ApiContext, { by, rights }: ApiRequest): Promise<ApiResponse> {
   const { role, token } = rights as CallerPermissions;
   const body: Whoami = {
     name: token?.name ?? by?.name ?? '',
-    token: token?.name ?? null,
+    token: token?.person === undefined ? (token?.name ?? null) : null,
+    ...(token?.person === undefined ? {} : writePerson(token.person, access)),
     ...(token === undefined ? { role, expires_at: null } : writeRights(token.value)),
   };
   return { status: 200, headers: {}, body };
+}
+
+function writePerson(person: Person, { sso }: Access): Pick<Whoami, 'sign_in' | 'group' | 'groups'> {
+  const roles = sso?.people.config.roles ?? [];
+  const group = findMapping(roles, person)?.group;
+  return { sign_in: person.method, ...(group && { group }), groups: mappedGroups(roles, person.groups) };
 }
 
 async function listTokens({ backend }: ApiContext): Promise<ApiResponse> {

@@ -39,8 +39,13 @@ export const NEW_TOKEN = object({ ...TOKEN_FIELDS, token: text('the token itself
 
 export const WHOAMI = object(
   {
-    name: text('the token name, or else the name reported by the caller or its proxy; may be empty'),
+    name: text(
+      'the name of the token or signed-in person, or else the name reported by the caller or its proxy; may be empty',
+    ),
     token: orNull(text('the token name; null without a token or with that of `--api-token-file`')),
+    sign_in: optional(word(['oidc', 'proxy'], 'how the person signed in; absent for a token')),
+    group: optional(text('the group that gives the person this role')),
+    groups: optional(listOf(text(), "the person's groups that have a role, in the order of their mappings")),
     ...RIGHTS,
   },
   'Whoami',

@@ -1,12 +1,15 @@
-/** Caches tokens by hash to avoid a disk read per request. Reloads when a record (token, secret, calendar) changes. */
+/** Caches tokens and sign-outs to avoid a disk read per request. Reloads when any record changes. */
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import type { Backend } from '../backend/backend.ts';
 
 export type Token = RecordRow<'token'>;
+type SignOut = RecordRow<'sign-out'>;
 type Source = Pick<Backend, 'tokens' | 'recordsIndex' | 'listen' | 'catchUp'>;
 
 export class TokenCache {
   readonly #backend: Source;
+  readonly #readSignOuts: () => Promise<readonly SignOut[]>;
+  #signOuts: ReadonlyMap<string, SignOut> = new Map();
   #byHash: ReadonlyMap<string, Token> = new Map();
   /** The cache reflects all record changes at least up to this Raft log index. */
   #index = 0;
@@ -15,10 +18,11 @@ export class TokenCache {
   #reading: Promise<void> | null = null;
   #catchingUp: Promise<void> = Promise.resolve();
   #next: Promise<void> | null = null;
-  /** Maps the revocation callback of each waiting request to the hash of its token. */
-  readonly #watchers = new Map<() => void, string>();
+  /** Maps the revocation callback of each waiting request to the check of whether it is revoked. */
+  readonly #watchers = new Map<() => void, () => boolean>();
 
-  constructor(backend: Source) {
+  constructor(backend: Source, readSignOuts = async (): Promise<readonly SignOut[]> => []) {
+    this.#readSignOuts = readSignOuts;
     this.#backend = backend;
   }
 
@@ -50,9 +54,35 @@ export class TokenCache {
 
   /** Calls `onRevoked` when this server learns that the token is gone. Returns a function that stops watching. */
   watch(hash: string, onRevoked: () => void): () => void {
-    this.#watchers.set(onRevoked, hash);
+    return this.#watch(() => !this.#byHash.has(hash), onRevoked);
+  }
+
+  async signOuts(): Promise<readonly SignOut[]> {
+    if (this.#isStale) await this.#read();
+    return [...this.#signOuts.values()];
+  }
+
+  /** The cluster time at which the person's sessions were last ended, or 0. Looks only at this server's state. */
+  async signOutMs(user: string): Promise<number> {
+    if (this.#isStale) await this.#read();
+    // The read in flight may be the first, and an empty cache would accept every session.
+    await this.#reading;
+    return this.#signOutMs(user);
+  }
+
+  #signOutMs(user: string): number {
+    return this.#signOuts.get(user.toLowerCase())?.modifiedMs ?? 0;
+  }
+
+  /** Like `watch`, for a sign-out after `sinceMs`. */
+  watchSignOut(user: string, sinceMs: number, onEnded: () => void): () => void {
+    return this.#watch(() => this.#signOutMs(user) > sinceMs, onEnded);
+  }
+
+  #watch(isRevoked: () => boolean, onRevoked: () => void): () => void {
+    this.#watchers.set(onRevoked, isRevoked);
     if (this.#isStale) this.#readForWatchers();
-    else if (!this.#byHash.has(hash)) onRevoked();
+    else if (isRevoked()) onRevoked();
     return () => void this.#watchers.delete(onRevoked);
   }
 
@@ -88,12 +118,12 @@ export class TokenCache {
   async #readOnce(): Promise<void> {
     this.#isStale = false;
     this.#index = this.#backend.recordsIndex();
-    this.#reading = this.#backend
-      .tokens()
+    this.#reading = Promise.all([this.#backend.tokens(), this.#readSignOuts()])
       .then(
-        (tokens) => {
+        ([tokens, signOuts]) => {
+          this.#signOuts = new Map(signOuts.map((row) => [row.name, row]));
           this.#byHash = new Map(tokens.map((token) => [token.value.hash, token]));
-          for (const [onRevoked, hash] of this.#watchers) if (!this.#byHash.has(hash)) onRevoked();
+          for (const [onRevoked, isRevoked] of this.#watchers) if (isRevoked()) onRevoked();
         },
         (error: unknown) => {
           this.#isStale = true;

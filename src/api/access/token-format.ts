@@ -4,6 +4,9 @@ import { sha256Hex } from '../../base/hash.ts';
 
 const FORM = /^carillon_[0-9a-f]{64}$/;
 
+/** Starts the token of a signed-in person; see `people.ts`. */
+export const SESSION_PREFIX = 'carillon_session_';
+
 export function makeToken(): string {
   return `carillon_${randomBytes(32).toString('hex')}`;
 }

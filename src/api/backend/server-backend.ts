@@ -332,7 +332,7 @@ export class ServerBackend implements Backend {
   }
 
   tokens(): ReturnType<Backend['tokens']> {
-    return this.#records('token');
+    return this.records('token');
   }
 
   get schedules(): Schedules {
@@ -340,11 +340,11 @@ export class ServerBackend implements Backend {
   }
 
   calendars(): ReturnType<Backend['calendars']> {
-    return this.#records('calendar');
+    return this.records('calendar');
   }
 
   secrets(): ReturnType<Backend['secrets']> {
-    return this.#records('secret');
+    return this.records('secret');
   }
 
   hasSecret(name: string): boolean {
@@ -455,7 +455,7 @@ export class ServerBackend implements Backend {
     return this.#state.stored(false);
   }
 
-  async #records<Kind extends RecordKind>(kind: Kind): Promise<readonly RecordRow<Kind>[]> {
+  async records<Kind extends RecordKind>(kind: Kind): Promise<readonly RecordRow<Kind>[]> {
     await this.#stored();
     const rows: RecordRow<Kind>[] = [];
     await this.#reader.each<RecordRow<Kind>>(`${kind}/`, `${kind}0`, (row) => void rows.push(row));

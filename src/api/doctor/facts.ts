@@ -22,6 +22,8 @@ export interface Facts {
   readonly undelivered: number;
   /** The number of valid tokens; null if the caller may not list them. */
   readonly tokens: number | null;
+  /** People can sign in on the responding server, so they need no tokens. */
+  readonly hasSso?: boolean;
 }
 
 export interface NodeFacts

@@ -33,6 +33,7 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
     nodes,
     ...(await gatherJobs(context)),
     undelivered: (await backend.messages({ isGivenUp: true, limit: 1 })).total,
+    hasSso: context.access.sso !== undefined,
     tokens: tokens?.filter((token) => !hasExpired(token, clock.now())).length ?? null,
   };
 }

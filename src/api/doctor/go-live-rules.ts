@@ -187,7 +187,9 @@ function checkTokens(facts: Facts): readonly Result[] {
     ...(tokens === null
       ? [unknown('only the role admin may list tokens', 'Run carillon doctor with an admin token.')]
       : []),
-    ...(tokens === 0 && open.length === 0 ? [failed('everyone shares the admin token', create)] : []),
+    ...(tokens === 0 && facts.hasSso !== true && open.length === 0
+      ? [failed('everyone shares the admin token', create)]
+      : []),
     ...silentServers(facts),
   ];
   return unlessAny(problems, `the API requires a token, and the cluster has ${pluralize(tokens ?? 0, 'named token')}`);

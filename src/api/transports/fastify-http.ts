@@ -4,12 +4,13 @@ import { CodedError } from '../../base/errors.ts';
 import { EVENT_BYTES_MAX } from '../../jobs/runs/stored-payload.ts';
 import { bearerToken } from '../access/token-format.ts';
 import { dispatchRequest } from '../dispatch.ts';
-import { UNTIL_HEADER } from '../http-constants.ts';
+import { CALLBACK_PATH, UNTIL_HEADER } from '../http-constants.ts';
 import { ignoredWarnings } from '../ignored-input.ts';
 import { jobPath } from '../job-json.ts';
 import { OPERATION_ENTRIES } from '../operation-table.ts';
 import { type ApiContext, type ApiRequest, type HookHeaders, type Operation, warningHeader } from '../request.ts';
 import { EXEC_JOB } from '../runs/start-handlers.ts';
+import { answerCallback } from '../sign-in/callback.ts';
 import { recordUnreadDelivery } from '../webhooks/handlers.ts';
 import { addDuplexRoute } from './fastify-duplex.ts';
 import {
@@ -39,11 +40,12 @@ interface HttpOptions extends HttpServerOptions {
 export function createHttpTransport(options: HttpOptions): HttpTransport {
   const { context } = options;
   return createBaseServer(
-    { ...options, tokens: context.access.tokens, openRoutes: OPEN_ROUTES },
+    { ...options, tokens: context.access.tokens, people: context.access.sso?.people, openRoutes: OPEN_ROUTES },
     context,
     (instance) => {
       addOperations(instance, context);
       addStatusRoutes(instance, options);
+      instance.get(CALLBACK_PATH, context.access.sso === undefined ? notFound : sendCallback);
       addWebUi(instance, notFound, options.pageFolder);
     },
   );
@@ -52,11 +54,19 @@ export function createHttpTransport(options: HttpOptions): HttpTransport {
 const OPEN_ROUTES: ReadonlySet<string> = new Set([
   // The web UI's files contain no data, and the UI itself prompts for a token.
   ...WEB_UI_ROUTES,
-  // Webhooks authenticate with their own secret, even when called from a web page.
+  CALLBACK_PATH,
+  // Webhooks authenticate with their own secret, even when called from a web page. Signing in needs no token either.
   ...OPERATION_ENTRIES.flatMap(([, { http, isOpen }]) =>
     isOpen === true ? http.map((route) => route.split(' ')[1] ?? '') : [],
   ),
 ]);
+
+function sendCallback(request: FastifyRequest, reply: FastifyReply): FastifyReply {
+  const answer = answerCallback(request.url.split(/\?(.*)/s)[1] ?? '');
+  reply.headers({ 'Cache-Control': 'no-store', 'Referrer-Policy': 'no-referrer', 'X-Content-Type-Options': 'nosniff' });
+  if ('location' in answer) return reply.redirect(answer.location, 302);
+  return reply.code(answer.status).type('text/plain; charset=utf-8').send(answer.text);
+}
 
 function addOperations(instance: FastifyInstance, context: ApiContext): void {
   const streams = new HttpEvents(context);

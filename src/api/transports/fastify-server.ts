@@ -7,7 +7,7 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { CodedError } from '../../base/errors.ts';
 import { http } from '../../base/net/system-http.ts';
 import type { AuthPolicy, CallerPermissions } from '../access/authenticate.ts';
-import { bearerToken, hashOfToken } from '../access/token-format.ts';
+import { bearerToken, hashOfToken, SESSION_PREFIX } from '../access/token-format.ts';
 import { EVENTS_TYPE } from '../http-constants.ts';
 import { BODY_BYTES_MAX, JOB_LIMIT_HINT, writeJson, writePrettyJson } from '../json.ts';
 import { PROBLEM_TYPE, problem, problemOf, unknownRouteMessage } from '../problem.ts';
@@ -17,6 +17,7 @@ import { HEADER_BYTES_MAX, limitHeader } from './header-limit.ts';
 import { createGuard, crossOriginReason, isLoopbackHost, originHeaders } from './http-guard.ts';
 import { OPEN_PATHS, type ProbeContext } from './http-status-routes.ts';
 import { EVENTS_STALL_MS } from './http-streams.ts';
+import { unmapped } from './read-caller.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -31,6 +32,7 @@ export interface HttpServerOptions {
   /** If set, all routes except the liveness and readiness probes require a token. */
   readonly apiToken?: string | (() => string) | null;
   readonly tokens?: AuthPolicy['tokens'];
+  readonly people?: AuthPolicy['people'];
   /** Routes that need no token, in addition to the probes. */
   readonly openRoutes?: ReadonlySet<string>;
   readonly certificate?: ServerCertificate | null;
@@ -105,6 +107,7 @@ export function createBaseServer(
   const lock: AuthPolicy = {
     apiToken: typeof apiToken === 'string' ? () => apiToken : apiToken,
     tokens,
+    people: options.people,
     openTo: apiToken === null ? 'admin' : null,
   };
   const guard = createGuard({ ...context, lock });
@@ -185,17 +188,21 @@ async function authenticateRequest(
 ): Promise<ApiResponse | undefined> {
   const { authorization } = request.headers;
   // A node without replicated state cannot verify a client token. Let the request through: it only gets an error.
-  if (!hasTokens && hashOfToken(bearerToken(authorization)) !== null && request.routeOptions.url !== '/metrics')
+  const isClientToken = (token = ''): boolean => hashOfToken(token) !== null || token.startsWith(SESSION_PREFIX);
+  if (!hasTokens && isClientToken(bearerToken(authorization)) && request.routeOptions.url !== '/metrics')
     return undefined;
-  const found = await guard({ authorization, peer: request.socket.remoteAddress });
+  const header = (name: string): readonly string[] => request.raw.headersDistinct[name] ?? [];
+  const found = await guard({ authorization, peer: { address: unmapped(request.socket.remoteAddress ?? ''), header } });
   if ('advice' in found) {
     const answer = problem('unauthorized', found.advice, { reason: found.code });
     return { ...answer, headers: { ...answer.headers, 'WWW-Authenticate': 'Bearer' } };
   }
   request.rights = found;
-  if (found.hasToken === true) return undefined;
+  // A proxy authenticates a browser by a cookie, which also accompanies requests that foreign pages cause.
+  const isProxied = found.token?.person?.method === 'proxy';
+  if (found.hasToken === true && !isProxied) return undefined;
   // Without a token, any web page could send requests through a local browser.
-  const reason = crossOriginReason(originHeaders(request.headers), isLoopback);
+  const reason = crossOriginReason(originHeaders(request.headers), isLoopback && !isProxied);
   return reason === undefined ? undefined : problem('invalid', reason, { status: 403 });
 }
 

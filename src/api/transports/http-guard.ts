@@ -5,8 +5,8 @@ import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { AuthFailure } from '../access/authenticate.ts';
 import { type AuthPolicy, authenticateCaller, type CallerPermissions } from '../access/authenticate.ts';
+import type { Peer } from '../access/people.ts';
 import { shorten } from '../json.ts';
-import { unmapped } from './read-caller.ts';
 
 interface GuardOptions {
   readonly lock: AuthPolicy;
@@ -15,8 +15,11 @@ interface GuardOptions {
   readonly metrics: Metrics;
 }
 
-/** The raw `Authorization` header and the peer's address. */
-type Bearer = Readonly<Record<'authorization' | 'peer', string | undefined>>;
+interface Bearer {
+  /** The raw header. */
+  readonly authorization: string | undefined;
+  readonly peer: Peer;
+}
 
 /** The guard returns the caller's permissions or why it is refused. Denials are counted and logged with the peer. */
 export function createGuard({ lock, clock, metrics, ...options }: GuardOptions) {
@@ -24,10 +27,10 @@ export function createGuard({ lock, clock, metrics, ...options }: GuardOptions) 
   // Initialise to 0 so that `increase()` sees the first denial.
   if (lock.openTo === null) metrics.count('carillon_http_unauthorized_total', {}, 0);
   return async ({ authorization, peer }: Bearer): Promise<CallerPermissions | AuthFailure> => {
-    const found = await authenticateCaller(lock, authorization, clock.now());
+    const found = await authenticateCaller(lock, authorization, clock.now(), peer);
     if ('role' in found) return found;
     metrics.count('carillon_http_unauthorized_total');
-    log.warn('a request was refused', { peer: unmapped(peer ?? 'unknown'), reason: found.reason });
+    log.warn('a request was refused', { peer: peer.address || 'unknown', reason: found.reason });
     return found;
   };
 }

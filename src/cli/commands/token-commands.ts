@@ -99,7 +99,7 @@ export function whoamiCommand(): Command {
       const me = parseReply(reply);
       const rows = [
         ['NAME', cellText(me['name'])],
-        ['TOKEN', cellText(me['token'])],
+        me['sign_in'] === undefined ? ['TOKEN', cellText(me['token'])] : ['GROUP', cellText(me['group'])],
         ['ROLE', cellText(me['role'])],
       ];
       const [header = [], ...rest] = [

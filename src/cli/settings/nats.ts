@@ -114,7 +114,7 @@ export const NATS_SETTINGS = {
     allowed: `${Object.keys(ROLES).join(', ')}, or none to require a token`,
     help: 'role for NATS requests without a token',
     meaning:
-      'role for NATS requests without a token; `none` requires a token. HTTP requires a token if `api-token-file` is set',
+      'role for NATS requests without a token; `none` requires a token, and is the default with `sso-file`. HTTP requires a token if `api-token-file` is set',
     read: (text) => (oneOf(['none'])(text) === undefined ? oneOf(Object.keys(ROLES) as Role[])(text) : null),
   },
 } as const satisfies Record<string, SettingDefinition>;

@@ -12,7 +12,7 @@ export const NOTIFICATION_SETTINGS = {
   'public-url': {
     ...reloadable('publicUrl', 'URL', {
       allowed: 'an address that begins with http:// or https://',
-      help: "base URL of the web UI for links in notifications; defaults to the server's address",
+      help: "base URL of the web UI for single sign-on and for links in notifications; links default to the server's address",
     }),
     read: readWebAddress,
   },

@@ -67,6 +67,8 @@ export function checkSettings(
   // An API without authentication may rely on an IPv4 firewall or NAT, so it listens on IPv6 only on request.
   if (insecureNoAuth === true && http?.host === '::' && !names.has('http-addr'))
     settings['http'] = { ...http, host: '0.0.0.0' };
+  // Signing in would be pointless if NATS clients without a token were admins.
+  if (settings['ssoFile'] && !names.has('nats-role')) settings['natsRole'] = null;
   faults.push(...checkRules(node, settings));
   const { join: joined = [], natsPeers = [], proxy = '', proxyBypass = '' }: Partial<NodeSettings> = settings;
   faults.push(...readProxyConfig({ proxy, proxyBypass }, given.environment).faults);

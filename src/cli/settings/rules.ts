@@ -13,6 +13,7 @@ import { type NodeSettings, SETTINGS } from './table.ts';
 export function checkRules(node: NodeCommand, settings: Partial<NodeSettings>): ValidationError[] {
   return [
     ...checkHttpAuth(settings),
+    ...checkSso(settings),
     ...checkAdvertiseAddress(settings),
     ...checkNatsMode(node, settings),
     ...checkNatsAuth(node, settings),
@@ -66,6 +67,13 @@ function checkHttpAuth({ http, apiTokenFile, insecureNoAuth, join = [] }: Partia
   if (insecureNoAuth === true || apiTokenFile !== '' || join.length > 0) return [];
   const message = 'is not loopback: set --api-token-file, or --insecure-no-auth to disable authentication';
   return [{ field: 'http-addr', value: `${http.host}:${http.port}`, allowed: '127.0.0.1, ::1 or localhost', message }];
+}
+
+/** Without an API token, requests without a sign-in would have full access. It is also the way in if the provider is down. */
+function checkSso({ ssoFile = '', apiTokenFile, insecureNoAuth, join = [] }: Partial<NodeSettings>): ValidationError[] {
+  if (ssoFile === '' || apiTokenFile !== '' || (join.length > 0 && insecureNoAuth !== true)) return [];
+  const message = 'is required with sso-file: without it, requests need no sign-in';
+  return [{ field: 'api-token-file', value: undefined, allowed: SETTINGS['api-token-file'].allowed, message }];
 }
 
 function checkAdvertiseAddress({ http, advertise }: Partial<NodeSettings>): ValidationError[] {

@@ -138,6 +138,12 @@ export const SETTINGS = {
     meaning:
       'file containing the API token that HTTP clients must send; a trailing newline is ignored. If unset, HTTP requires no token, except with `join`, where it requires the one that `carillon cluster token` prints',
   }),
+  'sso-file': text('ssoFile', 'FILE', forServers(''), {
+    allowed: 'a JSON file, with --api-token-file or --join',
+    help: 'file that configures single sign-on: an OpenID Connect provider or a trusted proxy, and the roles of groups',
+    meaning:
+      'file that configures [single sign-on](../sso.md): an OpenID Connect provider or a trusted proxy, and the roles of groups. Its content is reloaded on SIGHUP',
+  }),
   'http-tls-cert': text('httpTlsCert', 'FILE', forAllNodes(''), {
     allowed: 'a PEM file, with --http-tls-key',
     help: 'TLS certificate; enables HTTPS',

@@ -4,6 +4,7 @@
  * connection.
  */
 import { isatty } from 'node:tty';
+import type { SsoConfig } from '../../api/access/sso-config.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type LogLevel, setLogLevel } from '../../base/log/pino-log.ts';
 import { SystemClock } from '../../base/system-clock.ts';
@@ -17,6 +18,7 @@ export interface LoadedConfig<Read extends NodeSettings = NodeSettings> {
   readonly settings: Read;
   readonly secrets: Secrets;
   readonly post: NotificationConfig;
+  readonly sso?: SsoConfig;
 }
 
 const STDERR = 2;
@@ -44,8 +46,10 @@ export class ConfigReloader {
   #setThreadLogLevel: (level: LogLevel) => void = () => {};
   #post: NotificationConfig;
   #renewPost: (post: NotificationConfig) => void = () => {};
+  #sso: SsoConfig | undefined;
+  #renewSso: (sso: SsoConfig) => void = () => {};
 
-  constructor(load: () => Promise<LoadedConfig>, { settings, secrets, post }: LoadedConfig, log: Log) {
+  constructor(load: () => Promise<LoadedConfig>, { settings, secrets, post, sso }: LoadedConfig, log: Log) {
     this.#load = load;
     this.#log = log;
     this.#started = settings;
@@ -54,6 +58,7 @@ export class ConfigReloader {
     this.certificate = certificate === undefined ? null : new HttpCertificate(settings, certificate, { log, clock });
     this.#apiToken = secrets.apiToken;
     this.#post = post;
+    this.#sso = sso;
     process.on('SIGHUP', () => {
       if (this.#hadTerminal && !isatty(STDERR)) endWithTerminal();
       else void this.#reload();
@@ -79,6 +84,15 @@ export class ConfigReloader {
     this.#renewPost = renew;
   }
 
+  /** Undefined if the node was started without `--sso-file`; a reload cannot enable it. */
+  get sso(): SsoConfig | undefined {
+    return this.#sso;
+  }
+
+  onSso(renew: (sso: SsoConfig) => void): void {
+    this.#renewSso = renew;
+  }
+
   async #reload(): Promise<void> {
     let loaded: LoadedConfig;
     try {
@@ -95,6 +109,11 @@ export class ConfigReloader {
     this.#setThreadLogLevel(settings.logLevel);
     this.#post = loaded.post;
     this.#renewPost(loaded.post);
+    if (loaded.sso !== undefined && settings.ssoFile === this.#started.ssoFile) {
+      this.#sso = loaded.sso;
+      this.#renewSso(loaded.sso);
+      this.#log.info('SIGHUP: reloaded the SSO file');
+    }
     this.#log.info(
       'SIGHUP: reloaded the log level, API token, certificate and notification settings; NATS files are read on the next connection',
     );

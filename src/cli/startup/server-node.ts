@@ -73,7 +73,15 @@ export async function startServerNode(
   const door = withPeerAddresses(secrets.nats, peers, own);
   const startNats = ({ context, ...rest }: Waiting) =>
     startWaitingNatsService({ door, cluster, version, ...rest, context: { ...context, operations: API } });
-  const waiting = await openStartupServer(settings.http, { nodeName, apiToken, certificate, log, metrics, startNats });
+  const waiting = await openStartupServer(settings.http, {
+    hasSso: loaded.sso !== undefined,
+    nodeName,
+    apiToken,
+    certificate,
+    log,
+    metrics,
+    startNats,
+  });
   const onWaiting = waiting.setReason;
   const member = await joinAsMember({
     ...{

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { systemTurns } from '../../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../../api/access/denials.ts';
-import { TokenCache } from '../../api/access/token-cache.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import { API } from '../../api/dispatch.ts';
 import { DiskReader } from '../../api/reads/disk-reader.ts';
@@ -44,6 +43,7 @@ import type { BackupSettings } from '../settings/backup.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import type { ConfigReloader } from './config-reload.ts';
 import { MainMetrics } from './main-metrics.ts';
+import { createAccess } from './node-access.ts';
 import { createExecutors } from './node-executors.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
@@ -176,7 +176,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       requiresToken: renewal.apiToken !== null,
       notifications: () => sender.post,
     }),
-    access: { tokens: new TokenCache(backend), apiToken: renewal.apiToken, natsRole: settings.natsRole },
+    access: createAccess(options, backend, node.system.clock),
     refused: (refusal) => {
       logRefusal(refusal);
       refusals.add(refusal);

@@ -1,6 +1,7 @@
 /** Turns node settings into command-line flags, and loads their values along with the files that they refer to. */
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
+import type { SsoConfig } from '../../api/access/sso-config.ts';
 import { missingForS3 } from '../../backup/system-s3-store.ts';
 import { CodedError, messageOf, type ValidationError } from '../../base/errors.ts';
 import { readProxyConfig } from '../../base/net/system-proxy-settings.ts';
@@ -9,7 +10,7 @@ import { openZones } from '../../jobs/schedule/time/system-zones.ts';
 import { isJsonMap, type Json } from '../../jobs/values/field-types.ts';
 import { buildNotificationConfig } from '../../messages/config.ts';
 import type { NotificationConfig } from '../../messages/sender.ts';
-import { readPassword } from '../secret-bytes.ts';
+import { readPassword, readToken } from '../secret-bytes.ts';
 import { type NodeCommand, REQUIRED } from '../settings/definition.ts';
 import type { NotificationSettings } from '../settings/notifications.ts';
 import { checkSettings, type SettingSources, settingsError } from '../settings/read-settings.ts';
@@ -49,13 +50,43 @@ export async function loadSettings<Read extends NodeSettings>(
   if (all.length > 0) throw settingsError(all);
   const { post, faults: ofMessages, warnings } = await loadNotificationSettings(settings as Read);
   if (ofMessages.length > 0) throw settingsError(ofMessages);
+  const { sso, warnings: ofSso } = await loadSsoFile(node, settings as Read);
   const allWarnings = [
     ...secrets.warnings,
     ...joinWarnings,
+    ...ofSso,
     ...warnings,
     ...readProxyConfig(settings as Read, ENVIRONMENT).warnings,
   ];
-  return { settings: settings as Read, secrets: { ...secrets, ...token, warnings: allWarnings }, post };
+  const allSecrets = { ...secrets, ...token, warnings: allWarnings };
+  return { settings: settings as Read, secrets: allSecrets, post, ...(sso && { sso }) };
+}
+
+/** Loads `--sso-file` and the secret files that it refers to. Throws `settings`. Called again on SIGHUP. */
+async function loadSsoFile(
+  node: NodeCommand,
+  { ssoFile, publicUrl, clusterKeyFile }: NodeSettings,
+): Promise<{ readonly sso?: SsoConfig; readonly warnings: readonly string[] }> {
+  if (ssoFile === '') return { warnings: [] };
+  const files = new SecretFileReader();
+  const { faults, warnings } = files;
+  const document = await files.read('sso-file', ssoFile, readDocument, 'public');
+  if (document === undefined) throw settingsError(faults);
+  const readSecret = async (field: string, path: string, kind: 'password' | 'token'): Promise<string | undefined> => {
+    const file = new SecretFileReader();
+    const secret = await file.read('sso-file', path, kind === 'token' ? readToken : readPassword);
+    faults.push(...file.faults.map((fault) => ({ ...fault, field, allowed: 'a file' })));
+    warnings.push(...file.warnings.map((warning) => warning.replace('--sso-file', field)));
+    return secret;
+  };
+  const { readSsoConfig } = await import('../settings/sso-file.ts');
+  const sso = await readSsoConfig(document, { publicUrl, readSecret, faults, warnings });
+  if (sso.oidc !== null && node === 'server' && clusterKeyFile === '') {
+    const message = 'is required with oidc in sso-file, to encrypt sessions';
+    faults.push({ field: 'cluster-key-file', value: undefined, allowed: 'the same file on all nodes', message });
+  }
+  if (faults.length > 0) throw settingsError(faults);
+  return { sso, warnings };
 }
 
 /** S3 credentials come from the standard AWS environment variables, not from settings. */

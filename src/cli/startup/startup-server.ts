@@ -26,6 +26,8 @@ export interface StartupServerOptions {
   readonly nodeName: string;
   readonly apiToken: (() => string) | null;
   readonly certificate: ServerCertificate | null;
+  /** People who cannot be authenticated yet must be told to wait, not to sign in. */
+  readonly hasSso?: boolean;
   readonly log: Log;
   readonly metrics: Metrics & { text(): Promise<string> };
   /** Set for servers, whose clients also send requests over NATS. */
@@ -49,7 +51,15 @@ export async function openStartupServer(wanted: HttpAddress, options: StartupSer
     metrics: () => metrics.text(),
   };
   const context = { backend, clock: new SystemClock(), log, metrics };
-  const transport = createNotReadyServer({ context, nodeName, apiToken, certificate, reason: () => reason });
+  const openRoutes = new Set(options.hasSso === true ? ['/v1/*'] : []);
+  const transport = createNotReadyServer({
+    openRoutes,
+    context,
+    nodeName,
+    apiToken,
+    certificate,
+    reason: () => reason,
+  });
   const listening = await transport.listen(wanted);
   const url = certificate?.plainFrom === 'anywhere' ? listening.replace('https:', 'http:') : listening;
   let service: NatsService | undefined;

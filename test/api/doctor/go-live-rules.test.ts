@@ -104,6 +104,7 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
     /^unknown: .* s3$/,
   ],
   ['tokens', 'named tokens pass', factsOf(), /^ok/],
+  ['tokens', 'single sign-on needs no named token', factsOf({}, { tokens: 0, hasSso: true }), /^ok/],
   ['tokens', 'one shared token fails', factsOf({}, { tokens: 0 }), /^failed: everyone shares/],
   ['tokens', 'an open API fails', factsOf({ s1: { server: { requiresToken: false } } }), /^failed: .* no token on s1$/],
   ['tokens', 'an insufficient role is unknown', factsOf({}, { tokens: null }), /^unknown: only the role admin/],

@@ -6,6 +6,7 @@ import { redactUrl } from '../../../client/client.ts';
 export const URL_DEFAULT = 'http://127.0.0.1:8080';
 
 export interface Address {
+  readonly context?: string;
   readonly url?: string;
   readonly cluster?: string;
   readonly natsCreds?: string;
@@ -14,8 +15,9 @@ export interface Address {
 }
 
 /** Returns this command's connection flags, each with a leading space, to append to a suggested command. */
-export function connectionFlags({ url, cluster, natsCreds, tokenFile, caPin }: Address): string {
+export function connectionFlags({ context, url, cluster, natsCreds, tokenFile, caPin }: Address): string {
   const flags = [
+    ['--context', context],
     ['--url', url === undefined ? undefined : redactUrl(url)],
     ['--cluster', cluster],
     ['--nats-creds', natsCreds],

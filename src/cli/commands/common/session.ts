@@ -21,6 +21,7 @@ import { RetryPolicy } from '../../../client/retry.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
+import { type SavedContext, selectContext } from './contexts.ts';
 import { type Address, connectionFlags, readCaPin, URL_DEFAULT, withScheme } from './server-address.ts';
 import { withSuggestion } from './suggestions.ts';
 
@@ -29,6 +30,8 @@ export type Document = Readonly<Record<string, unknown>>;
 
 export interface ClientFlags extends Address {
   readonly json?: boolean;
+  /** For `login` and `logout`: connects exactly as this says, regardless of flags and environment. */
+  readonly saved?: SavedContext;
 }
 
 /** Creates a command group such as `job`, whose usage errors also exit with status 125. */
@@ -38,6 +41,7 @@ export function clientGroup(name: string, description: string): Command {
 
 export function withClientFlags(command: Command): Command {
   return command
+    .option('--context <name>', 'a cluster saved by carillon login (CARILLON_CONTEXT; default: the current context)')
     .option(
       '--url <url>',
       `http:// or nats:// address of a server, or several separated by commas (CARILLON_URL; default ${URL_DEFAULT})`,
@@ -92,8 +96,8 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
     isWarned = true;
   };
   try {
-    const own = { names: NAMES, note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
-    client = await openClient({ ...readOptions(flags), ...own });
+    const own = { note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
+    client = await openClient({ ...readOptions(flags, reporter), ...own });
     const open = client;
     process.exitCode = await action({
       ...reporter,
@@ -208,15 +212,20 @@ export function cellText(value: unknown): string {
   return typeof value === 'string' ? value : writeJson(value as JsonOut);
 }
 
-function readOptions(flags: ClientFlags) {
-  const { env } = process;
-  const url = withScheme(flags.url ?? (env['CARILLON_URL'] || URL_DEFAULT));
-  const cluster = flags.cluster ?? (env['CARILLON_CLUSTER'] || undefined);
-  const credsFile = flags.natsCreds ?? env['CARILLON_NATS_CREDS'];
-  const token = readToken(flags);
+/** Flags take precedence over environment variables, and those over the context. */
+function readOptions(given: ClientFlags, { warn }: Reporter) {
+  const [flags, env]: readonly [ClientFlags, NodeJS.ProcessEnv] = given.saved ? [{}, {}] : [given, process.env];
+  const url = flags.url ?? (env['CARILLON_URL'] || undefined);
+  const context = given.saved ?? selectContext(flags, url, warn);
+  const cluster = flags.cluster ?? (env['CARILLON_CLUSTER'] || context?.cluster);
+  const credsFile = flags.natsCreds ?? env['CARILLON_NATS_CREDS'] ?? context?.nats_creds;
+  const ownToken = given.saved ? undefined : readToken(flags);
+  const token = ownToken ?? context?.token;
+  const isSaved = context !== undefined && ownToken === undefined && given.saved === undefined;
   return {
-    url,
-    caPin: readCaPin(flags.caPin ?? (env['CARILLON_CA_PIN'] || undefined)),
+    caPin: readCaPin(flags.caPin ?? (env['CARILLON_CA_PIN'] || context?.ca_pin)),
+    url: withScheme(url ?? context?.url ?? URL_DEFAULT),
+    names: isSaved ? { ...NAMES, token: `log in with: carillon login --context ${context.name}` } : NAMES,
     ...(cluster === undefined ? {} : { cluster }),
     ...(credsFile ? { natsCreds: Buffer.from(readText(credsFile, '--nats-creds')) } : {}),
     ...(token === undefined ? {} : { token }),
@@ -224,7 +233,7 @@ function readOptions(flags: ClientFlags) {
 }
 
 /** Reads the API token. Errors never quote the value, in case the user passed some other secret by mistake. */
-function readToken(flags: ClientFlags): string | undefined {
+export function readToken(flags: ClientFlags): string | undefined {
   const variable = process.env['CARILLON_TOKEN'];
   if (flags.tokenFile === undefined && (variable === undefined || variable === '')) return undefined;
   const { source, text } =

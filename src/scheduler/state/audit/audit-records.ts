@@ -71,6 +71,11 @@ export function changesOf(
     return result.jobs.flatMap((noted) =>
       noted.type === 'job' ? [{ operation: operationOf(command), about: noted.job.job.name }] : [],
     );
+  if (command.type === 'set-record' && command.kind === 'sign-out') {
+    // Any viewer can sign out, and must not be able to push changes out of the audit log that way.
+    const isByAdmin = command.value !== null && command.value.isOwn === undefined;
+    return isByAdmin ? [{ operation: operationOf(command), about: command.name }] : [];
+  }
   const after = auditedFieldsOf(state, command);
   // Always audit a token, secret or calendar: the change may be in a hidden field.
   if (command.type !== 'set-record' && isSameJson(before.thing, after)) return [];
@@ -188,6 +193,7 @@ const RECORD_OPERATIONS: Readonly<Record<RecordKind, readonly [set: string, remo
   token: ['token-create', 'token-revoke'],
   secret: ['secret-set', 'secret-delete'],
   calendar: ['calendar-put', 'calendar-delete'],
+  'sign-out': ['session-revoke', ''],
 };
 
 function operationOf(command: ClientCommand): string {

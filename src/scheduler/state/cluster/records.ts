@@ -7,11 +7,22 @@ import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-setting
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { RowSource } from '../model/reader.ts';
-import type { CalendarRecord, RecordChange, RecordKind, RecordRow } from '../model/record-rows.ts';
+import {
+  type CalendarRecord,
+  type RecordChange,
+  type RecordKind,
+  type RecordRow,
+  SIGN_OUTS_MAX,
+} from '../model/record-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow } from '../model/rows.ts';
 
-const RECORDS_MAX: Readonly<Record<RecordKind, number>> = { token: 1_000, secret: 1_000, calendar: 1_000 };
+const RECORDS_MAX: Readonly<Record<RecordKind, number>> = {
+  token: 1_000,
+  secret: 1_000,
+  calendar: 1_000,
+  'sign-out': SIGN_OUTS_MAX,
+};
 
 const NAME = new RegExp(`^${RECORD_NAME_PATTERN}$`);
 
@@ -32,7 +43,7 @@ export function setRecord({ state, index, loggedMs, signature }: ApplyContext, c
       return refused('conflict', `jobs name calendar '${name}': change these first`);
     state.delete(key);
   } else {
-    if (!NAME.test(name))
+    if (kind !== 'sign-out' && !NAME.test(name))
       return refused('invalid', `'${name.slice(0, 80)}' is no name of a ${kind}: ${RECORD_NAME_SYNTAX}`);
     if (known === undefined && count >= RECORDS_MAX[kind])
       return refused('overloaded', `there are ${RECORDS_MAX[kind]} ${kind}s already: delete one first`);

@@ -40,7 +40,14 @@ export interface Records {
   };
   /** `calendar/<name>`: times when jobs that use it do not run. Since feature level 9. */
   readonly calendar: CalendarRecord;
+  /** `sign-out/<user in lower case>`: ends the sessions issued before the row's last change. Since feature level 10. */
+  readonly 'sign-out': {
+    /** The person signed out, as opposed to an admin ending the sessions. */
+    readonly isOwn?: true;
+  };
 }
+
+export const SIGN_OUTS_MAX = 10_000;
 
 export type RecordKind = keyof Records;
 
