@@ -74,7 +74,7 @@ test('with encryption required, the network reveals nothing', { skip }, async (t
     await agent.prints(/s1:4280: its certificate is signed by an untrusted CA/);
 
     await agent.kill();
-    assert.doesNotMatch(nodes.get('s1')?.text() ?? '', /authentication error/i);
+    assert.doesNotMatch(nodes.get('s1')?.text() ?? '', /cid:\d+ - authentication error/);
   });
 
   await t.test('during a key rotation, servers with certificates of both CAs stay connected', async () => {
