@@ -32,6 +32,7 @@ const LOADS: readonly (readonly [label: string, clients: number, call: Load['cal
 ];
 /** Many short turns cancel the machine's drift better than a few long ones. */
 const TURNS_PER_ROUND = 3;
+const START_MS_MAX = 180_000;
 
 const shareOf = (label: string): string => `${label}: required as a share of off`;
 
@@ -94,7 +95,8 @@ async function startJoinedCluster(group: ChildGroup, mode: Mode): Promise<Target
   // A fixed server for each agent gives both clusters the same paths.
   for (const [index, name] of agents.entries())
     start('agent', name, ['--join', addresses[index] ?? '', '--tag', 'my_role=web', '--functions-dir', FUNCTIONS]);
-  await untilComplete(urls, servers.length + agents.length, () => group.endedEarly).catch((cause: unknown) => {
+  const nodes = servers.length + agents.length;
+  await untilComplete(urls, nodes, () => group.endedEarly, START_MS_MAX).catch((cause: unknown) => {
     throw new Error(`the cluster did not start: ${String(cause)}\n${group.words()}`);
   });
   return { urls, processes: [...servers, ...agents].map((name) => group.measured(name)), close: () => group.close() };
