@@ -24,6 +24,7 @@ import {
   untilReady,
 } from './compose-cluster.ts';
 import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-daemon.ts';
+import { checkIsolation } from './isolated-image.ts';
 
 /** What the issue asks for, once images are there. */
 const FIRST_RUN_MS_MAX = 30_000;
@@ -76,6 +77,10 @@ describe('docker compose', { skip: obstacle !== undefined }, () => {
 
     assert.match(found, /^v\d+\.\d+\.\d+\nnone\n$/);
   });
+
+  for (const runtime of ['Compose', 'Kubernetes'] as const)
+    test(`has an image whose jobs cannot read the key, when started as by ${runtime}`, () =>
+      checkIsolation(daemon, runtime));
 
   test('goes from nothing to a finished run within 30 s', async (t) => {
     const beganMs = performance.now();

@@ -6,7 +6,7 @@
  *                                     └ exits: its attempts fail with `run host died`
  */
 import { type ChildProcess, fork } from 'node:child_process';
-import { statSync } from 'node:fs';
+import { statSync, writeSync } from 'node:fs';
 import type { Log } from '../../base/telemetry.ts';
 import { failedEnding } from '../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
@@ -223,7 +223,7 @@ export class RunHost<Work extends object> implements Executor {
       // A host that outlives the node must not keep its stderr open, or die when the reader closes it.
       stdio: ['ignore', 'ignore', outlives ? 'ignore' : isUnprivileged ? 'pipe' : 'inherit', 'ipc'],
     });
-    child.stderr?.pipe(process.stderr, { end: false });
+    child.stderr?.on('data', forwardErrors);
     return child;
   }
 
@@ -299,6 +299,14 @@ export class RunHost<Work extends object> implements Executor {
     }, WATCH_MS);
     timer.unref();
     child.on('exit', () => clearInterval(timer));
+  }
+}
+
+function forwardErrors(bytes: Buffer): void {
+  try {
+    writeSync(2, bytes);
+  } catch {
+    // The node's stderr is closed or full.
   }
 }
 

@@ -11,7 +11,7 @@ import { type KeptResult, keepRawResult, NO_RESULT, omittedResult } from '../res
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
 import { type Hop, isSafeMethod, nextHop } from './http-redirect.ts';
-import { HttpAgents, type HttpAgentsOptions } from './system-http-agents.ts';
+import { HttpAgents, type HttpAgentsOptions, type TlsFiles } from './system-http-agents.ts';
 import { BODY_START_BYTES, BodyStart, matchesBody, readBody } from './system-http-body.ts';
 import { retryOfResponse } from './system-retry-headers.ts';
 
@@ -113,18 +113,35 @@ class Exchange {
   #send(hop: Hop, isNew = false): void {
     this.#hop = hop;
     this.#hops += 1;
-    const { method, url, headers, body } = hop;
+    const { method, url, headers } = hop;
     if (this.#options.isDebug) {
       this.#write(`> ${method} ${withoutPassword(url)}\n${headers.map(([name]) => `> ${name}: …\n`).join('')}`);
     }
+    const loading = this.#agents.load(hop, this.#options.tls);
+    if (loading === undefined) return this.#open(hop, isNew);
+    this.#request = null;
+    loading.then(
+      (files) => {
+        this.#open(hop, isNew, files);
+        if (this.#isCancelled) this.cancel();
+      },
+      (error: unknown) => this.#refuse(error),
+    );
+  }
+
+  #refuse(error: unknown): void {
+    this.#request = null;
+    this.#write(`http: ${messageOf(error)}\n`);
+    // `ended` must not be called from within `start`.
+    queueMicrotask(() => this.#end('failed', 'bad configuration'));
+  }
+
+  #open(hop: Hop, isNew: boolean, files?: TlsFiles): void {
     let request: ClientRequest;
     try {
-      request = this.#agents.open(hop, this.#options.tls, this.#deadline, isNew);
+      request = this.#agents.open(hop, this.#options.tls, this.#deadline, isNew, files);
     } catch (error) {
-      this.#request = null;
-      this.#write(`http: ${messageOf(error)}\n`);
-      // `ended` must not be called from within `start`.
-      return queueMicrotask(() => this.#end('failed', 'bad configuration'));
+      return this.#refuse(error);
     }
     this.#request = request;
     this.#response = null;
@@ -132,7 +149,7 @@ class Exchange {
     request.on('response', (response) => this.#onResponse(request, response));
     request.on('error', (error) => this.#onBroken(request, error));
     request.on('close', () => this.#onBroken(request, new Error('the connection was closed')));
-    request.end(body);
+    request.end(hop.body);
   }
 
   #onResponse(request: ClientRequest, response: IncomingMessage): void {

@@ -1,11 +1,13 @@
-import { readFileSync, statSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import type { Agent, ClientRequest } from 'node:http';
 import { resolve } from 'node:path';
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { promisify } from 'node:util';
 import { lruSet } from '../../base/lru-map.ts';
 import { createPool, openRequest } from '../../base/net/system-outbound-request.ts';
 import { fileStamp, trustedCas } from '../../base/net/system-outgoing.ts';
-import { jobUsers, runAs } from '../../base/process/system-job-users.ts';
+import { commandAs, type JobUsers, jobUsers } from '../../base/process/system-job-users.ts';
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
 import { type Hop, isSafeMethod } from './http-redirect.ts';
 
@@ -16,6 +18,11 @@ const IDLE_MS = 30_000;
 const TLS_AGENTS_MAX = 64;
 /** Go's limit. Node's default of 16 KiB is too small for some cookies and policies. */
 const HEADER_BYTES_MAX = 10 * 1024 * 1024;
+const READ_TIMEOUT_MS = 10_000;
+const FILE_BYTES_MAX = 16 * 1024 * 1024;
+
+/** The contents of a job's TLS files, by path. */
+export type TlsFiles = ReadonlyMap<string, Buffer>;
 
 export interface HttpAgentsOptions {
   /** Used unless the job sets its own. Default `carillon`. */
@@ -41,8 +48,20 @@ export class HttpAgents {
     this.#plain = createPool('http:', { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs });
   }
 
+  /**
+   * With `job-user`, a job's TLS files are read as that user, so that it cannot use the node's own keys. Returns the
+   * files to pass to `open`, or undefined if it needs none.
+   */
+  load({ url }: Hop, tls: TlsOptions): Promise<TlsFiles> | undefined {
+    const users = jobUsers();
+    if (users === null || url.protocol === 'http:') return undefined;
+    const paths = [tls.rootsFile, tls.certificateFile, tls.keyFile].filter((path) => path !== '');
+    if (paths.length === 0 || this.#tls.has(tlsKey(tls))) return undefined;
+    return Promise.all(paths.map((path) => readAsJobUser(users, path))).then((files) => new Map(files));
+  }
+
   /** Throws if a TLS file is unreadable or a header is invalid. `isNew` forces a new connection. */
-  open(hop: Hop, tls: TlsOptions, signal: AbortSignal, isNew: boolean): ClientRequest {
+  open(hop: Hop, tls: TlsOptions, signal: AbortSignal, isNew: boolean, files?: TlsFiles): ClientRequest {
     const isOnce = isNew || !isSafeMethod(hop);
     const { method, url } = hop;
     const options = {
@@ -55,7 +74,7 @@ export class HttpAgents {
     };
     if (url.protocol === 'http:') return openRequest(url, isOnce ? options : { ...options, pool: this.#plain });
     const key = tlsKey(tls);
-    const agent = this.#tls.get(key) ?? tlsAgent(tls, this.#idleMs);
+    const agent = this.#tls.get(key) ?? tlsAgent(tls, this.#idleMs, files);
     lruSet(this.#tls, key, agent, TLS_AGENTS_MAX);
     return openRequest(url, { ...options, ...(isOnce ? agent.trust : { pool: agent.pool }) });
   }
@@ -78,31 +97,37 @@ interface TlsAgent {
   readonly trust: { readonly rejectUnauthorized: boolean; readonly secureContext: SecureContext };
 }
 
-function tlsAgent(tls: TlsOptions, idleMs: number): TlsAgent {
+function tlsAgent(tls: TlsOptions, idleMs: number, files: TlsFiles | undefined): TlsAgent {
+  const read = (path: string): Buffer => {
+    const bytes = jobUsers() === null ? readFileSync(path) : files?.get(path);
+    if (bytes === undefined) throw new Error(`${path} changed while it was being read`);
+    return bytes;
+  };
   const trust = {
     rejectUnauthorized: tls.verifyPeer,
     // Created once, because loading all CAs takes about 30 ms.
     secureContext: createSecureContext({
-      ca: tls.rootsFile === '' ? trustedCas().certificates : readJobFile(tls.rootsFile),
+      ca: tls.rootsFile === '' ? trustedCas().certificates : read(tls.rootsFile),
       // As in Go and curl, the file may contain the server's own certificate or an intermediate CA.
       allowPartialTrustChain: true,
-      ...(tls.certificateFile === '' ? {} : { cert: readJobFile(tls.certificateFile) }),
-      ...(tls.keyFile === '' ? {} : { key: readJobFile(tls.keyFile) }),
+      ...(tls.certificateFile === '' ? {} : { cert: read(tls.certificateFile) }),
+      ...(tls.keyFile === '' ? {} : { key: read(tls.keyFile) }),
     }),
   };
   const pool = createPool('https:', { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs, ...trust });
   return { pool, trust };
 }
 
-/** Reads a file that a job has specified. With `job-user`, the job must not be able to use the node's own keys. */
-function readJobFile(path: string): Buffer {
-  const users = jobUsers();
-  if (users === null) return readFileSync(path);
-  // Reading a FIFO would block the node.
-  if (!statSync(path).isFile()) throw new Error(`${path} is not a regular file`);
-  const { output, failure } = runAs(users, users.jobUser, ['cat', resolve(path)]);
-  if (failure !== '') throw new Error(`the user ${users.jobUser.environment.USER} cannot read ${path}: ${failure}`);
-  return output;
+/** A job of the same user can suspend the reader, so the node must not wait for it synchronously. */
+async function readAsJobUser(users: JobUsers, path: string): Promise<readonly [string, Buffer]> {
+  const { program, args, env } = commandAs(users, users.jobUser, ['cat', resolve(path)]);
+  const limits = { timeout: READ_TIMEOUT_MS, killSignal: 'SIGKILL', maxBuffer: FILE_BYTES_MAX } as const;
+  try {
+    return [path, (await promisify(execFile)(program, args, { env, encoding: 'buffer', ...limits })).stdout];
+  } catch (error) {
+    const reason = String((error as { readonly stderr?: Buffer }).stderr ?? '').trim() || 'too slow or too large';
+    throw new Error(`the user ${users.jobUser.environment.USER} cannot read ${path}: ${reason}`, { cause: error });
+  }
 }
 
 /** Returns the job's headers plus the defaults that Go's client and curl add. */

@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { chmodSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { readProcess } from '../../../src/executors/hosts/system-processes.ts';
@@ -192,6 +195,23 @@ describe('a node with job-user', { skip: skipWithoutRoot }, () => {
     }
     const kubernetes = await outputOf({ image: 'none', kubeconfig: world.key }, { executor: 'kubernetes' });
     assert.match(kubernetes, /EACCES|permission denied/i);
+  });
+
+  test('an http job can use TLS files that the job user can read', async (t) => {
+    const [cert, key] = [join(world.jobs, 'web.crt'), join(world.jobs, 'web.key')];
+    const request = ['req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=web', '-keyout', key, '-out', cert];
+    execFileSync('openssl', [...request, '-addext', 'subjectAltName=IP:127.0.0.1'], { stdio: 'ignore' });
+    execFileSync('chown', ['nobody', key]);
+    const pair = { cert: readFileSync(cert), key: readFileSync(key) };
+    const server = createServer({ ...pair, ca: pair.cert, requestCert: true }, (_, response) => response.end('hello'));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => server.close().closeAllConnections());
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const config = { method: 'GET', url, tlsRootCAsFile: cert, tlsCertificateFile: cert, tlsCertificateKeyFile: key };
+
+    const outputs = [await outputOf(config, { executor: 'http' }), await outputOf(config, { executor: 'http' })];
+
+    for (const output of outputs) assert.match(output, /hello/);
   });
 
   test('an output processor cannot write to the data directory', async () => {
