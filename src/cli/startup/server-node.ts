@@ -10,6 +10,7 @@ import { type NatsService, startNatsService, startWaitingNatsService } from '../
 import type { Clock } from '../../base/clock.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
+import { KnownAgents } from '../../cluster/agents/known-agents.ts';
 import { watchJobs } from '../../cluster/discovery/had-jobs.ts';
 import { watchRemoval } from '../../cluster/discovery/removal-watch.ts';
 import { LeaderlessFailover } from '../../cluster/nats/leaderless-failover.ts';
@@ -21,7 +22,6 @@ import { readMeta } from '../../scheduler/state/core/state.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import { AgentGateway } from './agents/agent-gateway.ts';
-import { KnownAgents } from './agents/known-agents.ts';
 import { startClusterCertificate } from './cluster-certificate.ts';
 import {
   heardName,

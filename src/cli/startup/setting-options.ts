@@ -15,8 +15,8 @@ import { type NodeCommand, REQUIRED } from '../settings/definition.ts';
 import type { NotificationSettings } from '../settings/notifications.ts';
 import { checkSettings, type SettingSources, settingsError } from '../settings/read-settings.ts';
 import { type NodeSettings, settingsFor, variableOf } from '../settings/table.ts';
-import { readJoinSettings } from './agents/join-settings.ts';
 import type { LoadedConfig } from './config-reload.ts';
+import { readJoinSettings } from './join-settings.ts';
 import { checkSecrets, SecretFileReader } from './secrets.ts';
 
 /** A copy of the environment at start-up, because the node later sets `CARILLON_` variables for its threads. */

@@ -8,18 +8,18 @@ import type { AgentIdentity, AgentRegistry } from '../../../cluster/agents/agent
 import { type AgentReply, clusterKeyProof } from '../../../cluster/agents/agent-requests.ts';
 import { agentSubject, joinSubject, senderOf } from '../../../cluster/agents/agent-subjects.ts';
 import { hashOfJoinSecret } from '../../../cluster/agents/join-token.ts';
+import type { KnownAgents } from '../../../cluster/agents/known-agents.ts';
 import type { NatsConnection } from '../../../cluster/nats/nats-connection.ts';
 import { isId } from '../../../cluster/transport/envelope.ts';
 import { decodeFrame, encodeFrame } from '../../../cluster/transport/json-frame.ts';
-import type { Secrets } from '../secrets.ts';
-import type { KnownAgents } from './known-agents.ts';
+import type { ClusterKeys } from '../nats/managed-nats-config.ts';
 
 export interface AgentGatewayOptions {
   readonly registry: AgentRegistry;
   readonly known: KnownAgents;
   readonly connection: NatsConnection;
   readonly clusterName: string;
-  readonly secrets: Pick<Secrets, 'clusterKey' | 'otherClusterKey' | 'authorities'>;
+  readonly secrets: ClusterKeys & { readonly authorities: readonly string[] };
   readonly clock: Clock;
   readonly log: Log;
 }

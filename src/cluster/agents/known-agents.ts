@@ -1,5 +1,5 @@
 /** A server's copy of the agent identities and join tokens, from which it configures its `nats-server`. */
-import type { AgentDirectory, AgentIdentity } from '../../../cluster/agents/agent-registry.ts';
+import type { AgentDirectory, AgentIdentity } from './agent-registry.ts';
 
 export class KnownAgents {
   /** Resolves once the `nats-server` has been told of the change. */

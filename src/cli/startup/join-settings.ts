@@ -1,13 +1,13 @@
 /** Reads an agent's join token, and checks that the agent has some way to log in. */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { isLoopbackHost } from '../../../api/transports/http-guard.ts';
-import type { ValidationError } from '../../../base/errors.ts';
-import { type JoinToken, parseJoinToken } from '../../../cluster/agents/join-token.ts';
-import { type ParseResult, readToken } from '../../secret-bytes.ts';
-import { type NodeSettings, SETTINGS } from '../../settings/table.ts';
-import { SecretFileReader } from '../secrets.ts';
-import { CREDENTIALS_FILE } from './agent-credentials.ts';
+import { isLoopbackHost } from '../../api/transports/http-guard.ts';
+import type { ValidationError } from '../../base/errors.ts';
+import { type JoinToken, parseJoinToken } from '../../cluster/agents/join-token.ts';
+import { type ParseResult, readToken } from '../secret-bytes.ts';
+import { type NodeSettings, SETTINGS } from '../settings/table.ts';
+import { CREDENTIALS_FILE } from './agents/agent-credentials.ts';
+import { SecretFileReader } from './secrets.ts';
 
 export interface JoinSettings {
   readonly joinToken?: JoinToken;
