@@ -107,6 +107,7 @@ test('an agent cannot join with an invalid or taken name, ID or key, and the ref
     [{ name: 'Web.*' }, /^invalid: the node name/],
     [{ name: idOf(1) }, /^invalid: the node name/],
     [{ node: '>' }, /^invalid: the node ID/],
+    [{ node: '0'.repeat(32) }, /^invalid: the node ID is reserved/],
     [{ key: `${key.slice(0, -1)}${key.endsWith('A') ? 'B' : 'A'}` }, /^invalid: the key/],
     [{ key: `A${key.slice(1)}` }, /^invalid: the key/],
     [{ key: userKey(1) }, /^conflict: another agent has this key/],

@@ -3,7 +3,7 @@
  * of the state first, so that a hopeless request costs no log entry.
  */
 
-import { isId } from '../../../cluster/transport/envelope.ts';
+import { isId, NULL_ID } from '../../../cluster/transport/envelope.ts';
 import { isNodeName } from '../../../jobs/ids.ts';
 import {
   type AgentIndexRow,
@@ -65,6 +65,8 @@ export function joinTokenState(token: JoinTokenRow, nowMs: number): 'active' | '
 
 function checkForm({ node, name }: AgentJoin): Refusal | undefined {
   if (!isId(node)) return refusal('invalid', `the node ID is not 32 hex digits: ${EMPTY_DIRECTORY}`);
+  // Broadcasts are addressed to this ID, so its owner could make every node reject the leader's beacons.
+  if (node === NULL_ID) return refusal('invalid', `the node ID is reserved: ${EMPTY_DIRECTORY}`);
   // Commands accept a name or an ID, so a name must not pass for another agent's ID.
   if (isNodeName(name) && !isId(name)) return undefined;
   const allowed = 'at most 63 lower-case letters, digits, _ and -, and not a node ID';
