@@ -51,7 +51,7 @@ async function gatherNodes({ backend, doctor }: ApiContext, { servers }: Cluster
   const replies = await doctor?.survey(asked);
   return known.map((node) => {
     const reply = replies?.get(node.node);
-    const report = readNodeReport(reply?.report);
+    const report = readNodeReport(reply?.report, node.isServer);
     return reply === undefined || report === undefined ? node : { ...node, reply: { ...reply, report } };
   });
 }

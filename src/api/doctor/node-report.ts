@@ -36,14 +36,14 @@ export interface BackupReport {
   readonly ageMs: number | 'none' | 'unreadable' | 'timeout';
 }
 
-/** Returns undefined for an invalid report. Without a cluster key, anyone on NATS can send one. */
-export function readNodeReport(value: unknown): NodeReport | undefined {
+/** Returns undefined for an invalid report. Agents are not trusted, and without a cluster key anyone on NATS can send one. */
+export function readNodeReport(value: unknown, isServer: boolean): NodeReport | undefined {
   const { machine, http, nats, natsUrls, server } = fieldsOf(value);
   const isValid =
     (machine === null || typeof machine === 'string') &&
     [http, nats].every((protection) => protection === 'local' || protection === 'tls' || protection === 'plain') &&
     Number.isInteger(natsUrls) &&
-    (server === undefined || isServerReport(server));
+    (server === undefined || (isServer && isServerReport(server)));
   return isValid ? (value as NodeReport) : undefined;
 }
 

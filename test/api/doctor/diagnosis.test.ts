@@ -50,7 +50,8 @@ test('the text gives the answer, advice below each problem, and a summary', () =
 test('an invalid report is ignored, and fields of newer builds are allowed', () => {
   const report = factsOf().nodes[0]?.reply?.report;
 
-  assert.ok(readNodeReport({ ...report, newer: 1 }));
+  assert.ok(readNodeReport({ ...report, newer: 1 }, true));
+  assert.equal(readNodeReport(report, false), undefined, 'an agent reports as a server');
   for (const invalid of [
     null,
     'text',
@@ -58,7 +59,7 @@ test('an invalid report is ignored, and fields of newer builds are allowed', () 
     { ...report, server: null },
     { ...report, server: { ...report?.server, backups: {} } },
   ])
-    assert.equal(readNodeReport(invalid), undefined);
+    assert.equal(readNodeReport(invalid, true), undefined);
 });
 
 test('a time limit comes from the job, its executor options, or the default of a request', () => {
