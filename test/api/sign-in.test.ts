@@ -94,6 +94,13 @@ test('groups can be nested, have a URL as their claim name, or be a single strin
   ]);
 });
 
+test('a name is refused if it would match the mapping of another name in lower case', () => {
+  const email = '\u212aim@example.org';
+
+  assert.equal(email.toLowerCase(), 'kim@example.org');
+  assert.throws(() => readIdentity(OIDC, [{ email, email_verified: true }]), /no claim 'email'/);
+});
+
 test('userinfo is needed only if the ID token lacks a claim', () => {
   const idToken = { email: 'ann@example.org', email_verified: true };
 

@@ -78,7 +78,12 @@ export function mappedGroups(roles: readonly RoleMapping[], groups: readonly str
 
 export const USER_NAME_SYNTAX = '1 to 255 printable characters';
 
-/** Names are rejected, never shortened or cleaned: that could give two people the same name. */
+/**
+ * Names are rejected, never shortened or cleaned: that could give two people the same name. So could the Kelvin, Ångström
+ * and ohm signs, whose lower case is an ordinary letter.
+ */
 export function isUserName(name: unknown): name is string {
-  return typeof name === 'string' && /^[^\p{C}\p{Zl}\p{Zp}]{1,255}$/u.test(name) && name === name.trim();
+  return (
+    typeof name === 'string' && /^[^\p{C}\p{Zl}\p{Zp}\u212a\u212b\u2126]{1,255}$/u.test(name) && name === name.trim()
+  );
 }
