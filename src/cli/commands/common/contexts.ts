@@ -31,7 +31,7 @@ export function contextsPath(): string {
 }
 
 /** A service account may have no home directory, or inherit one that it cannot read. */
-const ABSENT: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ENOTDIR', 'EACCES', 'ERR_SYSTEM_ERROR']);
+const ABSENT: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ERR_SYSTEM_ERROR']);
 
 export function readContexts(): Contexts {
   let saved: Contexts | undefined;
