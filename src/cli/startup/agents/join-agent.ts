@@ -3,7 +3,7 @@
  * anything, and registers a public key that it has generated.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { AuthorizationError } from 'nats';
+import { AuthorizationError, type NatsConnection } from 'nats';
 import { CodedError, type ErrorCode } from '../../../base/errors.ts';
 import type { Log } from '../../../base/telemetry.ts';
 import { type AgentReply, clusterKeyProof, type JoinMessage } from '../../../cluster/agents/agent-requests.ts';
@@ -126,8 +126,13 @@ async function request(
 ): Promise<AgentReply> {
   const tls = pin === undefined ? ownTls(door.tls) : { ca: [await fetchPinnedCa(address, pin, 'nats')] };
   const endpoint = { servers: door.servers, only: address, tls, ...joinLogin({ id, hash: hashOfJoinSecret(secret) }) };
-  const stopped = new Promise<never>((_resolve, reject) => signal.addEventListener('abort', reject, { once: true }));
-  const client = await Promise.race([dialNats(endpoint, `${message.name}/join`, signal), stopped]);
+  const client = await new Promise<NatsConnection>((resolve, reject) => {
+    // An aborted dial may never settle.
+    signal.addEventListener('abort', reject);
+    void dialNats(endpoint, `${message.name}/join`, signal)
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', reject));
+  });
   try {
     const { cluster = identity.clusterName } = client.info ?? {};
     if (cluster !== identity.clusterName)
