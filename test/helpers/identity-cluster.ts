@@ -33,21 +33,25 @@ export class IdentityCluster {
   }
 
   /** Takes 90 ports from `firstPort` on, and as many from 2,000 higher. The servers run no jobs. */
-  static async start(size: number, firstPort: number): Promise<IdentityCluster> {
+  static async start(size: number, firstPort: number, encryption = 'required'): Promise<IdentityCluster> {
     const peers = Array.from({ length: size }, (_, index) => `127.0.0.1:${firstPort + 3 * (process.pid % 30) + index}`);
     const token = randomBytes(16).toString('hex');
     const cluster = new IdentityCluster(peers, await secretFile(), token, await secretFile(token));
     const starting = [];
     for (const name of peers.map((_, index) => `s${index + 1}`)) {
-      starting.push((await cluster.beginServer(name)).up);
+      starting.push((await cluster.beginServer(name, undefined, encryption)).up);
     }
     await Promise.all(starting);
     return cluster;
   }
 
   /** Returns once the server has taken its NATS port, for which servers on one machine would otherwise compete. */
-  async beginServer(name: string, keys = ['--cluster-key-file', this.keyFile]): Promise<{ up: Promise<unknown> }> {
-    const args = [...keys, '--encryption', 'required', '--api-token-file', this.#tokenFile, '--slots', '0'];
+  async beginServer(
+    name: string,
+    keys = ['--cluster-key-file', this.keyFile],
+    encryption = 'required',
+  ): Promise<{ up: Promise<unknown> }> {
+    const args = [...keys, '--encryption', encryption, '--api-token-file', this.#tokenFile, '--slots', '0'];
     args.push('--http-addr', '127.0.0.1:0', '--bootstrap-expect', String(this.peers.length));
     const begun = await this.#begin('server', name, args);
     await until(`${name} has connected`, async () => /connected to NATS.*\n/.exec(begun.log()) ?? undefined, 90_000);

@@ -1,6 +1,12 @@
 /** The commands for join tokens and agent identities, against a real server and agent. */
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { account } from '../../src/cli/nats-logins.ts';
+import { readKey } from '../../src/cli/secret-bytes.ts';
+import { agentSubject } from '../../src/cluster/agents/agent-subjects.ts';
+import { dialNats } from '../../src/cluster/nats/nats-dial.ts';
 import { carillon, until } from '../helpers/dev-node.ts';
 import { CLUSTER, IdentityCluster } from '../helpers/identity-cluster.ts';
 
@@ -28,4 +34,20 @@ test('an admin creates a join token, sees the agent that joined with it, and rev
   assert.equal((await cli('node revoke web1')).out, 'agent web1 is revoked\n');
   assert.equal((await cli(`join-token revoke ${id}`)).code, 0);
   assert.match((await cli(`join-token revoke ${id}`)).error, /there is no join token .*carillon join-token list/);
+});
+
+test('with encryption off, a server creates no join token and does not listen for unsigned frames', async (t) => {
+  const cluster = await IdentityCluster.start(1, 3_501, 'off');
+  t.after(() => cluster.stopServer('s1'));
+  const { nodeId } = JSON.parse(await readFile(join(cluster.servers.get('s1')?.directory ?? '', 'node.json'), 'utf8'));
+  const key = readKey(await readFile(cluster.keyFile));
+  assert.ok(typeof key === 'object');
+  const client = await dialNats({ servers: cluster.peers, ...account('node', key.value) }, 'test');
+  t.after(() => client.close());
+
+  const refused = await cluster.call('POST', '/v1/join-tokens', { body: {}, status: 409 });
+
+  assert.match(refused.text, /join tokens need encryption/);
+  for (const topic of ['alive', `report.${nodeId}`, `exec.${nodeId}`])
+    await assert.rejects(client.request(agentSubject(CLUSTER, nodeId, topic)), /no responders/);
 });

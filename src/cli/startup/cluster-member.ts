@@ -56,7 +56,7 @@ export interface JoinOptions {
   readonly peers: NatsPeers | null;
   /** The address of this server's `nats-server`, announced to other nodes. */
   readonly own?: OwnAddress | undefined;
-  /** Only on a server with the built-in NATS. */
+  /** Only on a server whose built-in NATS offers TLS. */
   readonly agents?: KnownAgents | undefined;
   /** Called with the data directory if the node has no cluster yet. */
   readonly onFresh?: (directory: string) => void;

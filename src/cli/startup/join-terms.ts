@@ -12,11 +12,15 @@ const EXTERNAL =
 const PLAIN =
   'join tokens need encryption, or they would cross the network in clear text: restart each server with --encryption optional, or with --encryption required in a new cluster';
 
+/** Agents with an identity need TLS. Without it, a server accepts only frames that the cluster key has signed. */
+export function admitsIdentities({ natsPeers, natsTlsCert, encryption }: Settings): boolean {
+  return natsPeers.length > 0 && (encryption !== 'off' || natsTlsCert !== '');
+}
+
 export function joinTermsOf(settings: Settings, { clusterKey }: Pick<Secrets, 'clusterKey'>): JoinTerms {
-  const { natsPeers, natsTlsCert, encryption, cluster } = settings;
-  if (natsPeers.length === 0) return { refusal: EXTERNAL };
+  const { natsPeers, natsTlsCert, cluster } = settings;
+  if (!admitsIdentities(settings)) return { refusal: natsPeers.length === 0 ? EXTERNAL : PLAIN };
   const hasOwnCertificate = natsTlsCert !== '';
-  if (encryption === 'off' && !hasOwnCertificate) return { refusal: PLAIN };
   const hosts = natsPeers.map((peer) => peer.replace(new RegExp(`:${JOIN_PORT}$`), '')).join();
   const flags = [
     // Shells expand the brackets of an IPv6 address.

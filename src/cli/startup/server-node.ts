@@ -34,7 +34,7 @@ import {
 } from './cluster-member.ts';
 import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { LoadedConfig } from './config-reload.ts';
-import { joinTermsOf } from './join-terms.ts';
+import { admitsIdentities, joinTermsOf } from './join-terms.ts';
 import { LinkHealth } from './link-health.ts';
 import { startManagedNats } from './nats/managed-nats.ts';
 import { announcedModes, openNatsEncryption } from './nats/nats-encryption.ts';
@@ -67,8 +67,8 @@ export async function startServerNode(
   const certificate = renewal.certificate ?? issued;
   const encryption = openNatsEncryption(settings, issued, secrets.authorities, log);
   const managed = { settings, secrets, apiToken, encryption, log };
-  const agents = peers === null ? undefined : new KnownAgents();
-  const peerPort = peers && agents ? await startManagedNats({ ...managed, peers, agents }) : undefined;
+  const agents = admitsIdentities(settings) ? new KnownAgents() : undefined;
+  const peerPort = peers === null ? undefined : await startManagedNats({ ...managed, peers, agents });
   const own = peerPort === undefined ? undefined : await OwnAddress.find(settings, peerPort, peers?.addresses ?? []);
   const door = withPeerAddresses(secrets.nats, peers, own);
   const startNats = ({ context, ...rest }: Waiting) =>

@@ -42,7 +42,7 @@ interface ManagedNatsOptions {
   readonly apiToken: (() => string) | null;
   /** Null if NATS does not use the cluster's CA. */
   readonly encryption: NatsEncryption | null;
-  readonly agents: KnownAgents;
+  readonly agents: KnownAgents | undefined;
   readonly log: Log;
 }
 
@@ -96,7 +96,7 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<num
   };
   const scheduleReload = (): void => void clock.after(POLL_MS, () => void reload().then(scheduleReload), POLL_MS / 10);
   scheduleReload();
-  options.agents.onChange = reload;
+  if (options.agents !== undefined) options.agents.onChange = reload;
   options.peers.onChange = () => void reload();
   options.encryption?.onChange(() => void reload());
   await warnOfCertificate(settings, log);
@@ -135,7 +135,7 @@ async function readDesired(
       port,
       INSTANCE_ID,
       clusterTls,
-      agents.directory,
+      agents?.directory,
     ),
     certificate: files.join('\n'),
   };
