@@ -281,7 +281,7 @@ async function untilAgents(cluster: ComposeCluster, count: number): Promise<void
 /** The node's own process, not the init before it, as the machine sees it. */
 async function nodePid(daemon: DockerDaemon, container: string): Promise<number> {
   const lines = (await daemon.run('docker', ['top', container, '-o', 'pid,args'])).split('\n');
-  const line = lines.find((text) => /^\s*\d+\s+\S*node \S*main\.js /.test(text));
+  const line = lines.find((text) => /^\s*\d+\s+\S*node (--\S+ )*\S*main\.js /.test(text));
   const pid = Number(/\d+/.exec(line ?? '')?.[0]);
   assert.ok(pid > 1, `no node in:\n${lines.join('\n')}`);
   return pid;
