@@ -1,19 +1,24 @@
-// Runs built tests, two processes at a time. `npm test` takes what tells soonest whether something broke, `npm run test:all`
+// Runs built tests, two or three processes at a time. `npm test` takes what tells soonest whether something broke, `npm run test:all`
 // takes everything, `npm test -- retry raft` all of the files whose path has one of the words. `npm test -- --changed` takes
-// the unit tests that are nearest to what has changed since the last commit.
+// the unit tests that are nearest to what has changed since the last commit. `--sim` and `--no-sim` split `--all` in two, so
+// that CI can run the simulations at idle priority.
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { changedFiles, Imports, isSlow, needsPrograms } from './affected.mjs';
+import { runInLanes } from './lanes.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const tests = join(root, 'dist', 'test');
 const PROCESS_MS_MAX = 8 * 60_000;
 /** It brings up a cluster after a cluster, on the ports that `deploy/compose` uses too. */
 const FAULTS = 'deploy/compose-faults';
-const FAULTS_MS_MAX = 45 * 60_000;
+/** For tests that boot machines or containers. */
+const MACHINES_MS_MAX = 45 * 60_000;
+/** With `--sim`, a process may get no CPU time for many minutes. */
+const IDLE_MS_MAX = 60 * 60_000;
 /** Real processes are slow to start: of these `npm test` runs a first run, a kill and a fail-over. */
 const QUICK = ['integration/first-run', 'integration/kill-nine', 'integration/cluster-failover'];
 /** They take long, so they begin first: no core is idle while the last of them ends. */
@@ -26,7 +31,7 @@ const FILES_PER_PROCESS = 12;
 const CHANGED_MAX = 60;
 const COUNT_LINE = /^# (tests|pass|fail|cancelled|skipped|todo) (\d+)$/gm;
 
-const SELECTIONS = ['--changed', '--unit', '--all', '--long'];
+const SELECTIONS = ['--changed', '--unit', '--all', '--long', '--sim', '--no-sim'];
 const options = process.argv.slice(2).filter((word) => word.startsWith('--'));
 const patterns = process.argv.slice(2).filter((word) => !word.startsWith('--'));
 if (options.length > 1 || !SELECTIONS.includes(options[0] ?? '--all')) fail(`takes one of ${SELECTIONS.join(', ')}`);
@@ -40,6 +45,7 @@ const names = (options.includes('--changed') ? changedTests() : allTests())
   .filter((name) => !name.startsWith('systemd/') || patterns.some((pattern) => pattern.startsWith('systemd/')))
   .filter((name) => patterns.length === 0 || patterns.some((pattern) => `${name}.test`.includes(pattern)))
   .filter((name) => !(options.includes('--unit') && isSlow(name)))
+  .filter((name) => !options.includes(name.startsWith('sim/') ? '--no-sim' : '--sim'))
   .filter((name) => !isQuick || !isSlow(name) || QUICK.includes(name) || name === 'sim/sim')
   .sort()
   .sort((left, right) => rankOf(left) - rankOf(right));
@@ -51,13 +57,18 @@ const failed = [];
 const groups = groupsOf(names);
 let finished = 0;
 
-await runAll(
+const run = async (group) => report(await runGroup(group));
+await runInLanes(
   groups.filter((group) => !isAlone(group[0])),
-  Math.min(2, availableParallelism()),
+  {
+    width: Math.min(2, availableParallelism()),
+    run,
+    mostlyWaits: ([name]) => availableParallelism() > 1 && hasNodes(name),
+  },
 );
-await runAll(
+await runInLanes(
   groups.filter((group) => isAlone(group[0])),
-  1,
+  { width: 1, run },
 );
 
 const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
@@ -85,15 +96,6 @@ function changedTests() {
   return [...allTests().filter((name) => !name.includes('/')), ...reached.slice(0, CHANGED_MAX)];
 }
 
-/** Runs groups side by side, `width` at a time. */
-async function runAll(queue, width) {
-  const waiting = [...queue];
-  const lane = async () => {
-    for (let group = waiting.shift(); group !== undefined; group = waiting.shift()) report(await runGroup(group));
-  };
-  await Promise.all(Array.from({ length: width }, lane));
-}
-
 /** Without the test runner's own parent process: the output is complete even when the process dies. */
 function runGroup(group) {
   return new Promise((resolve) => {
@@ -112,7 +114,7 @@ function runGroup(group) {
     child.stdout.setEncoding('utf8').on('data', keep);
     child.stderr.setEncoding('utf8').on('data', keep);
     let isLate = false;
-    const msMax = group[0] === FAULTS || group[0].startsWith('systemd/') ? FAULTS_MS_MAX : PROCESS_MS_MAX;
+    const msMax = timeLimitOf(group[0]);
     const timer = setTimeout(() => {
       isLate = true;
       child.kill('SIGKILL');
@@ -191,6 +193,16 @@ function folderOf(name) {
   return name.includes('/') ? name.slice(0, name.lastIndexOf('/')) : '.';
 }
 
+function hasNodes(name) {
+  return /^(integration|released)\//.test(name);
+}
+
+function timeLimitOf(name) {
+  if (options.includes('--sim')) return IDLE_MS_MAX;
+  const usesDocker = name.startsWith('deploy/') && process.env.CARILLON_TEST_DEPLOY === '1';
+  return usesDocker || name.startsWith('systemd/') ? MACHINES_MS_MAX : PROCESS_MS_MAX;
+}
+
 /** At full length clusters are measured too. */
 function isAlone(name) {
   return ALONE.includes(name) || (size === 'long' && isSlow(name));
@@ -198,7 +210,7 @@ function isAlone(name) {
 
 /** Those of one rank keep their order. */
 function rankOf(name) {
-  return (/^(integration|released)\//.test(name) ? 2 : 0) + (LONG.includes(name) ? 0 : 1);
+  return (hasNodes(name) ? 2 : 0) + (LONG.includes(name) ? 0 : 1);
 }
 
 function fail(message) {

@@ -1,0 +1,33 @@
+// Runs tasks in parallel lanes. Tests with real nodes mostly wait, so an extra lane takes those while the CPUs are idle.
+import { cpus } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
+
+const SAMPLE_MS = 3_000;
+/** More than half of two cores must be free: a cluster that is short of CPU time loses its leader. */
+const BUSY_CORES_MAX = 0.8;
+
+/** Runs all tasks in order, `width` at a time, and one more if `mostlyWaits` accepts it and the machine is quiet. */
+export async function runInLanes(tasks, { width, run, mostlyWaits = () => false, isQuiet = sampleQuiet }) {
+  const waiting = [...tasks];
+  const lane = async () => {
+    while (waiting.length > 0) await run(waiting.shift());
+  };
+  const extraLane = async () => {
+    while (waiting.some(mostlyWaits))
+      if ((await isQuiet()) && waiting.length > 0 && mostlyWaits(waiting[0])) await run(waiting.shift());
+  };
+  await Promise.all([...Array.from({ length: width }, lane), extraLane()]);
+}
+
+/** Time at a lowered priority (`nice`) counts as free. A system that reports no CPU times is never quiet. */
+async function sampleQuiet() {
+  const before = cpuTimes();
+  await pause(SAMPLE_MS);
+  const after = cpuTimes();
+  return after.freeMs > before.freeMs && after.busyMs - before.busyMs < BUSY_CORES_MAX * SAMPLE_MS;
+}
+
+function cpuTimes() {
+  const sum = (read) => cpus().reduce((total, { times }) => total + read(times), 0);
+  return { busyMs: sum(({ user, sys, irq }) => user + sys + irq), freeMs: sum(({ idle, nice }) => idle + nice) };
+}

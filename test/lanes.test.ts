@@ -1,0 +1,35 @@
+/** The lanes in which `scripts/test.mjs` runs test files. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setImmediate as settle } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { projectRoot } from './helpers/project-root.ts';
+
+const { runInLanes } = (await import(pathToFileURL(join(projectRoot(), 'scripts/lanes.mjs')).href)) as {
+  runInLanes(tasks: readonly string[], options: object): Promise<void>;
+};
+
+for (const [title, kind, isQuiet, width] of [
+  ['a third task that mostly waits starts on a quiet machine', 'waits', true, 3],
+  ['no third task starts on a busy machine', 'waits', false, 2],
+  ['a task that computes never starts as the third', 'computes', true, 2],
+] as const) {
+  test(title, async () => {
+    const tasks = [1, 2, 3, 4, 5, 6, 7].map((number) => `${kind} ${number}`);
+    const started: string[] = [];
+    let [running, most] = [0, 0];
+    const run = async (task: string): Promise<void> => {
+      started.push(task);
+      running += 1;
+      most = Math.max(most, running);
+      for (let turn = 0; turn < 3; turn += 1) await settle();
+      running -= 1;
+    };
+
+    const mostlyWaits = (task: string): boolean => task.startsWith('waits');
+    await runInLanes(tasks, { width: 2, run, mostlyWaits, isQuiet: () => settle(isQuiet) });
+
+    assert.deepEqual([started, most, running], [tasks, width, 0]);
+  });
+}
