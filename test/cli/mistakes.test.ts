@@ -71,6 +71,12 @@ for (const [what, args, input, expected] of [
     /^carillon: job a: --command or --executor is missing, and put replaces a job as a whole; .* job get a --json \| /,
   ],
   [
+    'a change of the timeout by flags alone',
+    ['job', 'put', '--name', 'a', '--timeout', '5m'],
+    '',
+    /job get a --json \| carillon job put - --timeout VALUE\n/,
+  ],
+  [
     'a line of a crontab without a command',
     ['job', 'put', '--name', 'a', '--schedule', '0 3 * * * /bin/backup.sh'],
     '',

@@ -55,6 +55,16 @@ test('a server reports a link after seven seconds without a beacon, until the ne
   assert.deepEqual(await check(S2, 1_000), FINE);
 });
 
+test('a server that waits with an empty data directory is not reported as a network fault', async () => {
+  const { check } = serverLinks();
+  await check(S2, 0);
+
+  const { problems } = await check({ ...S2, hasReplacement: true }, 7_000);
+
+  const detail = 's1 finds s2 with an empty data directory: if its data is lost, run carillon cluster replace s2';
+  assert.deepEqual(problems, [{ ...PROBLEM, cause: 'empty-server', detail }]);
+});
+
 test('a server expects no beacon from an older build, and gives it time after its upgrade', async () => {
   const { check } = serverLinks();
   await check({ ...S2, isExempt: true }, 0);

@@ -75,7 +75,15 @@ test('servers that were told of the first one and themselves alone start again w
 
   const { text } = await insist(() => left, 'POST', '/v1/exec', { body: { command: 'echo after' }, status: 200 });
   assert.match(text, /after/);
-  for (const node of left) await node.stop('SIGKILL');
+  const links = async () => (await insist(() => left, 'GET', '/v1/cluster', { status: 200 })).text;
+  const warns = (pattern: RegExp) => until(`${pattern}`, async () => pattern.exec(await links())?.[0], 60_000);
+  // This process of s2 has never heard s1.
+  await warns(/s2 cannot reach s1 directly/);
+  directories.set('s1', await temporaryDirectory());
+  const empty = await begin('s1', port1, port2);
+  await warns(/s2 finds s1 with an empty data directory: .* carillon cluster replace s1/);
+  await insist(() => left, 'POST', '/v1/cluster/servers/s1/replace', { body: {}, status: 200 });
+  for (const node of [...left, await empty.up]) await node.stop('SIGKILL');
 });
 
 test('servers change the cluster key one by one, and find one another with either', async () => {

@@ -38,6 +38,8 @@ test('a node that stops ends what still runs as every job is ended, and delivers
   const [polite, deaf, aborted] = shown.map(({ items }) => items[0]);
   for (const { items } of shown)
     assert.deepEqual([items[0]?.['outcome'], items[0]?.['reason']], ['failed', 'node-stopped']);
+  assert.match(ended.out + ended.error, /execution terminated: this node is stopping/);
+  assert.doesNotMatch(ended.out + ended.error, /execution lost|"lost"/);
   assert.match(String(polite?.['output']), /^began\n(Terminated\n)?tidied up\nnode-stopped\n$/);
   assert.equal(polite?.['exit_code'], 7);
   assert.deepEqual([deaf?.['output'], deaf?.['signal']], ['began\nnode-stopped\n', 'SIGKILL']);

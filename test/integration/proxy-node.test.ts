@@ -75,6 +75,7 @@ for (const scheme of ['http', 'https']) {
     assert.ok(proxiedTo(url) >= web.requests.length, tinyproxy.requests().join('\n'));
     assert.ok(proxiedTo(s3Url) >= s3.requests.length, tinyproxy.requests().join('\n'));
     assert.equal(proxiedTo(node.url), 0);
+    assert.match(out + error, new RegExp(`http://127.0.0.1:${tinyproxy.port}.*requests use a proxy`));
     assert.doesNotMatch(out + error, /hunter2/);
   });
 }

@@ -61,14 +61,13 @@ export function serverReports({ nodes }: Facts): readonly (ServerReport & NodeRe
   );
 }
 
+export const UPGRADE =
+  'Start nodes that are down, and upgrade those that run an older version. Then run carillon doctor again.';
+
 export function silentNodes(nodes: readonly NodeFacts[]): Result[] {
   return about(
     nodes.filter(({ reply }) => reply === undefined),
-    (names) =>
-      unknown(
-        `no report from ${names}`,
-        'Start nodes that are down, and upgrade those that run an older version. Then run carillon doctor again.',
-      ),
+    (names) => unknown(`no report from ${names}`, UPGRADE),
   );
 }
 

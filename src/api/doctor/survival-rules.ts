@@ -3,7 +3,15 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import type { LinkCause } from '../../cluster/discovery/link-report.ts';
 import { isCandidate } from '../../jobs/placement/placement.ts';
 import { majority } from '../../raft/model/configuration.ts';
-import { type Facts, type JobFacts, type NodeFacts, reportingNodes, silentNodes, unreadJobs } from './facts.ts';
+import {
+  type Facts,
+  type JobFacts,
+  type NodeFacts,
+  reportingNodes,
+  silentNodes,
+  UPGRADE,
+  unreadJobs,
+} from './facts.ts';
 import { about, failed, ok, type Result, unknown, unlessAny } from './findings.ts';
 
 export const SURVIVAL_RULES = {
@@ -71,9 +79,6 @@ function checkMachines(facts: Facts): readonly Result[] {
   return unlessAny(problems, `the ${working.length} working voters run on ${pluralize(groups.length, 'machine')}`);
 }
 
-const UPGRADE =
-  'Start nodes that are down, and upgrade those that run an older version. If a node has just started, try again.';
-
 function machineOf({ reply }: NodeFacts): string | null {
   return reply?.report.machine ?? null;
 }
@@ -83,6 +88,7 @@ const LINK_ADVICE: Readonly<Record<LinkCause, string>> = {
   dns: 'Add that name to DNS or /etc/hosts on all nodes.',
   certificate: "Issue nats-tls-cert for the server's name and for both serverAuth and clientAuth, and trust its CA.",
   route: 'Look for "nats-server:" in the logs of both servers, and check that they have the same cluster and key.',
+  'empty-server': 'Start that server with its original data directory, or replace it.',
   'one-server': 'Open the NATS port of all servers to that agent, or fix the name or certificate in the message.',
 };
 

@@ -291,7 +291,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ),
   carillon_link_broken: gauge(
     '1 for each missing link of the built-in NATS: between two servers, or from an agent to a second server.',
-    'every server reports up to 50 for the whole cluster; `cause` is `port`, `dns`, `certificate`, `route` or `one-server`',
+    'every server reports up to 50 for the whole cluster; `cause` is `port`, `dns`, `certificate`, `route`, `empty-server` or `one-server`',
     'from',
     'to',
     'cause',

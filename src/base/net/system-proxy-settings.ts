@@ -1,5 +1,6 @@
 /** The outbound proxy of this thread. A node sets it from its settings; other processes read `CARILLON_PROXY`. */
 import { CodedError, type ValidationError } from '../errors.ts';
+import type { Log } from '../telemetry.ts';
 import { percentDecoded } from './percent-decode.ts';
 import { parseBypass } from './system-proxy-bypass.ts';
 
@@ -52,6 +53,16 @@ export function proxyFor(url: URL): ProxyServer | null {
   const { http, https, isBypassed } = currentProxy();
   const server = url.protocol === 'https:' ? https : http;
   return server === null || isBypassed(url) ? null : server;
+}
+
+/** Logs the proxies in use, if there are any. Their URLs have no credentials. */
+export function logProxy(log: Pick<Log, 'info'>): void {
+  const { http, https } = currentProxy();
+  if (http === null && https === null) return;
+  log.info('outbound requests use a proxy', {
+    http: http?.url.origin ?? 'direct',
+    https: https?.url.origin ?? 'direct',
+  });
 }
 
 export function readProxyConfig({ proxy, proxyBypass }: ProxySettings, environment: Environment): ProxyConfig {

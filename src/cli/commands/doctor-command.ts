@@ -69,23 +69,28 @@ export function diagnosisText({ survives, findings }: Diagnosis): string {
       ? []
       : [`${status === 'failed' ? 'Failed' : 'Unknown'}: ${checksWith(status).join(', ')}.`],
   );
+  const advised = new Set<string>();
   const nothingWrong = checksWith('ok').length === 0 ? 'Nothing was checked.' : 'No problems found.';
   return [
     `Would this cluster survive the loss of any one machine? ${survives[0]?.toUpperCase()}${survives.slice(1)}${caveat}.`,
-    ...linesOf(survival),
+    ...linesOf(survival, advised),
     '',
     'Go-live checklist',
-    ...linesOf(findings.filter(({ group }) => group !== 'survival')),
+    ...linesOf(
+      findings.filter(({ group }) => group !== 'survival'),
+      advised,
+    ),
     '',
     `${summary.join(' ') || nothingWrong}\n`,
   ].join('\n');
 }
 
-/** Advice is printed once for consecutive findings that share it. */
-function linesOf(findings: readonly Finding[]): readonly string[] {
+/** Advice is printed once, below the first consecutive findings that share it. `advised` has what was printed. */
+function linesOf(findings: readonly Finding[], advised: Set<string>): readonly string[] {
   return findings.flatMap(({ status, check, detail, advice }, at) => {
     const head = `  ${LABELS[status].padEnd(8)} ${check.padEnd(14)} `;
-    const isAdvised = advice !== null && advice !== findings[at + 1]?.advice;
+    const isAdvised = advice !== null && advice !== findings[at + 1]?.advice && !advised.has(advice);
+    if (isAdvised) advised.add(advice);
     return [`${head}${detail}`, ...(isAdvised ? [`${' '.repeat(head.length)}-> ${advice}`] : [])];
   });
 }

@@ -1,6 +1,7 @@
 /** Process set-up shared by `server` and `agent`: logging, signals, configuration reload and metrics. */
 import { createPinoLog } from '../../base/log/pino-log.ts';
 import { createPromMetrics } from '../../base/metrics/prom-metrics.ts';
+import { logProxy } from '../../base/net/system-proxy-settings.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import type { Member } from './cluster-member.ts';
 import { ConfigReloader, type LoadedConfig } from './config-reload.ts';
@@ -32,6 +33,7 @@ export function initProcess(
   const log = plainLog.with({ node: settings.nodeName });
   log.info(`${kind} starts`, { version, cluster: settings.cluster, pid: process.pid });
   for (const warning of secrets.warnings) log.warn(warning);
+  logProxy(log);
   const stop = new StopSignals(settings.drainMs, log);
   const renewal = new ConfigReloader(load, loaded, log);
   const metrics = createPromMetrics({ process: true });

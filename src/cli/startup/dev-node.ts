@@ -9,6 +9,7 @@ import { CodedError, type ErrorCode } from '../../base/errors.ts';
 import { createPinoLog } from '../../base/log/pino-log.ts';
 import { warnIfSlow } from '../../base/log/slow-start.ts';
 import { createPromMetrics } from '../../base/metrics/prom-metrics.ts';
+import { logProxy } from '../../base/net/system-proxy-settings.ts';
 import { pauseFor, SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
@@ -47,6 +48,7 @@ export async function startDevNode(
   const { settings, secrets } = loaded;
   const log = createPinoLog({ level: settings.logLevel });
   for (const warning of secrets.warnings) log.warn(warning);
+  logProxy(log);
   const address = await reserveAddress(settings.http);
   const stop = new StopSignals(settings.drainMs, log);
   const renewal = new ConfigReloader(load, loaded, log);

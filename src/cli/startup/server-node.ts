@@ -3,6 +3,7 @@ import type { HealthView } from '../../api/backend/backend.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import { whyNoLeader } from '../../api/backend/state-checks.ts';
 import { API } from '../../api/dispatch.ts';
+import { DiskReader } from '../../api/reads/disk-reader.ts';
 import { createHttpTransport } from '../../api/transports/fastify-http.ts';
 import type { HttpTransport } from '../../api/transports/fastify-server.ts';
 import { QueueGroupMembership } from '../../api/transports/nats-queue-group.ts';
@@ -19,6 +20,8 @@ import { openWorkTransport } from '../../node/nats-connections.ts';
 import type { RunningNode } from '../../node/node.ts';
 import { serversOf } from '../../raft/model/membership.ts';
 import { readMeta } from '../../scheduler/state/core/state.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { NodeRow } from '../../scheduler/state/model/rows.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import { AgentGateway } from './agents/agent-gateway.ts';
@@ -176,6 +179,14 @@ export async function startServerNode(
   // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
   if (mesh !== null) mesh.steerOthers = moveNats;
+  if (mesh !== null && node.consensus !== null) {
+    const reader = new DiskReader(node.consensus.reader);
+    mesh.storedName = (id) => reader.get<NodeRow>(keys.node(id))?.name;
+    // The state is closed before the mesh.
+    void Promise.race([stop.asked, removed]).then(() => {
+      mesh.storedName = () => undefined;
+    });
+  }
   const lonely = new LeaderlessFailover();
   const onLeader = (hasLeader: boolean) => {
     // A restarted server replays old memberships, which count only once it has a leader or hears its peers.

@@ -3,7 +3,7 @@
  * derives from those announcements. A node of an older build announces nothing, and is listed as unknown.
  */
 
-export const LINK_CAUSES = ['port', 'dns', 'certificate', 'route', 'one-server'] as const;
+export const LINK_CAUSES = ['port', 'dns', 'certificate', 'route', 'empty-server', 'one-server'] as const;
 export type LinkCause = (typeof LINK_CAUSES)[number];
 
 export interface LinkProblem {

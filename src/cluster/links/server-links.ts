@@ -16,6 +16,8 @@ export interface LinkPeer {
   readonly address: string | undefined;
   /** It is running, but sends no beacons: an older build, or one that uses an external NATS. */
   readonly isExempt: boolean;
+  /** A server with the same name and an empty data directory is waiting to replace it. */
+  readonly hasReplacement?: boolean;
 }
 
 export interface ServerLinksOptions {
@@ -110,7 +112,12 @@ export class ServerLinks {
     return address === undefined ? { cause: 'route', why: 'its address is not known' } : this.#options.probe(address);
   }
 
-  #describe({ name, address }: LinkPeer, { cause, why }: Diagnosis): LinkProblem {
+  #describe({ name, address, hasReplacement }: LinkPeer, { cause, why }: Diagnosis): LinkProblem {
+    // The probe has reached the empty server, whose network is not at fault.
+    if (hasReplacement === true) {
+      const detail = `${this.#options.name} finds ${name} with an empty data directory: if its data is lost, run carillon cluster replace ${name}`;
+      return { to: name, cause: 'empty-server', address: address ?? null, detail };
+    }
     const where = address === undefined ? '' : ` at ${address}`;
     const detail = `${this.#options.name} cannot reach ${name} directly${where}: ${why}`;
     return { to: name, cause, address: address ?? null, detail };

@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Log } from '../../base/telemetry.ts';
 import { continuationBytes } from '../../base/text/decode.ts';
-import { type RefusalReason, UNKNOWN_FINISH } from '../../jobs/execution.ts';
+import { NODE_STOPPED, type RefusalReason, UNKNOWN_FINISH } from '../../jobs/execution.ts';
 import type { Ending } from '../executor.ts';
 import type { Finish } from '../protocol.ts';
 
@@ -59,6 +59,9 @@ export function tailText(output: Uint8Array, bytesMax: number): string {
 
 export function logEnd(log: Log, finish: Finish, job: string, run: string): void {
   const { execution, outcome, reason, exitCode } = finish;
+  // Reported as lost only for older leaders. The leader decides whether it has failed or was cancelled.
+  if (outcome === 'lost' && reason === NODE_STOPPED)
+    return log.info('execution terminated: this node is stopping', { job, run, execution, reason, exitCode });
   const fields = { job, run, execution, outcome, reason, exitCode };
   if (outcome === 'succeeded') log.debug('execution succeeded', fields);
   else log.info(`execution ${outcome}`, fields);

@@ -47,6 +47,16 @@ test('the text gives the answer, advice below each problem, and a summary', () =
   assert.match(text, /\nFailed: jobs\. Unknown: tokens\.\n$/);
 });
 
+test('the text gives the same advice only once', () => {
+  const diagnosis = diagnose(factsOf({ s2: { isSilent: true } }));
+  const advice = diagnosis.findings.flatMap((finding) => finding.advice ?? []);
+
+  const printed = [...diagnosisText(diagnosis).matchAll(/-> (.*)/g)].map(([, line]) => line);
+
+  assert.ok(advice.length > new Set(advice).size + 1, 'several checks share their advice');
+  assert.deepEqual(printed, [...new Set(advice)]);
+});
+
 test('an invalid report is ignored, and fields of newer builds are allowed', () => {
   const report = factsOf().nodes[0]?.reply?.report;
 

@@ -12,7 +12,7 @@ import { parseSchedule } from '../../../jobs/schedule/schedule.ts';
 import { isJsonMap } from '../../../jobs/values/field-types.ts';
 import { parseJobTexts } from '../../formats/parse-jobs.ts';
 import { type ClientFlags, createReporter, type Document, readText } from '../common/session.ts';
-import { fieldsOf, type JobFlags, REMOVED } from './put-options.ts';
+import { fieldsOf, flagsFor, type JobFlags, REMOVED } from './put-options.ts';
 
 type PutFlags = JobFlags & Pick<ClientFlags, 'json'>;
 
@@ -74,7 +74,8 @@ function requireCompleteJob(fields: Document): Document {
     const { value, message, allowed } = parsed.fault;
     throw new CodedError('invalid', `job ${name}: schedule ${JSON.stringify(value)}: ${message}; allowed: ${allowed}`);
   }
-  const change = `carillon job get ${name} --json | carillon job put - --schedule @daily`;
+  const flags = flagsFor(Object.keys(fields).filter((field) => field !== 'name')) || '--FIELD VALUE';
+  const change = `carillon job get ${name} --json | carillon job put - ${flags}`;
   throw new CodedError(
     'invalid',
     `job ${name}: --command or --executor is missing, and put replaces a job as a whole; to change one field: ${change}`,

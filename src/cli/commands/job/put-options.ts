@@ -84,6 +84,13 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
   return fields;
 }
 
+/** The flags that set these fields, as in `--timeout VALUE`, for hints. */
+export function flagsFor(fields: readonly string[]): string {
+  return OPTIONS.filter(({ json }) => fields.includes(json))
+    .map(({ name, placeholder }) => (placeholder === '' ? `--${name}` : `--${name} VALUE`))
+    .join(' ');
+}
+
 /** The value that marks a map entry for removal, as in `--tag zone-`. It cannot occur in JSON. */
 export const REMOVED = undefined;
 

@@ -36,10 +36,14 @@ const CHECK_MS = 1_000;
 const MAINTAIN_MS = 5_000;
 /** After following the leader, a server stays this long, in case the leader uses a NATS server of a non-member. */
 const STAY_MS = 30_000;
+/** A waiting server announces itself several times a second. */
+const EMPTY_SEEN_MS = 3_000;
 
 export class NatsMesh {
   /** Steers the consensus thread's connections. */
   steerOthers: (steering: NatsSteering) => void = () => {};
+  /** Looks up a server in the replicated state, which also has those that were unreachable ever since this start. */
+  storedName: (nodeId: string) => string | undefined = () => undefined;
   readonly #options: NatsMeshOptions;
   readonly #subjects: Subjects;
   readonly #rendezvous: Rendezvous;
@@ -141,15 +145,23 @@ export class NatsMesh {
       probe: (address) => probeRoute(address, this.#endpoint, this.#closing.signal),
     });
     this.#serverLinks = links;
+    let names = new Map<string, string | undefined>();
     return (members) => {
       const silent = presence.peerServers.filter(({ here }) => here.links === undefined);
+      const empty = presence.peers
+        .heardWithin(EMPTY_SEEN_MS, clock.monotonic())
+        .filter(({ here }) => here.isServer && here.stage === 'forming' && here.clusterUuid === null);
+      const nameOf = (id: string) => presence.peers.get(id)?.here.name ?? names.get(id) ?? this.storedName(id);
+      names = new Map(members.map((id) => [id, nameOf(id)]));
       const describe = (nodeId: string): LinkPeer => {
         const address = peers.addressOf(nodeId);
+        const name = names.get(nodeId) ?? `server ${nodeId.slice(0, 8)}`;
         return {
           nodeId,
-          name: presence.peers.get(nodeId)?.here.name ?? `server ${nodeId.slice(0, 8)}`,
+          name,
           address: address === undefined ? undefined : routeAddress(address),
           isExempt: silent.some((peer) => peer.nodeId === nodeId),
+          hasReplacement: empty.some((peer) => peer.here.name === name && peer.nodeId !== nodeId),
         };
       };
       return links.check(members.filter((nodeId) => nodeId !== speaker.nodeId).map(describe));
