@@ -50,7 +50,9 @@ export function routeFrames(
     if (unknown === undefined) return;
     limitedLog.warn('dropped a message of a type unknown to this build', { type: unknown, from, channel });
   });
-  transport.onUnreachable((node) => sides.consensus?.raft.send({ type: 'unreachable', node }));
+  // Only Raft uses these hints, and an agent with an identity may not subscribe to them.
+  const { consensus } = sides;
+  if (consensus !== null) transport.onUnreachable((node) => consensus.raft.send({ type: 'unreachable', node }));
 }
 
 /** Delivers a frame. Returns its message type if that type is unknown. */
