@@ -100,7 +100,7 @@ function checkNatsMode(node: NodeCommand, settings: Partial<NodeSettings>): Vali
   }
   // An agent may have an identity instead, which only its data directory shows.
   if (clusterKeyFile !== '' || node === 'agent') return [];
-  const message = `is required with ${own}: create one with \`carillon cluster key FILE\`, and copy it to all machines`;
+  const message = `is required with ${own}: create one with \`carillon cluster key FILE\`, and copy it to the servers`;
   return [{ field: 'cluster-key-file', value: undefined, allowed: SETTINGS['cluster-key-file'].allowed, message }];
 }
 

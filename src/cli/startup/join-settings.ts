@@ -35,7 +35,9 @@ export async function readJoinSettings(settings: Partial<NodeSettings>): Promise
 function parseToken(bytes: Uint8Array): ParseResult<JoinToken> {
   const text = readToken(bytes);
   const value = typeof text === 'string' ? undefined : parseJoinToken(text.value);
-  return value === undefined ? 'is not a complete join token, which starts with carillon_join_' : { value };
+  return value === undefined
+    ? 'is not a complete join token, which starts with carillon_join_, without quotes'
+    : { value };
 }
 
 /** An unreadable or corrupt file counts as joined: opening the data directory reports the actual problem. */

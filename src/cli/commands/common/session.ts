@@ -44,7 +44,7 @@ export function withClientFlags(command: Command): Command {
     .option('--context <name>', 'a cluster saved by carillon login (CARILLON_CONTEXT; default: the current context)')
     .option(
       '--url <url>',
-      `http:// or nats:// address of a server, or several separated by commas (CARILLON_URL; default ${URL_DEFAULT})`,
+      `http://, https:// or nats:// address of a server, or several separated by commas (CARILLON_URL; default ${URL_DEFAULT})`,
     )
     .option(
       '--cluster <name>',

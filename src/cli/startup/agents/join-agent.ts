@@ -100,7 +100,9 @@ async function joinWithRetries(token: JoinToken, key: string, options: JoinAgent
     const isUnknown = failures.some((error) => error instanceof AuthorizationError);
     unknownSinceMs = isUnknown ? (unknownSinceMs ?? performance.now()) : undefined;
     if (unknownSinceMs !== undefined && performance.now() - unknownSinceMs >= UNKNOWN_TOKEN_MS)
-      throw refusal('the servers do not know this join token. Create another with `carillon join-token create`');
+      throw refusal(
+        'the servers do not know this join token: it was revoked or is mistyped. Create another with `carillon join-token create`',
+      );
     const problems = door.servers.map((address, index) => `${address}: ${describeFailure(failures[index])}`).join('; ');
     const reason = `waiting to join: ${isUnknown ? problems : withJoinAdvice(problems, door.servers)}`;
     onWaiting(reason);
