@@ -32,7 +32,7 @@ export function ignoredWarnings(
 ) {
   const { fields = {}, body } = row;
   // A webhook's parameters depend on its job, so its handler warns about them.
-  if (row.isOpen === true) return [];
+  if (row.isOpen === true && row.changes === 'runs') return [];
   if (request.body.byteLength === 0 && Object.keys(request.query).length === 0) return [];
   const query = Object.keys({ ...row.query, ...COMMON_QUERY });
   if (body !== undefined) return [...queryWarnings(request, query), ...schemaWarnings(body.schema, request)];

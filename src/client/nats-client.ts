@@ -41,7 +41,7 @@ import { pinnedCaOf } from './pinned-ca.ts';
 
 export async function openNatsClient(options: ClientOptions): Promise<Client> {
   const wire = await LazyNatsConnection.open(() =>
-    dial(options).catch((cause: unknown) => {
+    dial(endpointOf(options), options).catch((cause: unknown) => {
       throw cause instanceof AuthorizationError
         ? authorizationError(options, cause)
         : unreachable(options, cause, DIAL_MS);
@@ -162,9 +162,7 @@ function replyOf(message: Msg): ClientReply {
   };
 }
 
-async function dial(options: ClientOptions): Promise<NatsConnection> {
-  const endpoint = endpointOf(options);
-  const { caPin } = options;
+async function dial(endpoint: NatsEndpoint, { caPin }: ClientOptions): Promise<NatsConnection> {
   const pinned = caPin === undefined ? {} : { tls: { ca: [await pinnedCaOf(endpoint.servers, caPin, 'nats')] } };
   return await dialNats({ ...endpoint, ...pinned }, 'carillon client');
 }

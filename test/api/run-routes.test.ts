@@ -437,6 +437,7 @@ test('members are Dkron’s with our fields; the leader is one without id and st
     address: '10.0.0.1:8080',
     executors: ['shell', 'http', 'function', 'nats'],
     id: 'n1',
+    credential: 'cluster-key',
     statusText: 'alive',
   });
   assert.deepEqual([at(members.json, '1.Status'), at(members.json, '1.statusText')], [4, 'failed']);

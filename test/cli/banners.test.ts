@@ -68,7 +68,7 @@ test('with encryption required, a server shows its pin, and the next machine get
   const everywhere = describeUp('server', settings, '0.1.0', { ...node, url: 'https://0.0.0.0:8080' });
   const inside = describeUp('server', settings, '0.1.0', { ...node, url: 'https://10.0.0.1:8080' });
 
-  assert.match(everywhere, /HTTPS {2}https:\/\/10\.0\.0\.1:8080 with --ca-pin abc\n/);
+  assert.match(everywhere, /TLS {4}https:\/\/10\.0\.0\.1:8080 with --ca-pin abc\n/);
   assert.match(everywhere, /with:\n {4}export CARILLON_TOKEN/);
   assert.match(inside, /export CARILLON_URL=https:\/\/10\.0\.0\.1:8080 CARILLON_CA_PIN=abc\n/);
   assert.match(describeSearch(settings, '0.1.0', '/data'), /key --encryption required\n/);

@@ -82,7 +82,7 @@ test('--join takes names and addresses, and no other way to NATS beside it', () 
     refusal('agent', joining('s1', { 'nats-peers': 's1' }))[0] ?? '',
     /^nats-peers and join: cannot be used together/,
   );
-  assert.match(refusal('agent', { flags: { join: 's1' } })[0] ?? '', /^cluster-key-file: is required.*cluster key/);
+  assert.match(refusal('server', { flags: { join: 's1' } })[0] ?? '', /^cluster-key-file: is required.*cluster key/);
 });
 
 test('data lies where the system keeps such data of the user, unless a variable for it got lost', () => {

@@ -42,7 +42,7 @@ export function describeUp(
     '',
     ...(isJoined && kind === 'server' ? [`Page   ${shownUrl}/ui/`] : []),
     ...(url === '' ? [] : [`HTTP   ${httpUrl}`]),
-    ...(caPin === undefined ? [] : [`HTTPS  ${secureUrl} with --ca-pin ${caPin}`]),
+    ...(caPin === undefined ? [] : [`TLS    ${secureUrl} with --ca-pin ${caPin}`]),
     // Prefer the connected server: the configured peers may have been replaced.
     `NATS   ${natsPeers.length === 0 ? redactUrl(natsUrl) : (nats ?? natsPeers.join(', '))}`,
     `Data   ${directory}`,
