@@ -147,7 +147,7 @@ export class NatsConnection {
   }
 
   /** Returns a function that unsubscribes. Of the subscribers with the same `queue`, only one gets each message. */
-  subscribe(subject: string, listener: (message: Msg) => void, queue = ''): () => void {
+  subscribe(subject: string, listener: (message: Msg) => void, queue?: string): () => void {
     const { clock } = this.#options;
     const subscription = new PersistentSubscription({ subject, queue, listener, clock, log: this.#log });
     this.#subscriptions.add(subscription);
@@ -319,7 +319,7 @@ export class NatsConnection {
 
 interface PersistentSubscriptionOptions {
   readonly subject: string;
-  readonly queue: string;
+  readonly queue: string | undefined;
   readonly listener: (message: Msg) => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -344,8 +344,9 @@ class PersistentSubscription {
     this.#retry?.cancel();
     this.#client = client;
     if (this.#isEnded || client.isClosed()) return;
-    this.#subscription = client.subscribe(this.#options.subject, {
-      queue: this.#options.queue,
+    const { subject, queue } = this.#options;
+    this.#subscription = client.subscribe(subject, {
+      ...(queue === undefined ? {} : { queue }),
       callback: (error, message) => {
         if (error === null) this.#deliver(message);
         else this.#denied(client, error);

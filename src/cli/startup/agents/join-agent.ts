@@ -30,6 +30,8 @@ export interface JoinAgentOptions {
 }
 
 const RETRY_MS = 1_000;
+/** The servers reload their NATS users within this time of a join. An earlier login would fail, with a warning. */
+const RELOAD_MS = 1_200;
 const REPLY_MS = 6_000;
 /** A server learns of a new token within a second, or once it has restarted and caught up. */
 const UNKNOWN_TOKEN_MS = 10_000;
@@ -62,6 +64,7 @@ export async function obtainCredentials(options: JoinAgentOptions): Promise<Cred
   const { authorities } = await joinWithRetries(token, publicKeyOf(store.current.seed), options);
   await store.save({ ...store.current, authorities: token.pin === undefined ? [] : authorities, tokenId: token.id });
   log.info('this agent has joined, and no longer needs its join token');
+  await pause(RELOAD_MS);
   return store;
 }
 
