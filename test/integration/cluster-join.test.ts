@@ -104,5 +104,5 @@ function rolesIn(status: string): string[] {
 }
 
 function aliveIn(members: string): string[] {
-  return [...members.matchAll(/^([as]\d) +\w+ +alive/gm)].map(([, name = '']) => name).sort();
+  return [...members.matchAll(/^([as]\d) +\w+(?: \(identity\))? +alive/gm)].map(([, name = '']) => name).sort();
 }
