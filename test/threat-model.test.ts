@@ -7,11 +7,16 @@ import { projectRoot } from './helpers/project-root.ts';
 test('each claim of the threat model is the name of a test', () => {
   const folder = join(projectRoot(), 'test/integration/threats');
   const sources = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'));
-  const names = [...sources.join().matchAll(/\btest\(\s*(['"`])(.+?)(?: \(\$\{\w+\}\))?\1,/g)].map(([, , name]) => name?.toLowerCase());
+  const names = [...sources.join().matchAll(/\btest\(\s*(['"`])(.+?)(?: \(\$\{\w+\}\))?\1,/g)].map(([, , name]) =>
+    name?.toLowerCase(),
+  );
   const page = readFileSync(join(projectRoot(), 'docs/threat-model.md'), 'utf8');
 
   const claims = [...page.matchAll(/^- (.+)\.$/gm)].map(([, claim = '']) => claim.replaceAll('`', '').toLowerCase());
 
   assert.equal(claims.length, page.match(/^- /gm)?.length);
-  assert.deepEqual(claims.filter((claim) => !names.includes(claim)), []);
+  assert.deepEqual(
+    claims.filter((claim) => !names.includes(claim)),
+    [],
+  );
 });

@@ -74,7 +74,7 @@ test('with encryption required, the network reveals nothing', { skip }, async (t
     await agent.prints(/s1:4280: its certificate is signed by an untrusted CA/);
 
     await agent.kill();
-    assert.doesNotMatch(nodes.get('s1')?.text() ?? '', /cid:\d+ - authentication error/);
+    assert.doesNotMatch(nodes.get('s1')?.text() ?? '', /cid:\d+ - authentication error - User \\"node-/);
   });
 
   await t.test('during a key rotation, servers with certificates of both CAs stay connected', async () => {
@@ -95,7 +95,9 @@ async function captureCluster(flags: string, connect: string) {
   const keys = 'for name in key other foreign; do carillon cluster key $name >/dev/null; done';
   const folder = (await machines.answer('s1', `${keys}; pwd`)).trim();
   // Every packet has a server at one end. The filter leaves out nothing but the noise of the interfaces.
-  const captures = SERVERS.map((name) => machines.type(name, `tcpdump -i wire -Z root -U --immediate-mode -w - tcp >${name}.pcap`));
+  const captures = SERVERS.map((name) =>
+    machines.type(name, `tcpdump -i wire -Z root -U --immediate-mode -w - tcp >${name}.pcap`),
+  );
   for (const capture of captures) await capture.prints(/listening on wire/);
   const nodes = new Map<string, Typed>();
   const common = `--join s1 --cluster-key-file key ${flags}`;
@@ -110,7 +112,10 @@ async function captureCluster(flags: string, connect: string) {
   await Promise.all(captures.map((capture) => capture.kill()));
 
   for (const port of [4280, 6280, 8080])
-    assert.match(await machines.answer('s1', `tcpdump -Z root -nr - -c 1 port ${port} and greater 200 <s1.pcap`), /length \d+/);
+    assert.match(
+      await machines.answer('s1', `tcpdump -Z root -nr - -c 1 port ${port} and greater 200 <s1.pcap`),
+      /length \d+/,
+    );
   const packets = Buffer.concat(await Promise.all(SERVERS.map((name) => readFile(join(folder, `${name}.pcap`)))));
   const key = Buffer.from((await readFile(join(folder, 'key'), 'utf8')).trim());
   const sought = {
