@@ -22,7 +22,7 @@ export class OidcClient {
   #known: { readonly config: OidcConfig; readonly provider: Promise<Configuration>; isPending: boolean } | undefined;
   #exchanges = 0;
 
-  /** Reads the provider's metadata anew, so that an outage is reported before the browser is sent there. */
+  /** Reloads the provider's metadata, so that an outage is reported before the browser is sent there. */
   async authorizationUrl(config: OidcConfig, { state, nonce, verifier }: FlowChecks): Promise<string> {
     const library = await import('openid-client');
     return library.buildAuthorizationUrl(await this.#discover(config, true), {

@@ -95,9 +95,9 @@ export class NatsConnection {
     return this.#client?.info?.connect_urls?.length ?? 0;
   }
 
-  steer({ ca, ...steering }: NatsSteering): void {
+  steer(steering: NatsSteering): void {
     const { first: _first, ...door } = this.#door;
-    this.#door = { ...door, ...steering, ...(ca === undefined ? {} : { tls: { ...door.tls, ca } }) };
+    this.#door = { ...door, ...steering };
     if (this.#client !== undefined && !this.#isClosed && steerNats(this.#client, this.#door)) this.#reconnect();
   }
 

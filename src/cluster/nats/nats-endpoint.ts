@@ -45,10 +45,7 @@ export interface NatsEndpoint {
 }
 
 /** Replaces a connection's servers. With `first`, it also reconnects, unless it is connected there. */
-export interface NatsSteering extends Pick<NatsEndpoint, 'servers' | 'first'> {
-  /** Replaces `tls.ca` from the next dial on. */
-  readonly ca?: readonly string[];
-}
+export type NatsSteering = Pick<NatsEndpoint, 'servers' | 'first'>;
 
 /** Returns the host of `host:port`, without the brackets of an IPv6 address. */
 export function hostOf(address: string): string {

@@ -285,7 +285,7 @@ test("another site cannot act through a person's proxy login", async () => {
   assert.equal((await put(cluster.anyServer.url)).status, 201);
 });
 
-test('a token cannot pass for a person in the audit log, nor a person for somebody else', async () => {
+test('a token cannot impersonate a person in the audit log, nor one person another', async () => {
   const { token } = await send('POST /v1/tokens/deploy', bearer(ADMIN), { role: 'operator' });
   const put = (command: string, headers: OutgoingHttpHeaders, from?: string) =>
     send('POST /v1/jobs', headers, { ...JOB, name: 'audited', command }, from);
