@@ -1,0 +1,40 @@
+/** Builds of earlier commits, for tests that compare with a release or upgrade from one. They are cached in `.build/released/`. */
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { projectRoot } from './project-root.ts';
+
+export const LATEST_RELEASE = '5c8facfa';
+
+const run = promisify(execFile);
+
+/** Returns the folder of a built checkout of the commit. A path to a built checkout is returned as it is. */
+export async function releasedBuild(commit = LATEST_RELEASE): Promise<string> {
+  if (commit.includes('/') && existsSync(join(commit, 'dist/src/main.js'))) return resolve(commit);
+  const cache = join(projectRoot(), '.build/released');
+  // A branch name may move, so the cache is keyed by hash.
+  const { stdout } = await run('git', ['rev-parse', '--verify', `${commit}^{commit}`], { cwd: projectRoot() });
+  const folder = join(cache, stdout.slice(0, 8));
+  if (existsSync(folder)) return folder;
+  await mkdir(cache, { recursive: true });
+  const draft = await mkdtemp(`${folder}-`);
+  try {
+    await build(commit, draft);
+    await rename(draft, folder);
+  } catch (error) {
+    await rm(draft, { recursive: true, force: true });
+    // Another process may have finished the same build first.
+    if (!existsSync(folder)) throw error;
+  }
+  return folder;
+}
+
+async function build(commit: string, folder: string): Promise<void> {
+  const options = { cwd: folder, maxBuffer: 2 ** 26 };
+  await run('git', ['archive', '--output', join(folder, 'source.tar'), commit], { cwd: projectRoot() });
+  await run('tar', ['-xf', 'source.tar'], options);
+  await run('npm', ['ci', '--no-audit', '--no-fund'], options);
+  await run('npm', ['run', 'build'], options);
+}
