@@ -1,5 +1,4 @@
 // Builds the web page of web/ into web/dist, where its sources or the packages have changed since.
-import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,9 +16,6 @@ if (!existsSync('node_modules/vite')) {
   console.error('the web page is left out: run `npm ci`, which installs what builds it');
   process.exit(0);
 }
-const tsc = [fileURLToPath(new URL('../node_modules/typescript/bin/tsc', import.meta.url)), '--project', 'web'];
-const { status } = spawnSync(process.execPath, tsc, { stdio: 'inherit' });
-if (status !== 0) process.exit(status ?? 1);
 const { build } = await import('vite');
 await build({
   root: 'web',

@@ -1,5 +1,5 @@
-// Compiles the sources into dist/, which is what runs everywhere. Where dist/ holds what these very sources gave,
-// nothing is done. That is judged by content: times of files mislead after a checkout or under a wrong clock.
+// Compiles the sources into dist/, unless it is up to date. That is decided by content, because file times mislead after a
+// checkout or under a wrong clock. Types are checked by `npm run check`, not here: that takes several times as long.
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -8,12 +8,14 @@ import { fileURLToPath } from 'node:url';
 
 /** Of the web page the files that tests import; `build-web.mjs` builds the page itself. */
 const SOURCES = ['src', 'test', 'bench', 'examples', 'web'];
+/** The source and the tests. */
+const PROJECT = 'test/tsconfig.json';
 /** Declares what the package exports, for programs that import it. */
 const TYPES = 'src/client/tsconfig.json';
 /** Starts shell jobs at the least cost. It is built for this kind of machine, and nodes do without it where it is missing. */
 const STARTER = 'src/executors/shell/starter.c';
 /** They decide what comes out as well. */
-const SETTINGS = [TYPES, STARTER, 'tsconfig.json', 'package.json', 'package-lock.json', 'scripts/build.mjs'];
+const SETTINGS = [PROJECT, TYPES, STARTER, 'tsconfig.json', 'package.json', 'package-lock.json', 'scripts/build.mjs'];
 /** Which sources were compiled, and what came of them. Written last: a build that broke off leaves none that fits. */
 const STAMP = 'dist/built';
 /** What the compiler knows of the last build, so that it compiles only what has changed since. */
@@ -27,11 +29,11 @@ const [compiled, output] = existsSync(STAMP) ? readFileSync(STAMP, 'utf8').trim(
 const isOurs = output !== undefined && output === digestOutput();
 if (isOurs && compiled === sources) process.exit((await page)[0] ?? 1);
 // The first thing that a newcomer sees of `npm start`, and nothing else for a while.
-process.stderr.write('compiles Carillon, which takes a minute or two on a slow machine …\n');
+process.stderr.write('compiling Carillon …\n');
 // Somebody else has written into it, as `npm run dev` does: the compiler's memory does not fit.
 if (!isOurs) rmSync('dist', { recursive: true, force: true });
 const tsc = fileURLToPath(new URL('../node_modules/typescript/bin/tsc', import.meta.url));
-const flags = ['--project', 'tsconfig.json', '--incremental', '--tsBuildInfoFile', MEMORY];
+const flags = ['--project', PROJECT, '--noCheck', '--incremental', '--tsBuildInfoFile', MEMORY];
 const types = existsSync(TYPES) ? run(tsc, '--project', TYPES) : [0];
 const { status: compiling } = spawnSync(process.execPath, [tsc, ...flags], { stdio: 'inherit' });
 const status = compiling || ((await types)[0] ?? 1);

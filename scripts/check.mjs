@@ -1,6 +1,6 @@
 // The gate before each commit, within a minute: format and lint of the changed files, types, the tests that they reach, and
 // ten simulated clusters if they reach what these simulate. `npm run check -- --all` checks everything so, and
-// `npm run check -- --static` format and lint of everything.
+// `npm run check -- --static` format, lint and types of everything.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -32,11 +32,13 @@ const steps = [
   ['format', () => [biome, 'format', ...files]],
   ['lint', () => [biome, 'lint', '--error-on-warnings', ...files]],
   ['Python and Go', () => languages.length > 0 && ['scripts/lint-languages.mjs', ...languages]],
-  ['types and build', () => ['scripts/build.mjs']],
+  ['types', () => typeCheck('.', 'source')],
+  ['web UI types', () => typeCheck('web', 'web')],
+  ['build', () => ['scripts/build.mjs']],
   ['unit tests', () => ['scripts/test.mjs', isWhole ? '--unit' : '--changed']],
   // Only the built files tell what the change reaches.
   ['ten simulated clusters', () => isSimulated() && ['dist/test/sim/main.js', ...SIMULATION]],
-].slice(0, option === '--static' ? 3 : undefined);
+].slice(0, option === '--static' ? 5 : undefined);
 
 const startedMs = performance.now();
 for (const [index, [name, commandOf]] of steps.entries()) {
@@ -53,6 +55,11 @@ for (const [index, [name, commandOf]] of steps.entries()) {
   console.log(`      ${seconds(beganMs)} s`);
 }
 console.log(`check: all good in ${seconds(startedMs)} s`);
+
+function typeCheck(project, name) {
+  const incremental = ['--incremental', '--tsBuildInfoFile', `.build/${name}.tsbuildinfo`];
+  return ['node_modules/typescript/bin/tsc', '--project', project, '--noEmit', ...incremental];
+}
 
 function isSimulated() {
   return isWhole || [...new Imports('.').reachedBy(changed).keys()].some((file) => SIMULATED.test(file));

@@ -20,7 +20,7 @@ import { projectRoot } from './helpers/project-root.ts';
 test('a build compiles where sources or what they gave have changed, and only there', () => {
   const folder = mkdtempSync(join(tmpdir(), 'carillon-build-'));
   after(() => rmSync(folder, { recursive: true }));
-  for (const file of ['tsconfig.json', 'package.json', 'scripts/build.mjs'])
+  for (const file of ['tsconfig.json', 'test/tsconfig.json', 'package.json', 'scripts/build.mjs'])
     cpSync(join(projectRoot(), file), join(folder, file));
   symlinkSync(join(projectRoot(), 'node_modules'), join(folder, 'node_modules'));
   mkdirSync(join(folder, 'src'));
@@ -34,7 +34,7 @@ test('a build compiles where sources or what they gave have changed, and only th
     const { status, stderr } = spawnSync(process.execPath, [join(folder, 'scripts/build.mjs')], { encoding: 'utf8' });
     assert.equal(status, 0, stderr);
     const hasCompiled = statSync(stamp).mtimeMs > 0;
-    assert.equal(stderr.startsWith('compiles Carillon'), hasCompiled, stderr);
+    assert.equal(stderr.startsWith('compiling Carillon'), hasCompiled, stderr);
     return hasCompiled;
   };
   write('src/main.ts', 'first');

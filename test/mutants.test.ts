@@ -35,7 +35,7 @@ if (isFull({ count: 1 }) || !isFull({ count: 4 })) throw new Error('wrong');
 let folder = '';
 before(() => {
   folder = mkdtempSync(join(tmpdir(), 'carillon-mutants-'));
-  for (const file of ['tsconfig.json', 'package.json', 'scripts'])
+  for (const file of ['tsconfig.json', 'test/tsconfig.json', 'package.json', 'scripts'])
     cpSync(join(projectRoot(), file), join(folder, file), { recursive: true });
   symlinkSync(join(projectRoot(), 'node_modules'), join(folder, 'node_modules'));
   for (const part of ['src', 'test']) mkdirSync(join(folder, part));
