@@ -43,16 +43,6 @@ export class Imports {
   }
 }
 
-/** Tests with real nodes, or with many simulated clusters. */
-export function isSlow(test) {
-  return /^(integration|released|sim)\/|^(chaos\/chaos|bench\/bench|deploy\/compose-faults)$/.test(test);
-}
-
-/** These need a browser, brokers, Kubernetes, root or other languages: `npm run test:page`, `test:brokers` and so on. */
-export function needsPrograms(test) {
-  return /^(page|brokers|kubernetes|clients|systemd)\//.test(test);
-}
-
 /** Files that differ from the last commit, with new ones and without deleted ones. */
 export function changedFiles(root) {
   const git = (...words) => execFileSync('git', words, { cwd: root, encoding: 'utf8' }).split('\0').filter(Boolean);

@@ -7,9 +7,10 @@ import { availableParallelism } from 'node:os';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { changedFiles, Imports, isSlow, needsPrograms } from './affected.mjs';
+import { changedFiles, Imports } from './affected.mjs';
 import { BuiltCopy } from './built-copy.mjs';
 import { choose, mistakesIn } from './mistakes.mjs';
+import { isUnit } from './testing/selection.mjs';
 
 const USAGE = 'npm run test:mutants -- [FILES | --changed] [--count 20] [--seed 1] [--jobs 2] [--tests 60]';
 /** Every test that imports a file runs its tables: if so many let a mistake pass, more would hardly notice it. */
@@ -57,7 +58,7 @@ process.exitCode = survivors.length > 0 ? 1 : 0;
 /** Which test noticed the mistake, or how many ran the place without noticing. */
 async function judge(copy, mistake) {
   let blind = 0;
-  const tests = imports.testsOf([mistake.file]).filter((test) => !isSlow(test) && !needsPrograms(test));
+  const tests = imports.testsOf([mistake.file]).filter(isUnit);
   for (const test of tests.slice(0, testsMax)) {
     if (blind === TESTS_MAX) break;
     if (!firstRuns.has(test)) firstRuns.set(test, copy.run(test, { msMax: FIRST_RUN_MS_MAX, coverage: true }));

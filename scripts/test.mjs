@@ -1,216 +1,127 @@
-// Runs built tests, two or three processes at a time. `npm test` takes what tells soonest whether something broke, `npm run test:all`
-// takes everything, `npm test -- retry raft` all of the files whose path has one of the words. `npm test -- --changed` takes
-// the unit tests that are nearest to what has changed since the last commit. `--sim` and `--no-sim` split `--all` in two, so
-// that CI can run the simulations at idle priority.
+// Runs the built tests in parallel processes: `node scripts/test.mjs [--unit | --changed | --ci | --all] [--long] [WORD…]`.
+// An option selects files (`testing/selection.mjs`), and words keep those whose path contains one of them. `--long` runs the tests
+// at full length. If the environment variable CI is set, an unexpected skip fails the run.
 import { spawn } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join, sep } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { changedFiles, Imports, isSlow, needsPrograms } from './affected.mjs';
-import { runInLanes } from './lanes.mjs';
+import { changedFiles, Imports } from './affected.mjs';
+import { runInLanes } from './testing/lanes.mjs';
+import { Report } from './testing/report.mjs';
+import { isListed, isUnit, SELECTIONS } from './testing/selection.mjs';
+import { buildTestBundle } from './testing/test-bundle.mjs';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
-const tests = join(root, 'dist', 'test');
-const PROCESS_MS_MAX = 8 * 60_000;
-/** It brings up a cluster after a cluster, on the ports that `deploy/compose` uses too. */
-const FAULTS = 'deploy/compose-faults';
-/** For tests that boot machines or containers. */
-const MACHINES_MS_MAX = 45 * 60_000;
-/** With `--sim`, a process may get no CPU time for many minutes. */
-const IDLE_MS_MAX = 60 * 60_000;
-/** Real processes are slow to start: of these `npm test` runs a first run, a kill and a fail-over. */
-const QUICK = ['integration/first-run', 'integration/kill-nine', 'integration/cluster-failover'];
-/** They take long, so they begin first: no core is idle while the last of them ends. */
-const LONG = ['sim/found-seeds-1', 'sim/found-seeds-2', 'sim/sim', 'chaos/chaos', 'integration/starting'];
-/** They measure how late something is, and take all the cores that there are: nothing runs beside them. */
-const ALONE = ['integration/hostile-work', FAULTS];
-/** Unit tests of a folder share a process: most take less time than its start. */
+const OPTIONS = ['--unit', '--changed', '--ci', '--all'];
+/** Keeps the full output of each process, with the time of each test. */
+const OUTPUT = '.build/test-output';
+const MINUTES_MAX = 8;
+const LONG_MINUTES_MAX = 45;
+/** The slowest files start first, so that no core is idle at the end. */
+const FIRST = ['sim/sim', 'clients/conformance', 'integration/upgrade-from', 'integration/starting'];
+/** They measure latency or use fixed ports, so nothing runs beside them. */
+const ALONE = ['integration/hostile-work', 'deploy/compose-faults'];
+/** They mostly wait for real nodes, so an extra one may run while the CPUs are idle. */
+const WAITING = ['integration/', 'released/'];
+/** The unit tests of a folder share a process, because most take less time than its start. */
 const FILES_PER_PROCESS = 12;
-/** Two processes run so many unit tests within a minute. */
+/** Two processes run this many unit tests within a minute. */
 const CHANGED_MAX = 60;
-const COUNT_LINE = /^# (tests|pass|fail|cancelled|skipped|todo) (\d+)$/gm;
 
-const SELECTIONS = ['--changed', '--unit', '--all', '--long', '--sim', '--no-sim'];
-const options = process.argv.slice(2).filter((word) => word.startsWith('--'));
-const patterns = process.argv.slice(2).filter((word) => !word.startsWith('--'));
-if (options.length > 1 || !SELECTIONS.includes(options[0] ?? '--all')) fail(`takes one of ${SELECTIONS.join(', ')}`);
-if (!existsSync(tests)) fail('dist/test is missing; run `npm run build` first');
-const isQuick = patterns.length === 0 && options.length === 0;
-const size = isQuick ? 'quick' : options.includes('--long') ? 'long' : 'all';
+process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+const args = process.argv.slice(2);
+const patterns = args.filter((word) => !word.startsWith('--'));
+const [option, ...surplus] = args.filter((word) => word.startsWith('--') && word !== '--long');
+if (surplus.length > 0 || ![...OPTIONS, undefined].includes(option))
+  fail(`takes --long and one of ${OPTIONS.join(', ')}`);
+if (!existsSync('dist/test')) fail('dist/test is missing; run `npm run build` first');
+const size = args.length === 0 ? 'quick' : args.includes('--long') ? 'long' : 'all';
 
-const names = (options.includes('--changed') ? changedTests() : allTests())
-  .filter((name) => patterns.length > 0 || !needsPrograms(name))
-  // These boot machines, so a word such as `upgrade` must not select them.
-  .filter((name) => !name.startsWith('systemd/') || patterns.some((pattern) => pattern.startsWith('systemd/')))
+const names = selectedTests()
   .filter((name) => patterns.length === 0 || patterns.some((pattern) => `${name}.test`.includes(pattern)))
-  .filter((name) => !(options.includes('--unit') && isSlow(name)))
-  .filter((name) => !options.includes(name.startsWith('sim/') ? '--no-sim' : '--sim'))
-  .filter((name) => !isQuick || !isSlow(name) || QUICK.includes(name) || name === 'sim/sim')
   .sort()
   .sort((left, right) => rankOf(left) - rankOf(right));
 if (names.length === 0) fail(`no test file matches ${patterns.join(' ')}`);
 
 const startedMs = performance.now();
-const sum = { pass: 0, fail: 0, skipped: 0 };
-const failed = [];
+// Few unit tests start a node, so bundling would not pay for them alone.
+if (!names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle();
 const groups = groupsOf(names);
-let finished = 0;
+const report = new Report({ groupCount: groups.length, isStrict: Boolean(process.env.CI) });
+const run = async (group) => report.add(await runGroup(group));
+const width = Math.min(2, availableParallelism());
+const mostlyWaits = ([name]) => width > 1 && isListed(name, WAITING);
+const parallel = groups.filter((group) => !isAlone(group));
+await runInLanes(parallel, { width, run, mostlyWaits });
+await runInLanes(groups.filter(isAlone), { width: 1, run });
+console.log(`\n${names.length} files in ${((performance.now() - startedMs) / 1000).toFixed(1)} s`);
+process.exitCode = report.finish() ? 0 : 1;
 
-const run = async (group) => report(await runGroup(group));
-await runInLanes(
-  groups.filter((group) => !isAlone(group[0])),
-  {
-    width: Math.min(2, availableParallelism()),
-    run,
-    mostlyWaits: ([name]) => availableParallelism() > 1 && hasNodes(name),
-  },
-);
-await runInLanes(
-  groups.filter((group) => isAlone(group[0])),
-  { width: 1, run },
-);
-
-const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
-const skipped = sum.skipped === 0 ? '' : `, ${sum.skipped} skipped`;
-console.log(`\n${sum.pass} tests passed, ${sum.fail} failed${skipped}, in ${names.length} files and ${seconds} s`);
-if (failed.length > 0) {
-  console.log(`Failed:\n${failed.map((group) => `  ${titleOf(group)}`).join('\n')}`);
-  process.exit(1);
+function selectedTests() {
+  const all = readdirSync('dist/test', { recursive: true }).flatMap((file) => /^(.+)\.test\.js$/.exec(file)?.[1] ?? []);
+  // The tests at the top of `test/` read all sources and pages, so any change may concern them.
+  if (option === '--changed') return [...all.filter((name) => !name.includes('/') && isUnit(name)), ...nearestTests()];
+  if (option !== undefined) return all.filter(SELECTIONS[option.slice(2)]);
+  if (patterns.length === 0) return all.filter(SELECTIONS.quick);
+  // These boot machines, so a word such as `upgrade` must not select them.
+  return all.filter((name) => !name.startsWith('systemd/') || patterns.some((word) => word.startsWith('systemd/')));
 }
 
-function allTests() {
-  return readdirSync(tests, { recursive: true })
-    .map((file) => String(file).split(sep).join('/'))
-    .filter((file) => file.endsWith('.test.js'))
-    .map((file) => file.slice(0, -'.test.js'.length));
-}
-
-/** Tests at the top of `test/` read sources, pages and tables as a whole, so each change may concern them. */
-function changedTests() {
-  const reached = new Imports(root)
-    .testsOf(changedFiles(root))
-    .filter((name) => name.includes('/') && !isSlow(name) && !needsPrograms(name));
+function nearestTests() {
+  const reached = new Imports('.').testsOf(changedFiles('.')).filter((name) => name.includes('/') && isUnit(name));
   if (reached.length > CHANGED_MAX)
     console.log(`the change reaches ${reached.length} test files, of which the nearest ${CHANGED_MAX} run`);
-  return [...allTests().filter((name) => !name.includes('/')), ...reached.slice(0, CHANGED_MAX)];
+  return reached.slice(0, CHANGED_MAX);
 }
 
-/** Without the test runner's own parent process: the output is complete even when the process dies. */
-function runGroup(group) {
-  return new Promise((resolve) => {
-    const beganMs = performance.now();
-    const files = group.map((name) => join(tests, `${name}.test.js`));
-    const program = files.length === 1 ? files : [join(root, 'scripts/test-files.mjs'), ...files];
-    const child = spawn(process.execPath, ['--enable-source-maps', '--test-reporter=tap', ...program], {
-      cwd: root,
-      env: { ...process.env, CARILLON_TEST_SIZE: size, CARILLON_TEST_GROUP: String(groups.indexOf(group)) },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    let output = '';
-    const keep = (chunk) => {
-      output += chunk;
-    };
-    child.stdout.setEncoding('utf8').on('data', keep);
-    child.stderr.setEncoding('utf8').on('data', keep);
-    let isLate = false;
-    const msMax = timeLimitOf(group[0]);
-    const timer = setTimeout(() => {
-      isLate = true;
-      child.kill('SIGKILL');
-    }, msMax);
-    child.on('error', (error) => keep(`${error.message}\n`));
-    child.on('close', (code, signal) => {
-      clearTimeout(timer);
-      const ended = isLate ? `not finished after ${msMax / 60_000} minutes` : (signal ?? `exit code ${code}`);
-      resolve({ group, output, isGood: code === 0, ended, ms: performance.now() - beganMs });
-    });
-  });
-}
-
-function report({ group, output, isGood, ended, ms }) {
-  finished += 1;
-  const counts = Object.fromEntries([...output.matchAll(COUNT_LINE)].map(([, key, count]) => [key, Number(count)]));
-  sum.pass += counts.pass ?? 0;
-  sum.skipped += (counts.skipped ?? 0) + (counts.todo ?? 0);
-  const failures = (counts.fail ?? 0) + (counts.cancelled ?? 0);
-  const isEmpty = (counts.tests ?? 0) === 0;
-  sum.fail += isGood && !isEmpty ? failures : Math.max(1, failures);
-  const place = `[${String(finished).padStart(String(groups.length).length)}/${groups.length}]`;
-  const time = `${(ms / 1000).toFixed(1)} s`;
-  if (isGood && failures === 0 && !isEmpty) {
-    console.log(`${place} ok   ${titleOf(group)}  ${counts.pass ?? 0} tests, ${time}`);
-    return;
-  }
-  failed.push(group);
-  console.log(
-    `${place} FAIL ${titleOf(group)}  ${isGood && isEmpty ? 'no tests ran' : ended}, ${time}\n${excerpt(output)}`,
-  );
-}
-
-/** What failed and why, without the tests that passed; the end of it where the process died before it could say. */
-function excerpt(output) {
-  const lines = output.split('\n');
-  const kept = [];
-  let isInside = false;
-  for (const line of lines) {
-    if (/^\s*not ok /.test(line)) isInside = true;
-    else if (
-      /^\s*(ok |# Subtest|\d+\.\.\d+|# (tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) )/.test(line)
-    ) {
-      isInside = false;
-      continue;
-    } else if (!isInside && /^\s*(---|\.\.\.|duration_ms:|type:|TAP version)/.test(line)) continue;
-    if (line.trim() !== '') kept.push(`    ${line}`);
-  }
-  return (kept.length > 0 ? kept.slice(0, 400) : lines.slice(-40)).join('\n');
-}
-
-function titleOf(group) {
-  return group.length === 1
-    ? group[0]
-    : `${folderOf(group[0])}/: ${group.map((name) => name.split('/').at(-1)).join(' ')}`;
+function rankOf(name) {
+  return (isListed(name, WAITING) ? 2 : 0) + (FIRST.includes(name) ? 0 : 1);
 }
 
 function groupsOf(sorted) {
   const groups = [];
   const open = new Map();
   for (const name of sorted) {
-    // A test of a broker may build its server first, and all browser tests together would exceed the time limit.
-    const isApart = isSlow(name) || /^(brokers|page|clients|systemd)\//.test(name);
-    const group = isApart ? undefined : open.get(folderOf(name));
+    const group = isUnit(name) ? open.get(dirname(name)) : undefined;
     if (group !== undefined && group.length < FILES_PER_PROCESS) {
       group.push(name);
       continue;
     }
     groups.push([name]);
-    if (!isApart) open.set(folderOf(name), groups.at(-1));
+    if (isUnit(name)) open.set(dirname(name), groups.at(-1));
   }
   return groups;
 }
 
-function folderOf(name) {
-  return name.includes('/') ? name.slice(0, name.lastIndexOf('/')) : '.';
+/** At full length, integration tests measure latency too. */
+function isAlone([name]) {
+  return ALONE.includes(name) || (size === 'long' && name.startsWith('integration/'));
 }
 
-function hasNodes(name) {
-  return /^(integration|released)\//.test(name);
-}
-
-function timeLimitOf(name) {
-  if (options.includes('--sim')) return IDLE_MS_MAX;
-  const usesDocker = name.startsWith('deploy/') && process.env.CARILLON_TEST_DEPLOY === '1';
-  return usesDocker || name.startsWith('systemd/') ? MACHINES_MS_MAX : PROCESS_MS_MAX;
-}
-
-/** At full length clusters are measured too. */
-function isAlone(name) {
-  return ALONE.includes(name) || (size === 'long' && isSlow(name));
-}
-
-/** Those of one rank keep their order. */
-function rankOf(name) {
-  return (hasNodes(name) ? 2 : 0) + (LONG.includes(name) ? 0 : 1);
+/** Does not use `node --test`, so that the output is complete even if the process dies. */
+function runGroup(group) {
+  const startedMs = performance.now();
+  const minutesMax = size === 'long' || !SELECTIONS.all(group[0]) ? LONG_MINUTES_MAX : MINUTES_MAX;
+  const files = group.map((name) => resolve(`dist/test/${name}.test.js`));
+  const program = files.length === 1 ? files : ['scripts/testing/test-files.mjs', ...files];
+  const child = spawn(process.execPath, ['--test-reporter=tap', ...program], {
+    env: { ...process.env, CARILLON_TEST_SIZE: size, CARILLON_TEST_GROUP: String(groups.indexOf(group)) },
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: minutesMax * 60_000,
+    killSignal: 'SIGKILL',
+  });
+  const chunks = [];
+  for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text) => chunks.push(text));
+  child.on('error', (error) => chunks.push(`${error.message}\n`));
+  return new Promise((resolve) => {
+    child.on('close', (code, signal) => {
+      const error = child.killed ? `not finished after ${minutesMax} minutes` : (signal ?? `exit code ${code}`);
+      const output = chunks.join('');
+      mkdirSync(OUTPUT, { recursive: true });
+      writeFileSync(`${OUTPUT}/${group[0].replaceAll('/', '.')}.tap`, output);
+      resolve({ group, output, error: code === 0 ? undefined : error, ms: performance.now() - startedMs });
+    });
+  });
 }
 
 function fail(message) {

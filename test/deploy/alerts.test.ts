@@ -1,4 +1,4 @@
-/** The shipped alerts and the dashboard, by the tool of Prometheus itself where it is installed. */
+/** The shipped alerts and the dashboard, checked with `promtool`. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { projectRoot } from '../helpers/project-root.ts';
 import { unknownNames } from '../helpers/promql.ts';
-import { findPromtool, NO_PROMTOOL } from '../helpers/promtool.ts';
+import { findPromtool } from '../helpers/promtool.ts';
 
 const ALERTS = join(projectRoot(), 'deploy', 'alerts.yml');
 const CASES = join(projectRoot(), 'test', 'deploy', 'alerts.cases.yml');
@@ -22,7 +22,7 @@ test('each alert asks for metrics and labels that nodes have', async () => {
   assert.deepEqual(expressions.flatMap(unknownNames), []);
 });
 
-test('each alert fires in its case and in no other', { skip: promtool === undefined && NO_PROMTOOL }, async () => {
+test('each alert fires in its case and in no other', async () => {
   const { directory, run } = await setup();
   await copyFile(ALERTS, join(directory, 'alerts.yml'));
   await copyFile(CASES, join(directory, 'cases.yml'));
@@ -41,9 +41,7 @@ test('each panel of the dashboard asks for metrics and labels that nodes have', 
   assert.deepEqual(expressions.flatMap(unknownNames), []);
 });
 
-test('Prometheus can read each expression of the dashboard', {
-  skip: promtool === undefined && NO_PROMTOOL,
-}, async () => {
+test('Prometheus can read each expression of the dashboard', async () => {
   const { directory, run } = await setup();
   const rules = (await panelExpressions()).map((text, at) => {
     // Grafana puts these in.
@@ -61,7 +59,7 @@ test('Prometheus can read each expression of the dashboard', {
 async function setup() {
   const directory = await mkdtemp(join(tmpdir(), 'carillon-alerts-'));
   after(() => rm(directory, { recursive: true }));
-  return { directory, run: (...args: string[]) => promisify(execFile)(promtool ?? '', args, { cwd: directory }) };
+  return { directory, run: (...args: string[]) => promisify(execFile)(promtool, args, { cwd: directory }) };
 }
 
 async function panelExpressions(): Promise<string[]> {

@@ -2,14 +2,12 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { startDevNode, until } from '../helpers/dev-node.ts';
-import { findPromtool, NO_PROMTOOL } from '../helpers/promtool.ts';
+import { findPromtool } from '../helpers/promtool.ts';
 
 const promtool = await findPromtool();
 
 // https://prometheus.io/docs/practices/naming/ and https://prometheus.io/docs/instrumenting/exposition_formats/
-test('the metrics of a node keep to the format and the names that Prometheus wants', {
-  skip: promtool === undefined && NO_PROMTOOL,
-}, async (t) => {
+test('the metrics of a node keep to the format and the names that Prometheus wants', async (t) => {
   const node = await startDevNode({ args: ['--job-metrics', '10', '--dkron-metrics'] });
   t.after(() => node.stop());
   await node.call('POST', '/v1/jobs', { body: { name: 'one', schedule: '@manually', command: 'true' } });
@@ -19,7 +17,7 @@ test('the metrics of a node keep to the format and the names that Prometheus wan
     const text = await (await fetch(`${node.url}/metrics`)).text();
     return text.includes('carillon_job_status{job_name="one",status="success"} 1\n') ? text : undefined;
   });
-  const { stdout, stderr, status } = spawnSync(promtool ?? '', ['check', 'metrics'], { input: page, encoding: 'utf8' });
+  const { stdout, stderr, status } = spawnSync(promtool, ['check', 'metrics'], { input: page, encoding: 'utf8' });
 
   assert.match(page, /^carillon_cluster_info\{cluster_name="dev",kind="server"\} 1$/m);
   assert.deepEqual([stdout, stderr, status], ['', '', 0]);

@@ -66,9 +66,13 @@ export interface DevNode {
   readonly ended: Promise<Ended>;
 }
 
-const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
+const MODULES_MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
+/** The bundle if `scripts/test.mjs` has built it, because it starts twice as fast. */
+export const MAIN = process.env['CARILLON_TEST_MAIN'] ?? MODULES_MAIN;
 /** Runs the executable of this tree. */
 export const MAIN_COMMAND: readonly [string, ...string[]] = [process.execPath, MAIN];
+/** Runs it from the modules, as `npm start` does. */
+export const MODULES_COMMAND: readonly [string, ...string[]] = [process.execPath, MODULES_MAIN];
 
 /** Only what hangs takes longer: a cluster starts on a machine that is busy with other tests, too. */
 const START_MS_MAX = 90_000;

@@ -1,7 +1,7 @@
 /** Builds of earlier commits, for tests that compare with a release or upgrade from one. They are cached in `.build/released/`. */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from './project-root.ts';
@@ -9,6 +9,11 @@ import { projectRoot } from './project-root.ts';
 export const LATEST_RELEASE = '5c8facfa';
 
 const run = promisify(execFile);
+
+/** The executable that upgrade tests start from: that of `CARILLON_UPGRADE_FROM`, or else of `commit`. */
+export async function earlierMain(commit = LATEST_RELEASE): Promise<string> {
+  return join(await releasedBuild(process.env['CARILLON_UPGRADE_FROM'] ?? commit), 'dist/src/main.js');
+}
 
 /** Returns the folder of a built checkout of the commit. A path to a built checkout is returned as it is. */
 export async function releasedBuild(commit = LATEST_RELEASE): Promise<string> {
@@ -31,10 +36,14 @@ export async function releasedBuild(commit = LATEST_RELEASE): Promise<string> {
   return folder;
 }
 
+/** Compiles only `src/`, with this checkout's compiler: a full build with tests and web UI takes several times as long. */
 async function build(commit: string, folder: string): Promise<void> {
   const options = { cwd: folder, maxBuffer: 2 ** 26 };
   await run('git', ['archive', '--output', join(folder, 'source.tar'), commit], { cwd: projectRoot() });
   await run('tar', ['-xf', 'source.tar'], options);
-  await run('npm', ['ci', '--no-audit', '--no-fund'], options);
-  await run('npm', ['run', 'build'], options);
+  await run('npm', ['ci', '--omit=dev', '--omit=peer', '--ignore-scripts', '--no-audit', '--no-fund'], options);
+  await writeFile(join(folder, 'source.json'), JSON.stringify({ extends: './tsconfig.json', include: ['src'] }));
+  const tsc = join(projectRoot(), 'node_modules/typescript/bin/tsc');
+  for (const project of ['source.json', 'src/client/tsconfig.json'].filter((file) => existsSync(join(folder, file))))
+    await run(process.execPath, [tsc, '--project', project, '--noCheck'], options);
 }

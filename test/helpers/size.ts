@@ -1,6 +1,6 @@
 /**
- * How much a test does: `quick` by `npm test`, `all` by `npm run test:all` and where files are named, `long` by
- * `npm run test:cluster`. `scripts/test.mjs` sets the variable.
+ * How much a test does: `quick` in `npm test`, `long` with `--long` and in the long suites, and otherwise `all`.
+ * `scripts/test.mjs` sets the environment variable.
  */
 export type Size = 'quick' | 'all' | 'long';
 

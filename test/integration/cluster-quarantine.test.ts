@@ -4,7 +4,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Cluster } from '../helpers/cluster.ts';
-import { MAIN_COMMAND, metricOf, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { MODULES_COMMAND, metricOf, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { assertNoHole, type Fire, firstSecondMs, readFires } from '../helpers/fires.ts';
 
 /** The outcomes of a job, once every scheduled time up to `untilMs` has one. */
@@ -22,7 +22,7 @@ test('a throw in apply quarantines one job, while a job that is due every second
   const bug = join(await temporaryDirectory(), 'bug');
   await writeFile(bug, '');
   const preload = new URL(`./fixtures/planted-bug.js?while=${encodeURIComponent(bug)}`, import.meta.url).href;
-  const [node, ...main] = MAIN_COMMAND;
+  const [node, ...main] = MODULES_COMMAND;
   const command = ['env', `NODE_OPTIONS=--import=${preload}`, node, ...main] as const;
   const cluster = await Cluster.start({ command, agents: { a1: 'role=any' } });
   context.after(() => cluster.close());

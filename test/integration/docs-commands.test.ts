@@ -8,7 +8,7 @@ import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { temporaryDirectory } from '../helpers/dev-node.ts';
+import { MAIN, temporaryDirectory } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { type ShellBlock, shellBlocksOf } from '../helpers/markdown.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
@@ -188,7 +188,7 @@ async function runPage(page: string, script: string, folder: string): Promise<vo
     PATH: [dirname(process.execPath), dirname(natsServer), '/usr/bin', '/bin'].join(delimiter),
     HOME: folder,
     PAGE: page,
-    MAIN: compiled('../../src/main.js'),
+    MAIN,
     NATS_TOOL: compiled('../helpers/nats-tool.js'),
     JOB: job,
   };

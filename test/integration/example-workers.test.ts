@@ -5,7 +5,9 @@ import { once } from 'node:events';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { runProgram } from '../clients/programs.ts';
 import { Cluster } from '../helpers/cluster.ts';
+import { findOnPath } from '../helpers/debian-package.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
@@ -17,31 +19,22 @@ before(async () => {
 });
 after(() => cluster?.close());
 
-async function succeeds([program = '', ...args]: readonly string[], cwd = folder): Promise<boolean> {
-  const child = spawn(program, args, { cwd, stdio: 'ignore' });
-  const ended = once(child, 'close').then(([code]) => code === 0);
-  return Promise.race([ended, once(child, 'error').then(() => false)]);
-}
-
-/** Undefined: this machine lacks what it needs. */
+/** Returns undefined if Go is not installed. */
 async function built(...files: readonly string[]): Promise<readonly string[] | undefined> {
+  if ((await findOnPath('go')) === undefined) return undefined;
   const directory = await temporaryDirectory();
   for (const file of files) await copyFile(join(folder, file), join(directory, file));
   const library = 'carillon.invalid/carillon';
   const replacement = `${library}=${join(projectRoot(), 'clients/go')}`;
-  const needs = [
-    ['go', 'mod', 'init', 'worker'],
-    ['go', 'mod', 'edit', '-require', `${library}@v0.0.0`, '-replace', replacement],
-    ...(files.includes('nats_transport.go') ? [['go', 'get', 'github.com/nats-io/nats.go']] : []),
-  ];
-  for (const command of needs) if (!(await succeeds(command, directory))) return undefined;
-  // What does not compile is a fault of the example.
-  assert.ok(await succeeds(['go', 'build', '-o', 'resize', ...files], directory), `${files.join()} does not compile`);
+  const go = (...args: string[]) => runProgram(['go', ...args], { cwd: directory });
+  await go('mod', 'init', 'worker');
+  await go('mod', 'edit', '-require', `${library}@v0.0.0`, '-replace', replacement);
+  if (files.includes('nats_transport.go')) await go('get', 'github.com/nats-io/nats.go');
+  await go('build', '-o', 'resize', ...files);
   return [join(directory, 'resize')];
 }
 
-const python = async () =>
-  (await succeeds(['python3', '--version'])) ? ['python3', join(folder, 'resize.py')] : undefined;
+const python = async () => ((await findOnPath('python3')) ? ['python3', join(folder, 'resize.py')] : undefined);
 
 const typescript = async () => [process.execPath, join(projectRoot(), 'dist/examples/workers/resize.js')];
 
@@ -54,7 +47,7 @@ for (const [name, job, find] of [
 ] as const) {
   test(`${name} does the work of its job, says why it cannot, and ends when it is told to`, async (t) => {
     const command = await find();
-    if (command === undefined) return t.skip('this machine lacks what it needs');
+    if (command === undefined) return t.skip('its compiler or interpreter is not installed');
     const declared = { name: job, schedule: '@manually', executor: 'worker', retries: 3 };
     await cluster.call('POST', '/v1/jobs', { body: declared, status: 201 });
     const [program = '', ...args] = command;

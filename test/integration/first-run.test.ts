@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type DevNode, startDevNode, until } from '../helpers/dev-node.ts';
+import { type DevNode, MODULES_COMMAND, startDevNode, until } from '../helpers/dev-node.ts';
 
 test('the sample job fires, and its output is visible by CLI and HTTP', async () => {
-  const node = await startDevNode({ args: ['--sample'] });
+  const node = await startDevNode({ command: MODULES_COMMAND, args: ['--sample'] });
 
   const execution = await sampleExecution(node);
   const health = await node.call('GET', '/health');

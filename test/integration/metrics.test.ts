@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { startDevNode, until } from '../helpers/dev-node.ts';
-import { findPromtool, NO_PROMTOOL } from '../helpers/promtool.ts';
+import { findPromtool } from '../helpers/promtool.ts';
 
 const NAMES = [
   'carillon_lateness_seconds',
@@ -53,7 +53,7 @@ test('after a run by schedule all metrics have values, and none names a job', as
 
 const promtool = await findPromtool();
 
-test('the tool of Prometheus finds no fault in the page', { skip: promtool === undefined && NO_PROMTOOL }, async () => {
+test('the tool of Prometheus finds no fault in the page', async () => {
   const node = await startDevNode({ args: ['--job-metrics', '5', '--dkron-metrics'] });
   await node.call('POST', '/v1/jobs', { body: { name: 'fällig', command: 'false', schedule: '@manually' } });
   await node.call('POST', `/v1/jobs/${encodeURIComponent('fällig')}/run`);
@@ -63,7 +63,7 @@ test('the tool of Prometheus finds no fault in the page', { skip: promtool === u
   });
   await node.stop();
 
-  const { status, stdout, stderr } = spawnSync(promtool ?? '', ['check', 'metrics'], { input: text, encoding: 'utf8' });
+  const { status, stdout, stderr } = spawnSync(promtool, ['check', 'metrics'], { input: text, encoding: 'utf8' });
 
   assert.match(text, /^carillon_job_status\{job_name="fällig",status="failed"\} 1$/m);
   assert.deepEqual({ status, stdout, stderr }, { status: 0, stdout: '', stderr: '' });

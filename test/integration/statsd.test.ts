@@ -22,11 +22,8 @@ interface StatsdParser {
   };
 }
 
-test('a public parser reads every packet that a node sends to StatsD, and those for Datadog without their tags', async (t) => {
-  const path = await fileOfDebianPackage('node-statsd-parser', 'usr/share/nodejs/statsd-parser/index.js').catch(
-    () => '',
-  );
-  if (path === '') return t.skip("Debian's package node-statsd-parser cannot be downloaded here");
+test('a public parser reads every packet that a node sends to StatsD, and those for Datadog without their tags', async (_t) => {
+  const path = await fileOfDebianPackage('node-statsd-parser', 'usr/share/nodejs/statsd-parser/index.js');
   const { createStream } = createRequire(import.meta.url)(path) as StatsdParser;
   const [statsd, datadog] = [await listen(), await listen()];
   const node = await startDevNode({

@@ -1,14 +1,10 @@
 /** The lanes in which `scripts/test.mjs` runs test files. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
-import { projectRoot } from './helpers/project-root.ts';
+import { importScript } from './script.ts';
 
-const { runInLanes } = (await import(pathToFileURL(join(projectRoot(), 'scripts/lanes.mjs')).href)) as {
-  runInLanes(tasks: readonly string[], options: object): Promise<void>;
-};
+const { runInLanes } = await importScript('lanes');
 
 for (const [title, kind, isQuiet, width] of [
   ['a third task that mostly waits starts on a quiet machine', 'waits', true, 3],

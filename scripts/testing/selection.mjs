@@ -1,0 +1,71 @@
+// Decides which test files each command runs. A file is named by its path in `test/`, such as `jobs/retry`; an entry that ends
+// with a slash stands for a folder. A new file needs no entry: a unit test joins `npm test`, and any other test joins CI.
+
+/** Tests that start nodes or other programs, or take long. Each file gets its own process. All other tests are unit tests. */
+const SYSTEM = [
+  'integration/',
+  'released/',
+  'differential/',
+  'sim/',
+  'clients/',
+  'page/',
+  'deploy/alerts',
+  'deploy/metrics-page',
+];
+
+/** The system tests of `npm test`. */
+const SMOKE = ['integration/first-run', 'integration/kill-nine', 'integration/cluster-failover', 'sim/sim'];
+
+/** Unit tests that CI repeats on the packaged Node: they depend on the runtime, or do more at the size `all`. */
+const REPEATED = [
+  'actors/',
+  'store/',
+  'api/fuzz',
+  'api/random-requests',
+  'api/worker-stream',
+  'cli/memory-settings',
+  'cli/pid-one',
+  'cluster/formation-genesis',
+];
+
+/** Files that only the long suites run, by suite (`long-suites.mjs`). */
+const LONG = {
+  system: ['differential/planted', 'bench/bench', 'integration/upgrade-to-encryption'],
+  chaos: ['chaos/chaos'],
+  page: ['page/'],
+  clients: ['clients/installation', 'clients/outbox'],
+  brokers: ['brokers/'],
+  package: ['deploy/package'],
+  deploy: ['deploy/compose', 'deploy/compose-faults', 'deploy/container', 'deploy/helm'],
+  systemd: ['systemd/'],
+  kubernetes: ['kubernetes/'],
+};
+/** Exceptions to the folders in `LONG`. */
+const NOT_LONG = ['page/main-pages'];
+
+/** The options of `scripts/test.mjs`. `quick` and `ci` together cover `all`. */
+export const SELECTIONS = {
+  quick: (name) => isUnit(name) || isListed(name, SMOKE),
+  unit: isUnit,
+  ci: (name) => !isLong(name) && (!isUnit(name) || isListed(name, REPEATED)),
+  all: (name) => !isLong(name),
+};
+
+export const LISTED = [...SYSTEM, ...SMOKE, ...REPEATED, ...Object.values(LONG).flat(), ...NOT_LONG];
+
+export function isUnit(name) {
+  return !isListed(name, SYSTEM) && !isLong(name);
+}
+
+/** The files of a long suite, as arguments for `scripts/test.mjs`. */
+export function patternsOf(suite) {
+  return LONG[suite].map((entry) => (entry.endsWith('/') ? entry : `${entry}.test`));
+}
+
+export function isListed(name, entries) {
+  return entries.some((entry) => (entry.endsWith('/') ? name.startsWith(entry) : name === entry));
+}
+
+function isLong(name) {
+  return isListed(name, Object.values(LONG).flat()) && !isListed(name, NOT_LONG);
+}
