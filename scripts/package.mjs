@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { bundle, LEVEL_FILE } from './bundle.mjs';
 import { bashCompletion, manualPage } from './command-help.mjs';
 import { addNatsServer } from './nats-server.mjs';
+import { installPackagedNode } from './prerequisites.mjs';
 import { makeDebianPackage, makeRpm } from './system-packages.mjs';
 
 /** Debian's names of the machine and of what has the library, and the native part of classic-level that fits. */
@@ -82,13 +83,7 @@ function addManual() {
 
 /** Node from npm, without the names that only debuggers read. */
 function addNode() {
-  const source = `.build/node-${config.node}-${architecture}`;
-  const from = `${source}/node_modules/node-linux-${architecture}`;
-  if (!existsSync(from)) {
-    // By force for another machine than this one.
-    const flags = ['--force', '--loglevel=error', '--no-save', '--no-audit', '--no-fund', `--prefix=${source}`];
-    run('npm', 'install', ...flags, `node-linux-${architecture}@${config.node}`);
-  }
+  const from = installPackagedNode(architecture);
   const to = `${folder}/node`;
   mkdirSync(to);
   run(`${machine.triple}-strip`, '-o', `${to}/node`, `${from}/bin/node`);

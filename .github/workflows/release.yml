@@ -11,6 +11,37 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  long:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+      # The tests' Docker daemon cannot keep its images on the container's overlay file system.
+      volumes: [/tmp]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # The runner's user owns the checkout, but the container runs as root.
+      - run: git config --system --add safe.directory '*'
+      - run: npm ci --no-audit --no-fund
+      - run: npm run test:long
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: long-suite-logs
+          path: .build/long
+          include-hidden-files: true
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
@@ -44,7 +75,7 @@ jobs:
 
   # Only this job may write to the repository, and it runs no code from dependencies.
   draft:
-    needs: [ci, build]
+    needs: [ci, long, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

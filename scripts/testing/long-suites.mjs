@@ -1,0 +1,65 @@
+// The long suites, in the order in which they run: a shell command, and the Debian and conda-forge packages that it needs.
+import { patternsOf } from './selection.mjs';
+
+const TEST = 'node scripts/test.mjs';
+const SYSTEM_TOOLS = ['curl', 'iproute2', 'jq', 'python3-venv', 'tcpdump', 'tinyproxy-bin'];
+const PACKAGING = ['debootstrap', 'gcc', 'iproute2', 'patchelf', 'xz-utils'];
+const HELM = { helm: 'kubernetes-helm' };
+/** The test files that do more at full length. */
+const SIZED = `$(grep -rlF 'bySize(' test --include='*.test.ts' | sed 's/^test.//; s/.ts$//')`;
+
+const filesOf = (suite) => `${TEST} ${patternsOf(suite).join(' ')}`;
+
+export const SUITES = {
+  unit: { about: 'unit tests on the packaged Node', command: `${TEST} --unit`, debian: SYSTEM_TOOLS },
+  system: { about: 'the system tests that CI omits', command: filesOf('system'), debian: SYSTEM_TOOLS },
+  upgrade: {
+    about: 'a rolling upgrade from the release before the latest',
+    command: `CARILLON_UPGRADE_FROM=9c52d5a6 ${TEST} integration/upgrade-from`,
+  },
+  page: { about: 'the web UI in Chromium', command: filesOf('page'), debian: ['chromium'] },
+  clients: {
+    about: 'installing the client libraries, the outbox recipe, a generated client',
+    command: `${filesOf('clients')} && node scripts/generated-client.mjs`,
+    debian: ['postgresql', 'python3-venv'],
+  },
+  chaos: { about: 'real clusters under faults', command: filesOf('chaos'), debian: ['iproute2', 'iptables'] },
+  fuzzer: { about: 'the API fuzzer', command: 'node scripts/schema-fuzz.mjs', debian: ['python3-venv'] },
+  brokers: {
+    about: 'Kafka, RabbitMQ, email, S3 and traces against real servers',
+    command: filesOf('brokers'),
+    debian: ['default-jre-headless', 'exim4-daemon-light', 'maven', 'python3-pip', 'rabbitmq-server'],
+  },
+  package: {
+    about: 'the .deb, .rpm and tarball on a minimal Debian',
+    command: [
+      'files=$(XZ_OPT=-0 DPKG_DEB_COMPRESSOR_LEVEL=0 node scripts/package.mjs)',
+      `CARILLON_PACKAGE=$(grep '[.]deb$' <<<"$files") ${filesOf('package')}`,
+      'node dist/test/packages/first-job.js $files',
+    ].join(' && '),
+    debian: [...PACKAGING, 'lintian', 'rpm'],
+  },
+  deploy: {
+    about: 'Docker Compose, container jobs and the Helm chart',
+    command: `CARILLON_TEST_DEPLOY=1 ${filesOf('deploy')}`,
+    debian: PACKAGING,
+    conda: HELM,
+  },
+  systemd: { about: 'the .deb under a real systemd', command: 'node scripts/systemd.mjs', debian: PACKAGING },
+  kubernetes: {
+    about: 'the executor and the chart against a real API server',
+    command: 'node scripts/kubernetes.mjs',
+    debian: ['python3'],
+    conda: { ...HELM, etcd: 'etcd', 'kube-apiserver': 'kubernetes-server' },
+  },
+  'full-length': {
+    about: 'more kills, outages, random requests and differential sequences',
+    command: `${TEST} --long ${SIZED}`,
+    debian: SYSTEM_TOOLS,
+  },
+  seeds: {
+    about: '300 simulated clusters',
+    command: 'node dist/test/sim/main.js --seeds 300 --from 2001 --events 8000 --jobs 2',
+  },
+  planted: { about: 'planted bugs that the simulator must catch', command: 'node dist/test/sim/planted.js --jobs 2' },
+};
