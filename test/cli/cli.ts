@@ -1,34 +1,32 @@
 import { spawn } from 'node:child_process';
 import { after } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { FakeBackend, fakeContext } from '../api/fake-backend.ts';
+import { MAIN_COMMAND } from '../helpers/dev-node.ts';
+import { type CommandOptions, type Ended, runInProcess } from './in-process.ts';
 
-export interface Ended {
-  readonly code: number | null;
-  readonly out: string;
-  readonly error: string;
+/** Runs a client command in this process. Concurrent calls run in turn, so one must not wait for another. */
+export function carillon(args: readonly string[], options: CommandOptions = {}): Promise<Ended> {
+  return runInProcess(args, options);
 }
 
-/** Runs the executable with arguments; `input` goes to its standard input. */
-export function carillon(
+/** Runs a command as a real process, for tests of signals and pipes. */
+export function spawnCarillon(
   args: readonly string[],
-  options: {
-    readonly env?: NodeJS.ProcessEnv;
-    readonly input?: string;
-    /** Nobody reads what it prints, as after `| head -0`. */
-    readonly isDeaf?: boolean;
-    /** Sent once it is there. */
+  options: Pick<CommandOptions, 'env' | 'input'> & {
+    /** Closes stdout and stderr, as `| head -0` does. */
+    readonly closesOutput?: boolean;
+    /** Sent when the promise resolves. */
     readonly signal?: Promise<NodeJS.Signals>;
   } = {},
 ): Promise<Ended> {
-  const file = fileURLToPath(new URL('./cli-process.js', import.meta.url));
+  const [program, ...programArgs] = MAIN_COMMAND;
   const env = { PATH: process.env['PATH'], HOME: process.env['HOME'], ...options.env };
-  const child = spawn(process.execPath, [file, ...args], { env, stdio: 'pipe' });
+  const child = spawn(program, [...programArgs, ...args], { env, stdio: 'pipe' });
   const out: Buffer[] = [];
   const error: Buffer[] = [];
-  if (options.isDeaf === true) {
+  if (options.closesOutput === true) {
     child.stdout.destroy();
     child.stderr.destroy();
   }
@@ -47,8 +45,14 @@ export function carillon(
   });
 }
 
-/** A node over a fake backend, on a real port, and the executable pointed at it. */
-export async function serve(options: { readonly apiToken?: string } = {}) {
+/** A node over a fake backend, on a real port, and the CLI pointed at it. */
+export async function serve({
+  skipsPauses = false,
+  ...options
+}: {
+  readonly apiToken?: string;
+  readonly skipsPauses?: boolean;
+} = {}) {
   const backend = new FakeBackend();
   const context = fakeContext(backend, { clock: new SystemClock() });
   const door = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0', ...options });
@@ -58,7 +62,7 @@ export async function serve(options: { readonly apiToken?: string } = {}) {
     backend,
     context,
     url,
-    cli: (args: readonly string[], input?: string, env: NodeJS.ProcessEnv = {}) =>
-      carillon(args, { env: { CARILLON_URL: url, ...env }, ...(input === undefined ? {} : { input }) }),
+    cli: (args: readonly string[], input = '', env: NodeJS.ProcessEnv = {}) =>
+      carillon(args, { env: { CARILLON_URL: url, ...env }, input, skipsPauses }),
   };
 }

@@ -8,7 +8,7 @@ const LEADER = 'a'.repeat(32);
 const NEW = 'd'.repeat(32);
 
 test('a server that has only just been started is waited for before it is added', async () => {
-  const { backend, cli } = await serve();
+  const { backend, cli } = await serve({ skipsPauses: true });
   const known = [{ node: LEADER, name: 's1' }];
   const level = { featureLevel: 2, featureVersion: '0.2.0' };
   let asked = 0;

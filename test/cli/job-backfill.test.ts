@@ -6,7 +6,7 @@ import { serve } from './cli.ts';
 import { missed } from './missed.ts';
 
 async function door() {
-  const { cli, backend } = await serve();
+  const { cli, backend } = await serve({ skipsPauses: true });
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   backend.stored.set('a', jobView('a'));
   const times = () =>

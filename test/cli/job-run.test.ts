@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { runIdOf } from '../../src/jobs/ids.ts';
 import { GROUP, jobView, runView } from '../api/fake-backend.ts';
 import { at } from '../api/http-transport.ts';
-import { carillon, serve } from './cli.ts';
+import { carillon, serve, spawnCarillon } from './cli.ts';
 
 test('an output that is cut begins with a whole line, and how much is missing goes to stderr', async () => {
   const { cli, backend } = await serve();
@@ -91,7 +91,7 @@ test('Ctrl-C in run ends the command with 130, and says that the run goes on', a
     };
   });
 
-  const { code, out, error } = await carillon(['job', 'run', 'a', '--url', url], { signal });
+  const { code, out, error } = await spawnCarillon(['job', 'run', 'a', '--url', url], { signal });
   end();
 
   assert.deepEqual([code, out], [130, '']);
@@ -188,8 +188,8 @@ test('run whose output nobody reads any more ends with the exit code of the job 
   backend.stored.set('a', jobView('a'));
   backend.shape = { state: 'failed', exitCode: 7, outputTail: 'x'.repeat(256_000) };
 
-  const text = await carillon(['job', 'run', 'a'], { env: { CARILLON_URL: url }, isDeaf: true });
-  const json = await carillon(['job', 'run', 'a', '--json'], { env: { CARILLON_URL: url }, isDeaf: true });
+  const text = await spawnCarillon(['job', 'run', 'a'], { env: { CARILLON_URL: url }, closesOutput: true });
+  const json = await spawnCarillon(['job', 'run', 'a', '--json'], { env: { CARILLON_URL: url }, closesOutput: true });
 
   assert.deepEqual([text.code, json.code], [7, 7]);
 });

@@ -20,7 +20,7 @@ async function answering(...answers: object[]) {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   after(() => server.close());
   const env = { CARILLON_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
-  return { urls, cli: (...args: string[]) => carillon(args, { env }) };
+  return { urls, cli: (...args: string[]) => carillon(args, { env, skipsPauses: true }) };
 }
 
 test('queue retry follows the cursor, also past a full backlog, and adds up the counts', async () => {

@@ -61,7 +61,7 @@ test('a restore names the secrets that another cluster key encrypts, and no othe
 
 /** A restore into a cluster that refuses it so many times, since it does not know yet what its servers can do. */
 async function restoreWhileForming(refusals: number) {
-  const { backend, cli } = await serve();
+  const { backend, cli } = await serve({ skipsPauses: true });
   backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
   Object.assign(backend, { secrets: async () => [] });
   let refused = 0;
@@ -69,8 +69,7 @@ async function restoreWhileForming(refusals: number) {
     if (refused < refusals) refused += 1;
     else backend.knownServers = { known: [], waiting: [], level: { featureLevel: KNOWN_LEVEL } };
   };
-  const hurried = { NODE_OPTIONS: `--import ${new URL('./hurried-time.js', import.meta.url)}` };
-  const ended = await cli(['restore', await backupFile()], '', hurried);
+  const ended = await cli(['restore', await backupFile()]);
   return { ...ended, refused };
 }
 

@@ -23,7 +23,7 @@ async function answering(...answers: (Readonly<Record<string, unknown>> | null)[
   await once(server.listen(0, '127.0.0.1'), 'listening');
   after(() => server.close());
   const env = { CARILLON_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
-  return { heads, cli: (...args: string[]) => carillon(args, { env, input: '{}\n\n{}\n{}\n' }) };
+  return { heads, cli: (...args: string[]) => carillon(args, { env, skipsPauses: true, input: '{}\n\n{}\n{}\n' }) };
 }
 
 test('run wait goes on through a restart of the server', async () => {

@@ -4,6 +4,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { noteSilence, noteWaiting } from '../../src/cli/commands/run/waiting-notes.ts';
 import type { ClientCall } from '../../src/client/client.ts';
 
+/** The tests poll after 1, 2 and 4 ms. Timers with equal delays fire in order, so load does not affect this. */
+async function severalPolls(): Promise<void> {
+  for (const delayMs of [1, 2, 4]) await pause(delayMs);
+}
+
 /** What is said to who waits for a run of a job that has these. */
 async function said(runs: readonly object[], { endsAtOnce = false } = {}): Promise<string> {
   let text = '';
@@ -19,7 +24,8 @@ async function said(runs: readonly object[], { endsAtOnce = false } = {}): Promi
   };
   const waiting = noteWaiting(session, 'a', 1);
   if (endsAtOnce) waiting.end();
-  await pause(50);
+  await severalPolls();
+  waiting.end();
   return text;
 }
 
@@ -79,7 +85,7 @@ test('who waits for a run is told which process holds its output open', async ()
 
   const waiting = noteWaiting(session, 'a', 1);
   noteSilence(session, 'r1', 1);
-  await pause(50);
+  await severalPolls();
   waiting.end();
 
   const text =
@@ -90,8 +96,11 @@ test('who waits for a run is told which process holds its output open', async ()
 test('who follows a run is told once that it waits, or that its node is gone; silence alone is no news', async () => {
   const notes: string[] = [];
   const follow = async (run: object, isAlive = true) => {
+    let isOver = false;
     const session = {
       ask: async ({ operation }: ClientCall) => {
+        // Otherwise the polling would continue until the process exits.
+        if (isOver) await new Promise(() => {});
         const body = operation === 'members' ? [{ Name: 'a1', node: 'n1', is_alive: isAlive }] : { id: 'r1', ...run };
         return { status: 200, header: () => undefined, text: JSON.stringify(body) };
       },
@@ -99,9 +108,10 @@ test('who follows a run is told once that it waits, or that its node is gone; si
       note: (line: string) => void notes.push(line),
     };
     const heard = noteSilence(session, 'r1', 1);
-    await pause(50);
+    await severalPolls();
     heard();
-    await pause(50);
+    await severalPolls();
+    isOver = true;
   };
   const running = { state: 'running', executions: [{ node: 'n1', outcome: null }] };
 
