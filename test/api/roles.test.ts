@@ -1,18 +1,58 @@
-/** What each role may do, at both doors: each row of the table of operations says it, and here is asked for. */
+/** Which operations each role may call, over HTTP and NATS. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { API } from '../../src/api/dispatch.ts';
 import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
 import { sha256Hex } from '../../src/base/hash.ts';
 import { SystemClock } from '../../src/base/system-clock.ts';
-import { isAtLeast, ROLES, type Role } from '../../src/jobs/role.ts';
+import { ROLES, type Role } from '../../src/jobs/role.ts';
 import { FakeBackend, fakeContext, jobView, NOW_MS } from './fake-backend.ts';
 import { codeOf, natsDoors } from './nats-transport.ts';
 
-const NAMES = Object.keys(ROLES) as readonly Role[];
+/** In ascending order: each role includes the previous ones. */
+const NAMES: readonly Role[] = ['viewer', 'runner', 'operator', 'admin'];
+
+/**
+ * The operations that each role adds, following `docs/access.md`. Deliberately not derived from the product's definitions,
+ * so that a wrong role there fails these tests.
+ */
+const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
+  viewer: words(`
+    list get check plan versions version
+    fires missed why preview score starts calendars calendar
+    runs run-list run-get logs failures executions execution busy batch batch-results
+    queues queue queue-failures queue-purge-get workflows workflow
+    members leader isleader cluster health doctor settings limits stats events message-list
+    openapi whoami sign-out`),
+  runner: words(`
+    run run-many enqueue queue-put take run-stop workflow-cancel
+    work work-stream work-heartbeat`),
+  operator: words(`
+    put put-list apply delete version-restore enable disable toggle pause resume unquarantine
+    exec run-again workflow-retry queue-retry queue-discard queue-purge delete-executions
+    calendar-put calendar-delete limit-set limit-delete node-drain node-undrain
+    audit secrets message-test`),
+  admin: words(`
+    server-add server-promote server-replace server-remove transfer leave settings-set
+    token-list token-create token-revoke session-revoke
+    join-token-list join-token-create join-token-revoke node-identities node-revoke
+    secret-set secret-delete secret-rekey
+    backup restore restore-jobs note-results`),
+};
+/** These need no token. A webhook checks its own secret: see webhook.test.ts. */
+const PUBLIC = words('hook sign-in-methods sign-in-start sign-in-finish');
+
 const { setup } = natsDoors();
 /** Some operations on all jobs need a higher role than the same on one. */
 const NAMED = { name: 'a', id: 'a', job: 'a' };
+
+function words(text: string): readonly string[] {
+  return text.trim().split(/\s+/);
+}
+
+function mayCall(role: Role, operation: string): boolean {
+  return NAMES.slice(0, NAMES.indexOf(role) + 1).some((included) => OPERATIONS[included].includes(operation));
+}
 
 /** Such as `carillon_77…`. */
 export function tokenOf(digit: string): string {
@@ -37,6 +77,15 @@ function verdict(status: number): 'refused' | 'unknown' | 'let in' {
   return status === 403 ? 'refused' : status === 401 ? 'unknown' : 'let in';
 }
 
+test('the expected permissions list every role and every operation exactly once', () => {
+  const listed = [...Object.values(OPERATIONS).flat(), ...PUBLIC];
+  const open = API.filter(({ isOpen }) => isOpen === true);
+
+  assert.deepEqual(Object.keys(ROLES), NAMES);
+  assert.deepEqual(API.map(({ name }) => name).sort(), listed.sort());
+  assert.deepEqual(open.map(({ name }) => name).sort(), [...PUBLIC].sort());
+});
+
 test('over HTTP each role may call the operations of its row in the table, and no others', async () => {
   const backend = new FakeBackend();
   addTokens(backend);
@@ -53,12 +102,11 @@ test('over HTTP each role may call the operations of its row in the table, and n
     return verdict(reply.status);
   };
 
-  for (const { name, role: least, http, isOpen } of API) {
+  for (const { name, http } of API) {
     for (const route of http) {
-      // It asks for no token; a call without its secret starts nothing: see webhook.test.ts.
-      if (isOpen === true) continue;
+      if (PUBLIC.includes(name)) continue;
       for (const role of NAMES)
-        assert.equal(await ask(route, bearer(role)), isAtLeast(role, least) ? 'let in' : 'refused', `${name} ${role}`);
+        assert.equal(await ask(route, bearer(role)), mayCall(role, name) ? 'let in' : 'refused', `${name} ${role}`);
       assert.equal(await ask(route, { Authorization: 'Bearer the-token-of-the-file' }), 'let in', name);
       assert.equal(await ask(route, {}), 'unknown', name);
       assert.equal(await ask(route, { Authorization: `Bearer ${tokenOf('f')}` }), 'unknown', name);
@@ -72,10 +120,10 @@ test('over NATS each role may call the operations of its row in the table, and n
   const ask = async (subject: string, headers: Record<string, string>): Promise<string> =>
     verdict(Number(codeOf(await request(subject, NAMED, headers)) || 200));
 
-  for (const { name, role: least, nats } of API) {
+  for (const { name, nats } of API) {
     if (nats === null) continue;
     for (const role of NAMES)
-      assert.equal(await ask(nats, bearer(role)), isAtLeast(role, least) ? 'let in' : 'refused', `${name} ${role}`);
+      assert.equal(await ask(nats, bearer(role)), mayCall(role, name) ? 'let in' : 'refused', `${name} ${role}`);
     assert.equal(await ask(nats, {}), 'unknown', name);
     assert.equal(await ask(nats, { authorization: `Bearer ${tokenOf('f')}` }), 'unknown', name);
   }
@@ -86,9 +134,9 @@ test('a call over NATS without a token has the role that the node gives such cal
     const { backend, request } = await setup({ natsRole });
     addTokens(backend);
 
-    for (const { name, role: least, nats } of API) {
+    for (const { name, nats } of API) {
       const code = nats === null ? '' : codeOf(await request(nats, NAMED));
-      const isRefused = nats !== null && !isAtLeast(natsRole, least);
+      const isRefused = nats !== null && !mayCall(natsRole, name);
       assert.equal(code === '403', isRefused, `${name} ${natsRole}`);
     }
   }
