@@ -6,7 +6,7 @@ const SYSTEM_TOOLS = ['curl', 'iproute2', 'jq', 'python3-venv', 'tcpdump', 'tiny
 const PACKAGING = ['debootstrap', 'gcc', 'iproute2', 'patchelf', 'xz-utils'];
 const HELM = { helm: 'kubernetes-helm' };
 /** The test files that do more at full length. */
-const SIZED = `$(grep -rlF 'bySize(' test --include='*.test.ts' | sed 's/^test.//; s/.ts$//')`;
+const SIZED = `$(grep -rlF helpers/size.ts test --include='*.test.ts' | sed 's/^test.//; s/.ts$//')`;
 
 const filesOf = (suite) => `${TEST} ${patternsOf(suite).join(' ')}`;
 

@@ -11,6 +11,20 @@ const SYSTEM = [
   'page/',
   'deploy/alerts',
   'deploy/metrics-page',
+  'client/nats-client',
+  'cluster/nats-dial',
+  'executors/container-client',
+  'executors/function-executor',
+  'executors/grpc-client',
+  'executors/kubernetes-attempts',
+  'executors/kubernetes-client',
+  'executors/shell-limits',
+  'executors/shell-sh',
+  'executors/shell-spawn',
+  // They simulate days, or fill large backlogs.
+  'api/backlog-reads',
+  'scheduler/late-not-never',
+  'scheduler/replanner',
 ];
 
 /** The system tests of `npm test`. */
@@ -19,13 +33,17 @@ const SMOKE = ['integration/first-run', 'integration/kill-nine', 'integration/cl
 /** Unit tests that CI repeats on the packaged Node: they depend on the runtime, or do more at the size `all`. */
 const REPEATED = [
   'actors/',
-  'store/',
+  'store/level-storage',
   'api/fuzz',
   'api/random-requests',
   'api/worker-stream',
   'cli/memory-settings',
   'cli/pid-one',
   'cluster/formation-genesis',
+  'scheduler/delayed-runs',
+  'scheduler/law',
+  'scheduler/placing-law',
+  'scheduler/workflow-properties',
 ];
 
 /** Files that only the long suites run, by suite (`long-suites.mjs`). */

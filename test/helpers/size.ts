@@ -10,3 +10,8 @@ export function bySize<Amount>(amounts: Readonly<Record<Size, Amount>>): Amount 
   if (size === 'quick' || size === 'all' || size === 'long') return amounts[size];
   throw new Error(`CARILLON_TEST_SIZE is '${size}'; it takes quick, all and long`);
 }
+
+/** The number of cases of a slow property test: `count` in CI, a quarter in `npm test`, and four times as many at full length. */
+export function casesBySize(count: number): number {
+  return bySize({ quick: Math.ceil(count / 4), all: count, long: 4 * count });
+}

@@ -9,6 +9,7 @@ import type { ManyRuns, Result } from '../../src/scheduler/state/model/intent.ts
 import type { BatchRow, TimerRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { pick, SEED } from '../helpers/seed.ts';
+import { casesBySize } from '../helpers/size.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, makeJob, SECOND_MS } from './machine.ts';
 
@@ -441,7 +442,7 @@ function step(machine: Machine, random: Random): void {
 }
 
 test('whatever happens, rows and counts of delayed runs and keys fit together', () => {
-  for (let story = 0; story < 20; story += 1) {
+  for (let story = 0; story < casesBySize(20); story += 1) {
     const random = seededRandom(SEED + story);
     const { machine } = setup();
     for (let at = 0; at < 100; at += 1) {

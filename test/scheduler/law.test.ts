@@ -9,6 +9,7 @@ import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { waitsOfLane } from '../../src/scheduler/state/queue/lanes.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
+import { casesBySize } from '../helpers/size.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NOON_MS, SECOND_MS, schedules } from './machine.ts';
 
@@ -160,7 +161,7 @@ test('whatever happens, in whatever order, the rows stay whole', () => {
         checkState(machine);
       }
     }),
-    { numRuns: 25, includeErrorInReport: true },
+    { numRuns: casesBySize(25), includeErrorInReport: true },
   );
 });
 
@@ -184,7 +185,7 @@ test('a cache that follows the events is the one that a new leader would read fr
 
       assert.deepEqual(contentsOf(followed, machine), contentsOf(pictureOf(machine), machine));
     }),
-    { numRuns: 50, includeErrorInReport: true },
+    { numRuns: casesBySize(50), includeErrorInReport: true },
   );
 });
 
@@ -250,7 +251,7 @@ test('equal logs give equal states, whenever rows went to disk, were evicted, or
       second.crash(random, 'any-subset');
       assert.equal(second.state.rowHash(), first.state.rowHash());
     }),
-    { numRuns: 20, includeErrorInReport: true },
+    { numRuns: casesBySize(20), includeErrorInReport: true },
   );
 });
 
@@ -290,7 +291,7 @@ test('every instant of every generation has exactly one outcome, over edits and 
         );
       });
     }),
-    { numRuns: 100, includeErrorInReport: true },
+    { numRuns: casesBySize(100), includeErrorInReport: true },
   );
 });
 

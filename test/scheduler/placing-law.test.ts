@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
 import type { ExecutionOutcome, RefusalReason } from '../../src/jobs/execution.ts';
 import { fc } from '../helpers/seed.ts';
+import { casesBySize } from '../helpers/size.ts';
 import { makeFinish, makeJob, SECOND_MS } from './machine.ts';
 import { Server } from './server.ts';
 
@@ -154,6 +155,6 @@ test('whatever nodes do, each run ends, nothing starts twice, and no node has tw
         assert.equal(new Set(runs).size, runs.length, `${node.name} has two targets of one run`);
       }
     }),
-    { numRuns: 40, includeErrorInReport: true },
+    { numRuns: casesBySize(40), includeErrorInReport: true },
   );
 });

@@ -5,11 +5,12 @@ import { type Random, randomInteger, seededRandom } from '../../src/base/random.
 import type { Job } from '../../src/jobs/job.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
 import { pick, SEED } from '../helpers/seed.ts';
+import { casesBySize } from '../helpers/size.ts';
 import { makeJob } from './machine.ts';
 import { DAY_MS, graph, HOUR_MS } from './workflow-graph.ts';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
-const GRAPHS = 12;
+const GRAPHS = casesBySize(12);
 const OPERATIONS = 80;
 
 /** Parents come earlier in the alphabet, so there is no cycle. */
