@@ -1,0 +1,98 @@
+/** The sequences that CI runs detect changes of behaviour, each planted in a copy of the current build. */
+import assert from 'node:assert/strict';
+import { cp, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../helpers/dev-node.ts';
+import { projectRoot } from '../helpers/project-root.ts';
+import { CI_SEEDS, runSequence, scenarioOf, startServers } from './run-sequence.ts';
+import { DifferenceError } from './sequence.ts';
+import { both } from './server.ts';
+
+interface Change {
+  readonly title: string;
+  readonly scenario: string;
+  /** Relative to `dist/src`. */
+  readonly file: string;
+  readonly from: RegExp;
+  readonly to: string;
+  /** The difference that must be reported. */
+  readonly symptom: RegExp;
+}
+
+const CHANGES: readonly Change[] = [
+  {
+    title: 'priorities are ignored',
+    scenario: 'queue',
+    file: 'scheduler/leader/cache/priorities.js',
+    from: /fromMs - priority \*/,
+    to: 'fromMs - 0 *',
+    symptom: /^work\.run:/m,
+  },
+  {
+    title: 'an update by key keeps the old payload',
+    scenario: 'queue',
+    file: 'jobs/runs/merge-overrides.js',
+    from: /const base = hasPayload \|\|/,
+    to: 'const base =',
+    symptom: /\.payload(_preview)?:/,
+  },
+  {
+    title: 'a run gets one retry too few',
+    scenario: 'queue',
+    file: 'jobs/runs/retry.js',
+    from: /attempt > retries/,
+    to: 'attempt >= retries',
+    symptom: /\.again:|\.state: released "running", current "failed"/,
+  },
+  {
+    title: "a handler does not receive its workflow run's inputs",
+    scenario: 'workflow',
+    file: 'api/workers/handlers.js',
+    from: /inputs: workflow\.inputs/,
+    to: 'inputs: {}',
+    symptom: /^work\.workflow\.inputs:/m,
+  },
+  {
+    title: 'scheduled runs ignore the overlap policy',
+    scenario: 'schedule',
+    file: 'jobs/job.js',
+    from: /function forbidsOverlap\(.*\) \{/,
+    to: '$& return false;',
+    symptom: /overlap/,
+  },
+];
+
+for (const change of CHANGES) {
+  test(`the differential test detects that ${change.title}`, async (context) => {
+    const servers = await startServers(await plant(change));
+    context.after(() => both(servers, (server) => server.stop()));
+    const seeds = CI_SEEDS.filter((seed) => scenarioOf(seed).name === change.scenario);
+
+    const run = async (): Promise<void> => {
+      for (const seed of seeds) await runSequence(servers, seed);
+    };
+
+    await assert.rejects(run, ({ message, cause }: Error) => {
+      assert.ok(cause instanceof DifferenceError, message);
+      assert.match(cause.message, change.symptom);
+      assert.match(message, /^seed (\d+) .*, step \d+:.*DIFFERENTIAL_SEED=\1 /s);
+      context.diagnostic(message.split('\n', 2).join(' '));
+      return true;
+    });
+  });
+}
+
+/** Returns the `main.js` of the changed copy. */
+async function plant({ file, from, to }: Change): Promise<string> {
+  const folder = await temporaryDirectory();
+  const filter = (path: string): boolean => !/\.(map|ts)$/.test(path);
+  for (const part of ['dist/src', 'package.json'])
+    await cp(join(projectRoot(), part), join(folder, part), { recursive: true, filter });
+  for (const part of ['node_modules', 'web']) await symlink(join(projectRoot(), part), join(folder, part));
+  const path = join(folder, 'dist/src', file);
+  const source = await readFile(path, 'utf8');
+  assert.ok(from.test(source), `${file} no longer contains ${from}: plant this change in the code that replaced it`);
+  await writeFile(path, source.replace(from, to));
+  return join(folder, 'dist/src/main.js');
+}
