@@ -15,7 +15,7 @@ export interface AdminContent {
   readonly audit: readonly Item[];
   readonly versions: ByJob<readonly Item[]>;
   /** By version. */
-  readonly version_jobs: ByJob<ByJob<Item>>;
+  readonly version_jobs?: ByJob<ByJob<Item>>;
 }
 
 /** A line for each thing that is lost or changed. */
@@ -39,7 +39,7 @@ export async function adminFaults(released: AdminContent, door: Door): Promise<r
   compare('audit', audit, released.audit);
   for (const [job, versions] of Object.entries(released.versions))
     compare(`versions of ${job}`, (await get(`/v1/jobs/${job}/versions`)).items, versions);
-  for (const [job, versions] of Object.entries(released.version_jobs)) {
+  for (const [job, versions] of Object.entries(released.version_jobs ?? {})) {
     for (const [version, document] of Object.entries(versions))
       compare(`version ${version} of ${job}`, (await get(`/v1/jobs/${job}/versions/${version}`)).body['job'], document);
   }

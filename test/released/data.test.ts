@@ -2,16 +2,18 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { type DevNode, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { assertNoHole, type Door, type Fire } from '../helpers/fires.ts';
+import { freeJoinPort } from '../helpers/free-port.ts';
 import { insist } from '../helpers/insist.ts';
-import { startNatsServer } from '../helpers/nats-server.ts';
+import { findNatsServer, startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { type AdminContent, adminFaults } from './admins.ts';
+import { assertBacklog, type Backlog, drainBacklog } from './backlog.ts';
 import { type Content, differences, readAllFires, readContent } from './content.ts';
 import { type QueueContent, queueFaults } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
@@ -53,6 +55,23 @@ for (const build of ['a339be8', 'b34cc85']) {
   });
 }
 
+test('a server and its agent open the queues and workflow runs of 5c8facfa, and deliver the backlog', async () => {
+  const released = await unpack('data-5c8facfa-single');
+  const content = released.content as Content & AdminContent & Backlog;
+  const nodes = await released.start();
+  const server = nodes[0] as DevNode;
+  await until('the server is ready', () => isReady(server), READY_MS_MAX);
+  const door = doorOf(server);
+
+  // The delayed runs of `soon` have fallen due since, so its list of runs has grown.
+  assert.deepEqual(differences(content, await readContent(door), ['soon']), []);
+  assert.deepEqual(await adminFaults(content, door), []);
+  await assertBacklog(content, door);
+  await drainBacklog(content, door);
+
+  for (const node of nodes.toReversed()) assert.equal((await node.stop()).code, 0);
+});
+
 interface Released {
   readonly content: Content;
   /** Jobs that are enabled and fall due later. */
@@ -69,7 +88,10 @@ async function unpack(name: string): Promise<Released> {
   };
   const folder = await temporaryDirectory();
   await promisify(execFile)('tar', ['xzf', `${source}.tgz`, '-C', folder]);
-  const commands = list.start.filter((line) => line.startsWith('node '));
+  const peers = `--nats-peers 127.0.0.1:${await freeJoinPort()}`;
+  const commands = list.start
+    .filter((line) => line.startsWith('node '))
+    .map((line) => line.replace(/--nats-peers \S+/, peers));
   return {
     ...list,
     needsNats: list.start.some((line) => line.startsWith('nats-server ')),
@@ -78,9 +100,9 @@ async function unpack(name: string): Promise<Released> {
 }
 
 /** Of a line such as `node dist/src/main.js dev --http-addr 127.0.0.1:22040 --data-dir single`. */
-function startAsListed(line: string, folder: string, natsUrl: string): Promise<DevNode> {
+async function startAsListed(line: string, folder: string, natsUrl: string): Promise<DevNode> {
   const [kind, ...args] = line
-    .replace(/ &$/, '')
+    .replace(/ &( +#.*)?$/, '')
     .replace(/nats:\S+/, natsUrl)
     .replace(/(--http-addr 127\.0\.0\.1):\d+/, '$1:0')
     .split(' ')
@@ -88,7 +110,8 @@ function startAsListed(line: string, folder: string, natsUrl: string): Promise<D
   assert.ok(kind === 'dev' || kind === 'server' || kind === 'agent', line);
   const place = args.indexOf('--data-dir');
   const [, directory = ''] = args.splice(place, 2);
-  return startNode(kind, { directory: join(folder, directory), args, workingDirectory: folder });
+  const environment = args.includes('--nats-peers') ? { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` } : {};
+  return startNode(kind, { directory: join(folder, directory), args, environment, workingDirectory: folder });
 }
 
 /** On a busy machine the leader may change meanwhile, and for a moment nobody knows the newest state. */

@@ -12,7 +12,7 @@ import { projectRoot } from '../helpers/project-root.ts';
 
 type Defaults = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
-for (const commit of ['0bc3d6cc', '9c52d5a6']) {
+for (const commit of ['0bc3d6cc', '9c52d5a6', '5c8facfa']) {
   test(`what ${commit} left out where it was at its default still has that default, in its old order`, () => {
     const file = join(projectRoot(), 'test/released', commit, 'defaults.json');
     const released = JSON.parse(readFileSync(file, 'utf8')) as Defaults;

@@ -22,7 +22,7 @@ interface Story {
   readonly hashes: readonly { readonly index: number; readonly hash: number }[];
 }
 
-for (const build of ['a339be8', 'b34cc85', '0bc3d6cc', '9c52d5a6']) {
+for (const build of ['a339be8', 'b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa']) {
   test(`servers make the same rows as ${build} while a cluster is upgraded from it`, () => {
     const file = join(projectRoot(), `test/released/log-${build}.json.gz`);
     const stories = JSON.parse(gunzipSync(readFileSync(file)).toString('utf8')) as Story[];

@@ -38,7 +38,7 @@ interface OperationPromise {
   readonly fields: readonly string[];
 }
 
-for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6']) {
+for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa']) {
   const file = join(projectRoot(), 'test/released', commit, 'promises.json');
   suite(commit, () => holdPromises(JSON.parse(readFileSync(file, 'utf8')) as Promises));
 }

@@ -1,0 +1,156 @@
+/** The queues, batches and workflow runs in the data of 5c8facfa. */
+import assert from 'node:assert/strict';
+import { hash, randomBytes } from 'node:crypto';
+import { until } from '../helpers/dev-node.ts';
+import type { Door } from '../helpers/fires.ts';
+import { valueFaults } from './shape.ts';
+
+type Item = Readonly<Record<string, unknown>>;
+type ByName<Value> = Readonly<Record<string, Value>>;
+
+export interface Backlog {
+  readonly whole_runs: ByName<Item>;
+  /** The runs whose delay, backoff or snooze ended within a day of the recording. */
+  readonly timers: ByName<ByName<string>>;
+  readonly queues: ByName<Item>;
+  readonly kept_failures: ByName<Item>;
+  readonly batches: readonly Item[];
+  readonly batch_results: ByName<readonly Item[]>;
+  readonly workflows: readonly Item[];
+  readonly join_tokens: readonly Item[];
+  readonly identities: readonly Item[];
+  readonly use_queues: {
+    readonly keys: ByName<string>;
+    readonly drain: ByName<Enqueued>;
+    readonly failures: ByName<readonly [digest: string]>;
+    readonly batches: ByName<{ readonly input: unknown; readonly counts: Item }>;
+    readonly workflows: ByName<string>;
+  };
+}
+
+interface Enqueued {
+  readonly slots: number;
+  readonly order: 'all' | 'key' | null;
+  readonly runs: readonly (readonly [id: string, digest: string, attempt: number, concurrencyKey: string | null])[];
+}
+
+interface Work {
+  readonly execution: string;
+  readonly run: string;
+  readonly input: unknown;
+  readonly attempt: number;
+  /** The number of the response that delivered it. Order within one response is unspecified. */
+  readonly response: number;
+}
+
+const DRAIN_MS_MAX = 180_000;
+
+export async function assertBacklog(released: Backlog, door: Door): Promise<void> {
+  const read = async (path: string): Promise<Item> => JSON.parse((await door.call('GET', path)).text) as Item;
+  const expect = async (path: string, expected: unknown): Promise<void> =>
+    assert.deepEqual(valueFaults(await read(path), expected, path), []);
+
+  for (const [id, run] of Object.entries(released.whole_runs)) {
+    const isDue = id in released.timers && run['state'] === 'delayed';
+    await expect(`/v1/runs/${id}`, isDue ? { id, payload: run['payload'] } : run);
+  }
+  const backlogOf = (counts: Item): number =>
+    Number(counts['waiting']) + Number(counts['delayed']) + Number(counts['retrying']);
+  const withTimers = new Set(Object.keys(released.timers).map((id) => released.whole_runs[id]?.['job']));
+  for (const [job, counts] of Object.entries(released.queues)) {
+    if (withTimers.has(job)) assert.equal(backlogOf(await read(`/v1/queues/${job}`)), backlogOf(counts), job);
+    else await expect(`/v1/queues/${job}`, counts);
+  }
+  for (const [job, kept] of Object.entries(released.kept_failures))
+    await expect(`/v1/queues/${job}/failures?limit=1000`, kept);
+  for (const batch of released.batches) await expect(`/v1/batches/${batch['id']}`, batch);
+  for (const [id, items] of Object.entries(released.batch_results))
+    await expect(`/v1/batches/${id}/results?limit=1000`, { items });
+  for (const workflow of released.workflows) await expect(`/v1/workflows/${workflow['id']}`, workflow);
+  await expect('/v1/join-tokens', released.join_tokens);
+  await expect('/v1/identities', released.identities);
+}
+
+/** Checks what no response shows, by running it. */
+export async function drainBacklog({ use_queues: sent, timers }: Backlog, door: Door): Promise<void> {
+  for (const [key, id] of Object.entries(sent.keys)) {
+    const { body } = await door.call('POST', '/v1/jobs/results/run', { body: { key } });
+    assert.deepEqual(valueFaults(body, { repeated: true, run: { id } }, `key ${key}`), []);
+  }
+  await door.call('POST', '/v1/resume?all=true');
+  for (const [job, queue] of Object.entries(sent.drain)) {
+    const runs = queue.runs.filter(([id]) =>
+      Object.values(timers[id] ?? {}).every((time) => Date.parse(time) < Date.now()),
+    );
+    assertDelivered({ ...queue, runs }, await drain(door, job, runs.length, queue.slots));
+  }
+
+  await door.call('POST', '/v1/queues/dead/failures/retry?all=true');
+  const digests = Object.values(sent.failures).map(([digest]) => digest);
+  const retried = await drain(door, 'dead', digests.length, 50);
+  assert.deepEqual(retried.map(({ input }) => digestOf(input)).sort(), digests.sort());
+
+  const followUps = Object.entries(sent.batches).map(([id, { input, counts }]) => ({
+    input,
+    batch: { id, ...counts },
+  }));
+  assert.deepEqual(valueFaults(await drain(door, 'summary', followUps.length, 1), followUps, 'follow-ups'), []);
+
+  await door.call('POST', `/v1/workflows/${sent.workflows['failed']}/retry`);
+  for (const [job, count] of Object.entries({ clean: 1, enrich: 3, load: 3 })) await drain(door, job, count, count);
+  for (const id of Object.values(sent.workflows))
+    assert.equal((await door.call('GET', `/v1/workflows/${id}?wait=10s`)).body['state'], 'succeeded');
+}
+
+function assertDelivered({ runs, order }: Enqueued, delivered: readonly Work[]): void {
+  assert.equal(delivered.length, runs.length);
+  const byRun = new Map(delivered.map((work) => [work.run, work]));
+  const lastResponses = new Map<string | null, number>();
+  for (const [id, digest, attempt, key] of runs) {
+    const work = byRun.get(id);
+    assert.ok(work, `${id} was not delivered`);
+    assert.deepEqual([id, digestOf(work.input), work.attempt], [id, digest, attempt]);
+    const scope = order === 'key' ? key : null;
+    if (order !== null) assert.ok(work.response >= (lastResponses.get(scope) ?? 0), `${id} overtook an earlier run`);
+    lastResponses.set(scope, work.response);
+  }
+}
+
+/** Acts as a worker until `count` attempts have succeeded. */
+async function drain(door: Door, job: string, count: number, slots: number): Promise<readonly Work[]> {
+  const worker = { worker: randomBytes(16).toString('hex'), jobs: [job], slots, wait: '1s' };
+  const delivered = new Map<string, Work>();
+  const unacknowledged = new Set<string>();
+  let place: unknown = null;
+  let response = 0;
+  const poll = async (): Promise<true | undefined> => {
+    const runs = [...unacknowledged].map((execution) => ({ execution, ended: true }));
+    const { body } = await door.call('POST', '/v1/work', { body: { ...worker, place, runs } });
+    place = body['place'];
+    response += 1;
+    for (const execution of body['done'] as string[]) unacknowledged.delete(execution);
+    for (const work of body['start'] as Work[]) {
+      delivered.set(work.execution, { ...work, response });
+      unacknowledged.add(work.execution);
+    }
+    return (delivered.size >= count && unacknowledged.size === 0) || undefined;
+  };
+  await until(`${count} runs of ${job} are delivered`, poll, DRAIN_MS_MAX);
+  await door.call('POST', '/v1/work', { body: { ...worker, place, leaving: true } });
+  return [...delivered.values()];
+}
+
+function digestOf(payload: unknown): string {
+  return hash('sha256', canonicalJson(payload)).slice(0, 16);
+}
+
+/** The format of the recorded digests: Python's `json.dumps(value, sort_keys=True)`. */
+function canonicalJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(canonicalJson).join(', ')}]`;
+  if (typeof value !== 'object' || value === null)
+    return JSON.stringify(value).replace(/[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  const fields = Object.keys(value)
+    .sort()
+    .map((name) => `${canonicalJson(name)}: ${canonicalJson((value as Item)[name])}`);
+  return `{${fields.join(', ')}}`;
+}
