@@ -59,7 +59,7 @@ const CHANGES: readonly Change[] = [
     file: 'jobs/job.js',
     from: /function forbidsOverlap\(.*\) \{/,
     to: '$& return false;',
-    symptom: /overlap/,
+    symptom: /overlap|\.waiting_since: released null/,
   },
 ];
 
