@@ -1,4 +1,4 @@
-/** Scheduled times under every overlap policy, together with backfills, webhooks, manual runs and previews. */
+/** Scheduled times under every overlap policy, together with backfills, webhooks and previews. */
 import { until } from '../helpers/dev-node.ts';
 import {
   cancel,
@@ -33,13 +33,13 @@ export const SCHEDULE_SCENARIO: Scenario = {
     [5, fire],
     [2, backfill],
     [2, deliverWebhook],
-    [1, runManually],
+    [2, fireWhilePaused],
     [2, preview],
     [8, startAttempt],
     [5, succeed],
     [3, fail],
     [1, cancel],
-    [2, whileSuspended(['timed'], fire, deliverWebhook, runManually)],
+    [1, whileSuspended(['timed'], deliverWebhook, fail)],
   ],
 };
 
@@ -47,10 +47,9 @@ export const SCHEDULE_SCENARIO: Scenario = {
  * Edits the job to be due exactly once. The time is later than all earlier operations and has passed when the edit
  * arrives, so neither build's speed matters.
  */
-async function fire(sequence: Sequence): Promise<unknown> {
+async function fire(sequence: Sequence): Promise<void> {
   const name = sequence.name('timed');
   const path = `/v1/jobs/${name}`;
-  if ((await sequence.read<{ disabled: boolean }>(path)).disabled) return false;
   const before = outcomesOf(await sequence.read(`${path}/fires`, { view: outcomesOf })).length;
   const dueMs = 1_000 * (Math.floor(Date.now() / 1_000) + 1);
   await until('the next second', async () => Date.now() > dueMs || undefined);
@@ -59,7 +58,7 @@ async function fire(sequence: Sequence): Promise<unknown> {
     name,
     schedule: `@at ${new Date(dueMs).toISOString()}`,
     start_within: '1h',
-    concurrency: sequence.pick(['allow', 'forbid', 'queue', 'queue-all', 'replace']),
+    concurrency: sequence.pick(['allow', 'forbid', 'forbid', 'queue', 'queue-all', 'replace']),
     retries: sequence.pick([0, 1]),
     webhook_secret: SECRET,
   };
@@ -69,7 +68,7 @@ async function fire(sequence: Sequence): Promise<unknown> {
     view: outcomesOf,
     isSettled: (fires) => outcomesOf(fires).length > before,
   });
-  return inspectJob(sequence, name);
+  await inspectJob(sequence, name);
 }
 
 async function backfill(sequence: Sequence): Promise<void> {
@@ -88,8 +87,12 @@ async function deliverWebhook(sequence: Sequence): Promise<void> {
   });
 }
 
-async function runManually(sequence: Sequence): Promise<void> {
-  await sequence.send({ method: 'POST', path: `/v1/jobs/${sequence.name('timed')}/run?wait=false` });
+/** Only once per pause, because further skips are recorded up to a minute late. */
+async function fireWhilePaused(sequence: Sequence): Promise<void> {
+  const path = `/v1/jobs/${sequence.name('timed')}`;
+  await sequence.send({ method: 'POST', path: `${path}/pause` });
+  await fire(sequence);
+  await sequence.send({ method: 'POST', path: `${path}/resume` });
 }
 
 /** Starts shortly before daylight saving time begins or ends in Europe. */
