@@ -18,7 +18,7 @@ const RUN_NUMBER = /^#\d{19}$/;
 /** The application's own data, to which a build may add nothing. */
 const EXACT = new Set(['payload', 'input', 'inputs', 'result']);
 /** Only the types of these fields are compared. */
-const PROSE = new Set(['why', 'detail', 'title', 'message', 'meaning', 'warnings', 'schedule_meaning']);
+const PROSE = new Set(['why', 'detail', 'title', 'message', 'meaning', 'warnings', 'skipped_because']);
 const MEASURED = new Set(['took_ms', 'duration_ms', 'fence', 'modified_index']);
 
 const DAY_MS = 86_400_000;
