@@ -165,7 +165,8 @@ test('every value of a job is shown, and stays as it is when the form is saved',
     },
   ];
   for (const job of jobs) {
-    const before = await put(job);
+    await put(job);
+    const before = await stored(job.name);
     const tab = await openTab(`jobs/${job.name}/edit`);
     await expandAll(tab);
     if (job.name === 'full') {
@@ -180,10 +181,9 @@ test('every value of a job is shown, and stays as it is when the form is saved',
     await tab.getByLabel('Owner', { exact: true }).fill(String(before['owner']));
     await save(tab, job.name);
 
-    const { modified_index: _before, next: _next, warnings: _warnings, ...was } = before;
-    const { modified_index: _after, next: _later, ...now } = await stored(job.name);
-    const { dependent_jobs: _jobs, parent_status: _status, waiting_since: _waits, ...is } = now;
-    assert.deepEqual(is, Object.fromEntries(Object.keys(is).map((name) => [name, was[name]])), job.name);
+    const { modified_index: _before, next: _next, waiting_since: _waited, ...expected } = before;
+    const { modified_index: _after, next: _later, waiting_since: _waits, ...saved } = await stored(job.name);
+    assert.deepEqual(saved, expected);
   }
 });
 
