@@ -150,7 +150,7 @@ test('backfill begins no further run once somebody has paused the job meanwhile'
 test('backfill of too many times, and one from a time that cannot be read, runs nothing', async () => {
   const { cli, backend } = await door();
   const view = jobView('a');
-  backend.stored.set('a', { ...view, job: { ...view.job, schedule: '* * * * * *' } });
+  backend.stored.set('a', { ...view, job: { ...view.job, schedule: '* * 21-23 * * *' } });
 
   const tooMany = await cli(['job', 'backfill', 'a', '--from', '2026-11-25T12:00:00Z']);
   const unreadable = await cli(['job', 'backfill', 'a', '--from', 'noon']);

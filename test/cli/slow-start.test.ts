@@ -1,6 +1,8 @@
 /** On a busy machine a start is slow, and not over. */
 import assert from 'node:assert/strict';
+import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'node:test';
+import timers from 'node:timers/promises';
 import { CodedError } from '../../src/base/errors.ts';
 import { SLOW_MS, warnIfSlow } from '../../src/base/log/slow-start.ts';
 import { type LocalRequest, putSampleJob } from '../../src/cli/startup/dev-banner.ts';
@@ -40,7 +42,13 @@ test('a new node is up only when its cluster knows its executors', async () => {
   assert.deepEqual(known, []);
 });
 
-test('a node whose cluster never learns its executors, as on a nearly full disk, is up all the same', async () => {
+test('a node whose cluster never learns its executors, as on a nearly full disk, is up all the same', async (t) => {
+  t.mock.method(timers, 'setTimeout', () => timers.setImmediate());
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
   let looks = 0;
   const health = async () => ({ isLeader: true }) as never;
   const members = async () => {
