@@ -49,6 +49,15 @@ export interface Tab extends Omit<Place, 'first' | 'filter' | 'waitFor' | 'textC
   route(url: RegExp, answer: (route: Route) => Promise<void>): Promise<void>;
   on(event: 'request', listener: (request: { url(): string }) => void): void;
   on(event: 'pageerror', listener: (error: Error) => void): void;
+  on(event: 'console', listener: (message: { type(): string; text(): string }) => void): void;
+  on(event: 'response', listener: (response: { url(): string; status(): number }) => void): void;
+  on(event: 'requestfailed', listener: (request: FailedRequest) => void): void;
+  setDefaultTimeout(ms: number): void;
+}
+
+interface FailedRequest {
+  url(): string;
+  failure(): { readonly errorText: string } | null;
 }
 
 interface Route {
