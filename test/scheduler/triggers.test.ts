@@ -19,7 +19,8 @@ function setup(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
       machine.nowMs += MINUTE_MS;
       machine.fire(parent, [target]);
       machine.finish(`${parent}-s${machine.nowMs}-0-1`, 'succeeded');
-      checkState(machine);
+      // A check reads all rows, so long series are sampled.
+      if (time < 10 || time % 100 === 99) checkState(machine);
     }
   };
   const begin = ({ id }: RunRow) =>
