@@ -23,8 +23,8 @@ const FIRST = ['sim/sim', 'clients/conformance', 'integration/upgrade-from', 'in
 const ALONE = ['integration/hostile-work', 'deploy/compose-faults'];
 /** They mostly wait for real nodes, so an extra one may run while the CPUs are idle. */
 const WAITING = ['integration/', 'released/'];
-/** The unit tests of a folder share a process, because most take less time than its start. */
-const FILES_PER_PROCESS = 12;
+/** The unit tests of a folder share a process, because most take less time than loading and compiling their code. */
+const FILES_PER_PROCESS = 40;
 /** Two processes run this many unit tests within a minute. */
 const CHANGED_MAX = 60;
 

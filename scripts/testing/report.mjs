@@ -55,5 +55,5 @@ export class Report {
 }
 
 function titleOf(group) {
-  return group.length === 1 ? group[0] : `${dirname(group[0])}/: ${group.map((name) => basename(name)).join(' ')}`;
+  return group.length === 1 ? group[0] : `${group[0]} to ${basename(group.at(-1))} (${group.length} files)`;
 }

@@ -5,7 +5,7 @@
 const SYSTEM = [
   'integration/',
   'released/',
-  'differential/',
+  'differential/differential',
   'sim/',
   'clients/',
   'page/',

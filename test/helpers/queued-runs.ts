@@ -92,8 +92,8 @@ export class QueuedRuns {
       const isDone = async (): Promise<true | undefined> => {
         const { body } = await this.#cluster.call('GET', `/v1/jobs/${job}`);
         if (body['success_count'] === runs) return true;
-        const { items } = await this.#cluster.call('GET', `/v1/runs?job=${job}&state=failed,missed,cancelled`);
-        assert.deepEqual(items, [], `runs of ${job} that will never succeed`);
+        const failures = await this.#cluster.call('GET', `/v1/runs?job=${job}&state=failed,missed,cancelled`);
+        assert.deepEqual(failures.body['items'], [], `runs of ${job} that will never succeed`);
         return undefined;
       };
       await until(`all ${runs} runs of ${job} succeed`, isDone, FINISH_MS);

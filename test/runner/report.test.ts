@@ -9,11 +9,11 @@ const SKIPS = `
   test('passes, with # SKIP in its title', () => {});
   describe('a suite', { skip: 'no helm' }, () => test('inside', () => {}));
   describe('another suite', () => test('a nested test', (t) => t.skip('no Go')));
-  test('a failing todo', { todo: true }, () => { throw new Error('broken'); });`;
+  test('a failing todo', { todo: 'later' }, () => { throw new Error('broken'); });`;
 const SKIP_LINES = `
   sample: a suite (no helm)
   sample: a nested test (no Go)
-  sample: a failing todo (no reason given)`;
+  sample: a failing todo (later)`;
 
 test('skipped tests and suites are counted, and listed with their reasons', () => {
   const { hasPassed, text } = reportOf(SKIPS);
