@@ -80,7 +80,8 @@ test('servers that were told of the first one and themselves alone start again w
   // This process of s2 has never heard s1.
   await warns(/s2 cannot reach s1 directly/);
   directories.set('s1', await temporaryDirectory());
-  const empty = await begin('s1', port1, port2);
+  // Either s2 or s3 has taken the first port.
+  const empty = await begin('s1', port1, port2, port3);
   await warns(/s2 finds s1 with an empty data directory: .* carillon cluster replace s1/);
   await insist(() => left, 'POST', '/v1/cluster/servers/s1/replace', { body: {}, status: 200 });
   for (const node of [...left, await empty.up]) await node.stop('SIGKILL');
