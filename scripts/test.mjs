@@ -18,7 +18,7 @@ const OUTPUT = '.build/test-output';
 const MINUTES_MAX = 8;
 const LONG_MINUTES_MAX = 45;
 /** The slowest files start first, so that no core is idle at the end. */
-const FIRST = ['sim/sim', 'clients/conformance', 'integration/upgrade-from', 'integration/starting'];
+const FIRST = ['sim/sim', 'integration/docs-commands', 'integration/upgrade-from', 'released/data'];
 /** They measure latency or use fixed ports, so nothing runs beside them. */
 const ALONE = ['integration/hostile-work', 'deploy/compose-faults'];
 /** They mostly wait for real nodes, so an extra one may run while the CPUs are idle. */

@@ -12,10 +12,15 @@ const filesOf = (suite) => `${TEST} ${patternsOf(suite).join(' ')}`;
 
 export const SUITES = {
   unit: { about: 'unit tests on the packaged Node', command: `${TEST} --unit`, debian: SYSTEM_TOOLS },
-  system: { about: 'the system tests that CI omits', command: filesOf('system'), debian: SYSTEM_TOOLS },
+  cluster: { about: 'the slowest cluster tests', command: filesOf('cluster'), debian: SYSTEM_TOOLS },
+  system: {
+    about: 'the npm package, examples, benchmarks, planted differences',
+    command: filesOf('system'),
+    debian: SYSTEM_TOOLS,
+  },
   upgrade: {
     about: 'a rolling upgrade from the release before the latest',
-    command: `CARILLON_UPGRADE_FROM=9c52d5a6 ${TEST} integration/upgrade-from`,
+    command: `CARILLON_UPGRADE_FROM=9c52d5a6 ${filesOf('upgrade')} integration/upgrade-from`,
   },
   page: { about: 'the web UI in Chromium', command: filesOf('page'), debian: ['chromium'] },
   clients: {

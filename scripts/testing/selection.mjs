@@ -48,7 +48,30 @@ const REPEATED = [
 
 /** Files that only the long suites run, by suite (`long-suites.mjs`). */
 const LONG = {
-  system: ['differential/planted', 'bench/bench', 'integration/upgrade-to-encryption'],
+  cluster: [
+    'integration/cluster-audit',
+    'integration/cluster-forming',
+    'integration/cluster-identities',
+    'integration/cluster-join',
+    'integration/cluster-links',
+    'integration/cluster-minority',
+    'integration/cluster-moves-to-join',
+    'integration/cluster-nats',
+    'integration/cluster-peers',
+    'integration/cluster-secrets',
+    'integration/cluster-servers',
+    'integration/cluster-shop-day',
+    'integration/cluster-stale',
+    'integration/cluster-upgrade',
+  ],
+  system: [
+    'bench/bench',
+    'differential/planted',
+    'integration/bench-raft',
+    'integration/example-workers',
+    'integration/package',
+  ],
+  upgrade: ['integration/upgrade-to-encryption'],
   chaos: ['chaos/chaos'],
   page: ['page/'],
   clients: ['clients/installation', 'clients/outbox'],

@@ -54,26 +54,34 @@ async function ended(run: string) {
 
 const LANGUAGES: readonly Language[] = ['typescript', 'python', 'go'];
 
-for (const language of LANGUAGES) {
-  test(`a run of a worker in ${language} goes on while its server dies, and its result comes once`, async (t) => {
-    if (!shop.languages.includes(language)) return t.skip(`there is no ${language} on this machine`);
-    const job = `moves-${language}`;
-    // Others would begin it anew if the worker were not heard.
-    await put(job, { retries: 1, on_lost: 'retry' });
-    const worker = shop.begin(language, job, balancer.url);
-    const { number, run } = await order(job, 10);
+test('a run continues while the leader dies, and its result arrives once', async (t) => {
+  const running = await Promise.all(
+    shop.languages.map(async (language) => {
+      const job = `moves-${language}`;
+      // With these fields, a worker that lost its lease would cause a second attempt.
+      await put(job, { retries: 1, on_lost: 'retry' });
+      return { language, worker: shop.begin(language, job, balancer.url), ...(await order(job, 10)) };
+    }),
+  );
 
-    const leader = await cluster.leader();
-    await cluster.stop(leader, 'SIGKILL');
-    const { state, executions } = await ended(run);
-    await cluster.startServer(leader);
+  const leader = await cluster.leader();
+  await cluster.stop(leader, 'SIGKILL');
+  const finished = await Promise.all(running.map(async (order) => ({ ...order, ended: await ended(order.run) })));
+  await cluster.startServer(leader);
 
-    assert.deepEqual([state, executions.map(({ result }) => result)], ['succeeded', [{ number, by: language }]]);
-    assert.equal(shop.entries('begun').filter((entry) => entry.number === number).length, 1);
-    worker.kill('SIGTERM');
-    assert.deepEqual(await once(worker, 'close'), [0, null]);
-  });
-}
+  for (const language of LANGUAGES) {
+    await t.test(`with a worker in ${language}`, async (t) => {
+      const found = finished.find((order) => order.language === language);
+      if (found === undefined) return t.skip(`there is no ${language} on this machine`);
+      const { worker, number, ended } = found;
+      const results = ended.executions.map(({ result }) => result);
+      assert.deepEqual([ended.state, results], ['succeeded', [{ number, by: language }]]);
+      assert.equal(shop.entries('begun').filter((entry) => entry.number === number).length, 1);
+      worker.kill('SIGTERM');
+      assert.deepEqual(await once(worker, 'close'), [0, null]);
+    });
+  }
+});
 
 test('the attempt of a worker that dies is lost, and another worker has the next one if the job wants it', async () => {
   await put('again', { retries: 1, on_lost: 'retry' });
