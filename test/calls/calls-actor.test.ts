@@ -470,3 +470,20 @@ test('clients that repeat an open call are bounded like all others, and make roo
 
   assert.deepEqual([refused, later], ['overloaded', []]);
 });
+
+test('a follower answers a repeated request only after it has applied the original', () => {
+  const leader = leadingServer();
+  const [original] = leader.submit(PUT, 'one');
+  assert.ok(original?.type === 'done');
+  const server = follower();
+  const answers = server.submit(PUT, 'one');
+  const { scope, callId } = forwarded(server).request;
+  const answer = { type: 'result', result: original.result, index: original.index } as const;
+
+  server.calls.send({ type: 'forwarded', from: 's2', message: { type: 'forward-answer', scope, callId, answer } });
+  server.advance(100);
+  assert.equal(codeOf(answers), undefined);
+  server.follow(leader);
+
+  assert.equal(codeOf(answers), 'done');
+});

@@ -368,3 +368,25 @@ test('a server that stood still in the middle of a write, as in a paused machine
   assert.deepEqual(node.stops, []);
   assert.ok(node.state.commands.includes('written meanwhile'));
 });
+
+test('a leader steps down if the disk of its last follower hangs during a snapshot, and that follower stops', async () => {
+  const world = await new World({ voters: 3, actor: { keepEntries: 8, logBytesMax: 1 } }).start();
+  const leader = world.electLeader();
+  const [hanging, gone] = world.nodes.filter((node) => node !== leader) as [Node, Node];
+  hanging.crash();
+  for (let count = 0; count < 200; count += 1) {
+    leader.propose(`command ${count}`);
+    world.advance(10);
+  }
+  world.advanceUntil(() => leader.status().firstIndex > 100, 'the log is compacted');
+
+  hanging.isSnapshotDiskHanging = true;
+  await hanging.start();
+  world.advance(1_000);
+  gone.crash();
+  world.advance(15_000);
+
+  assert.equal(world.leader?.name, undefined);
+  assert.equal(hanging.role?.isDiskHanging, true);
+  world.advanceUntil(() => hanging.stops.length > 0, 'the follower stops');
+});

@@ -212,6 +212,8 @@ export class Node {
   state: State = { meta: { index: 0, term: 0 }, commands: [] };
   durable: State = this.state;
   holdsApplied = false;
+  /** The storage for a received snapshot never opens. */
+  isSnapshotDiskHanging = false;
   installs = 0;
   readonly stops: unknown[] = [];
   readonly #world: World;
@@ -427,6 +429,7 @@ export class Node {
         done(null, { meta, next, close: () => {} });
       },
       receive: (meta, done) => {
+        if (this.isSnapshotDiskHanging) return;
         const chunks: Uint8Array[] = [];
         done(null, {
           write: (chunk, written) => {

@@ -399,3 +399,39 @@ test('the response to a request is kept for as long as its run waits, without be
   assert.equal(server.machine.state.meta.requests, 1);
   checkState(server.machine);
 });
+
+test('blocked_by changes from limit to slot once the limit has free units', () => {
+  const server = setup();
+  server.submit({ type: 'set-limit', name: 'db', units: 0 });
+  put(server, { name: 'limited', limits: { db: 1 } });
+  put(server, { name: 'busy' });
+  const [run] = enqueue(server, 'limited', 1);
+  enqueue(server, 'busy', 1);
+  server.advance(SECOND_MS, ['n1']);
+  assert.equal(blocker(server, run), 'limit');
+
+  server.submit({ type: 'set-limit', name: 'db', units: 1 });
+  server.advance(SECOND_MS, ['n1']);
+
+  assert.equal(blocker(server, run), 'slot');
+});
+
+for (const level of [9, KNOWN_LEVEL]) {
+  test(`a due retry without a free slot does not make the scheduler spin (level ${level})`, () => {
+    const server = setup({ level });
+    const { clock } = server.machine;
+    put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: SECOND_MS } });
+    const [retried] = enqueue(server, 'mail', 300);
+    finish(server, 1, 'failed');
+    assert.equal(blocker(server, retried), 'backoff');
+    const untilMs = clock.monotonic() + 2 * SECOND_MS;
+
+    for (let timers = 0; timers < 200 && clock.monotonic() < untilMs; timers += 1) {
+      clock.runNext();
+      server.settle();
+    }
+
+    assert.ok(clock.monotonic() >= untilMs, '200 timers fired within two seconds');
+    assert.equal(blocker(server, retried), 'slot');
+  });
+}

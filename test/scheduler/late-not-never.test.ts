@@ -308,3 +308,41 @@ test('a run on all nodes gives up the retry on a drained node if others wait for
   );
   checkState(machine);
 });
+
+test('a backfill that was queued behind another run keeps waiting after the next scheduled time', () => {
+  const { server, pass, run, finish, stateOf } = setup();
+  put(server, { schedule: '0 1 * * * *', concurrency: 'queue-all', targets: 1 });
+  const first = run('job');
+  const [answer] = server.submit({ type: 'run-job', name: 'job', scheduledAtMs: NOON_MS + MINUTE_MS - HOUR_MS });
+  assert.ok(answer?.type === 'done' && answer.result.type === 'run', JSON.stringify(answer));
+  const backfill = answer.result.run.id;
+  assert.equal(stateOf(backfill), 'delayed');
+
+  server.submit({ type: 'drain-node', name: 'n1' });
+  finish(`${first}-0-1`, 'succeeded');
+  pass(11 * MINUTE_MS);
+  server.submit({ type: 'undrain-node', name: 'n1' });
+  pass(SECOND_MS);
+
+  assert.equal(stateOf(backfill), 'running');
+});
+
+test('expected failure: an accepted run of a default job waits for its only agent, however long that is away', () => {
+  const { server, machine, pass, run, finish, stateOf } = setup();
+  put(server, {});
+  const accepted = run('job');
+
+  // The agent gets SIGTERM just before the attempt arrives.
+  server.beat('n1', { isDraining: true });
+  finish(`${accepted}-0-1`, 'refused', { reason: 'draining' });
+  server.leave('n1');
+  pass(130 * SECOND_MS, []);
+  server.hello('n1', { boot: 2 });
+  pass(2 * SECOND_MS);
+
+  assert.throws(
+    () => assert.deepEqual([stateOf(accepted), machine.run(accepted)?.reason], ['running', '']),
+    { actual: ['missed', 'no-target'] },
+    'if the bug is fixed, keep only the inner assertion, rename this test, and delete test/sim/expected-failure.ts',
+  );
+});

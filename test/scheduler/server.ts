@@ -91,6 +91,7 @@ export class Server {
   /** How far each slice of applying came. */
   readonly appliedIndexes: number[] = [];
   readonly toNodes: { readonly node: string; readonly message: ToNode }[] = [];
+  readonly broadcasts: ToNode[] = [];
   /** Their processes are gone: nobody listens there. */
   readonly gone = new Set<string>();
   readonly toServers: { readonly server: string; readonly message: ForwardMessage }[] = [];
@@ -204,7 +205,7 @@ export class Server {
               if (this.gone.has(node)) return onUnheard?.();
               this.toNodes.push({ node, message });
             },
-            toAllNodes: () => {},
+            toAllNodes: (message) => void this.broadcasts.push(message),
             servers: () => (this.isConfiguring ? null : [...this.servers]),
             voters: () => voters,
             leaseMs: 5_000,

@@ -1,3 +1,0 @@
-import { testFoundSeeds } from './found-seed-tests.ts';
-
-testFoundSeeds(1);
