@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { bySize } from '../helpers/size.ts';
 import { quietWorld, untilLeader } from './quiet-world.ts';
 
-const SEEDS = 8;
+const SEEDS = bySize({ quick: 3, all: 3, long: 8 });
 
 test('a leader that crashes is replaced sooner where hints reach raft than where all are lost', async () => {
   const withHints = await meanGapMs(0);

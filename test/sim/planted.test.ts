@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { bySize } from '../helpers/size.ts';
 import { MISTAKES } from './mistakes.ts';
 import { plantAndRun } from './planted.ts';
 
 /** Those that show within a few seeds; `planted.ts` plants them all. */
 const SEEDS_MAX = 3;
-const EVENTS = 20_000;
+const PLANTED_MAX = bySize({ quick: 1, all: 1, long: MISTAKES.length });
+const EVENTS = bySize({ quick: 4_000, all: 4_000, long: 20_000 });
 
 test('every mistake still has its one place in the code', async () => {
   for (const mistake of MISTAKES) {
@@ -28,7 +30,7 @@ test('the simulation sees mistakes that are planted into a built copy', async (c
   const quick = MISTAKES.filter(({ seedsMax }) => seedsMax <= SEEDS_MAX);
   assert(quick.length >= 6);
 
-  for (const mistake of quick) {
+  for (const mistake of quick.slice(0, PLANTED_MAX)) {
     await context.test(mistake.name, async () => {
       const { seed, text } = await plantAndRun(mistake, { from: 1, events: EVENTS });
 

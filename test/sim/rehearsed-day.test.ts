@@ -10,6 +10,7 @@ import type { State } from '../../src/scheduler/state/core/state.ts';
 import { executionsOf, retainedRuns } from '../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { FireRow, NameRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import { bySize } from '../helpers/size.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { quietWorld } from './quiet-world.ts';
 import type { SimNode } from './sim-node.ts';
@@ -17,10 +18,13 @@ import { stateOf } from './standing.ts';
 import { Workload } from './workload.ts';
 
 const MINUTE_MS = 60_000;
-/** People are at work until then: a night would tell nothing more, and take as much processor time. */
-const MORNING_MS = Date.UTC(2026, 0, 5, 8);
+/** Both leave time for `long` to succeed once before noon, and for `far` to be missed once after it. */
+const WORKDAY = { from: '08:00', until: '17:00', long: '50 8,11 * * *', far: '35 */2 * * *' };
+const MIDDAY = { from: '10:48', until: '13:38', long: '50 10,11 * * *', far: '35 * * * *' };
+const DAY = bySize({ quick: MIDDAY, all: MIDDAY, long: WORKDAY });
+const MORNING_MS = Date.parse(`2026-01-05T${DAY.from}Z`);
 const NOON_MS = Date.UTC(2026, 0, 5, 12);
-const EVENING_MS = Date.UTC(2026, 0, 5, 17);
+const EVENING_MS = Date.parse(`2026-01-05T${DAY.until}Z`);
 
 interface DayJob extends Pick<Job, 'name' | 'schedule' | 'tags'> {
   readonly takesMs: number;
@@ -33,8 +37,8 @@ const WEB: readonly DayJob[] = [1, 2, 3, 4, 5, 6].map((minute) => {
 });
 const JOBS: readonly DayJob[] = [
   ...WEB,
-  { name: 'far', schedule: '35 */2 * * *', tags: { zone: 'far' }, takesMs: 1_000 },
-  { name: 'long', schedule: '50 8,11 * * *', tags: { zone: 'far' }, takesMs: 30 * MINUTE_MS },
+  { name: 'far', schedule: DAY.far, tags: { zone: 'far' }, takesMs: 1_000 },
+  { name: 'long', schedule: DAY.long, tags: { zone: 'far' }, takesMs: 30 * MINUTE_MS },
   { name: 'often', schedule: '40,45 * * * *', tags: null, takesMs: 7 * MINUTE_MS, concurrency: 'forbid' },
 ];
 
