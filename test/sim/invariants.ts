@@ -26,9 +26,9 @@ import { AfterChecks } from './after-checks.ts';
 import { checkNoted } from './audit-checks.ts';
 import { CounterChecks } from './counter-checks.ts';
 import { DelayChecks } from './delay-checks.ts';
-import { FollowUpChecks } from './follow-up-checks.ts';
 import { commandsOf } from './entry-commands.ts';
 import { EventChecks } from './event-checks.ts';
+import { FollowUpChecks } from './follow-up-checks.ts';
 import { Ledger } from './ledger.ts';
 import { OrderChecks } from './order-checks.ts';
 import { PayloadChecks } from './payload-checks.ts';
@@ -128,9 +128,17 @@ export class Invariants {
   /** The highest index of which ids and fences were made. */
   #ids = 0;
 
-  constructor({ zones, nameOf }: { readonly zones: Zones; readonly nameOf: (id: string) => string }) {
+  constructor({
+    zones,
+    nameOf,
+    onExpectedFailure,
+  }: {
+    readonly zones: Zones;
+    readonly nameOf: (id: string) => string;
+    readonly onExpectedFailure: (run: string) => void;
+  }) {
     this.ledger = new Ledger(zones);
-    this.#runs = new RunChecks(this.ledger);
+    this.#runs = new RunChecks(this.ledger, onExpectedFailure);
     this.#after = new AfterChecks(this.ledger);
     this.#policies = new PolicyChecks(zones);
     this.#nameOf = nameOf;

@@ -7,29 +7,27 @@ import { fork } from 'node:child_process';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { readArguments } from '../helpers/arguments.ts';
-import { EVENTS_DEFAULT, type SimulationReport, simulate } from './simulate.ts';
+import { flagsOf, optionsOf, REPLAY_FLAGS } from './replay.ts';
+import { type SimulationReport, simulate } from './simulate.ts';
 import { Tally } from './tally.ts';
 
 const USAGE =
-  'npm run sim -- [--seeds 10] [--from 1] [--jobs 1] [--minutes M] [--events N] [--trace FILE] [--keep-going] [--basic-jobs]';
+  'npm run sim -- [--seeds 10] [--from 1] [--jobs 1] [--minutes M] [--events N] [--trace FILE] [--keep-going] [--basic-jobs] [--no-losses]';
 const { values } = readArguments('sim', USAGE, {
   options: {
     seeds: { type: 'string', default: '10' },
     from: { type: 'string', default: '1' },
     jobs: { type: 'string', default: '1' },
-    events: { type: 'string', default: String(EVENTS_DEFAULT) },
+    ...REPLAY_FLAGS,
     minutes: { type: 'string' },
     trace: { type: 'string' },
     'keep-going': { type: 'boolean', default: false },
-    /** See `withBasicJobs`. */
-    'basic-jobs': { type: 'boolean', default: false },
     /** A process of another one: it is told which seeds to run. */
     worker: { type: 'boolean', default: false },
   },
 });
-const events = wholeNumber('events', values.events);
-const options = { hasLosses: true, events, hasBasicJobs: values['basic-jobs'] };
-const flags = options.hasBasicJobs ? ['--basic-jobs'] : [];
+wholeNumber('events', values.events);
+const options = optionsOf(values);
 if (values.worker) serve();
 else await main();
 
@@ -38,7 +36,7 @@ async function main(): Promise<void> {
   const from = wholeNumber('from', values.from);
   const jobs = Math.max(1, wholeNumber('jobs', values.jobs));
   const minutes = values.minutes === undefined ? Number.POSITIVE_INFINITY : Number(values.minutes);
-  const tally = new Tally(seeds, events, flags);
+  const tally = new Tally(seeds, options);
   const endMs = performance.now() + minutes * 60_000;
   let next = from;
   let isOver = false;
@@ -64,7 +62,7 @@ async function runHere(take: () => number | undefined, told: (report: Simulation
 /** In a process of its own, which gets its seeds one by one: they take unequally long. */
 function runElsewhere(take: () => number | undefined, told: (report: SimulationReport) => void): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = fork(fileURLToPath(import.meta.url), ['--worker', '--events', String(events), ...flags], {
+    const child = fork(fileURLToPath(import.meta.url), ['--worker', ...flagsOf(options)], {
       execArgv: process.execArgv,
     });
     let seed = take();

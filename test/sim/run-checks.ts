@@ -1,7 +1,6 @@
 /** What was accepted is done, late rather than never; and whoever has seen the fence of an attempt meets no older one that begins later. */
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import { forbidsOverlap } from '../../src/jobs/job.ts';
-import { runsOnAllNodes } from '../../src/jobs/placement/placement.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
@@ -10,11 +9,15 @@ import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { forbidsOverlapPerNode } from '../../src/scheduler/state/queue/busy-nodes.ts';
+import { isExpectedFailure } from './expected-failure.ts';
 import type { Ledger } from './ledger.ts';
 import { check } from './violation.ts';
 
 export class RunChecks {
   readonly #ledger: Ledger;
+  readonly #onExpectedFailure: (run: string) => void;
+  /** By active run: the logged time of its latest refused attempt. */
+  readonly #refusedMs = new Map<string, number>();
   /** Of runs that wait as a whole, whose jobs say nothing of it: how long they do so at least, logged time. */
   readonly #patientUntilMs = new Map<string, number>();
   /** Runs of jobs that never have two at once. */
@@ -24,27 +27,30 @@ export class RunChecks {
   /** By job that never has two runs at once. */
   readonly #newest = new Map<string, { readonly run: string; readonly fence: number }>();
 
-  constructor(ledger: Ledger) {
+  constructor(ledger: Ledger, onExpectedFailure: (run: string) => void) {
     this.#ledger = ledger;
+    this.#onExpectedFailure = onExpectedFailure;
   }
 
   record(state: State, event: StateEvent): void {
     if (event.type === 'waiting' && event.wait.ordinal === null) this.#waits(state, event.wait.run);
     if (event.type === 'assigned') this.#assigned(state, parseExecutionId(event.execution)?.run ?? '');
+    if (event.type === 'finished' && event.outcome === 'refused')
+      this.#refusedMs.set(parseExecutionId(event.execution)?.run ?? '', state.meta.loggedMs);
     if (event.type !== 'run-ended') return;
     const { run, state: end } = event;
     // Its job may have got another schedule.
     const untilMs = Math.min(this.#patientUntilMs.get(run) ?? 0, this.#patienceOf(run));
     this.#patientUntilMs.delete(run);
-    // A run on all nodes skips the nodes that can no longer take their part, which after an edit may be all of them.
-    const { job } = jobRow(state, partsOfRun(run)[0]) ?? {};
-    const { targets = 0 } = state.get<RunRow>(keys.run(...partsOfRun(run))) ?? event.finished?.run ?? {};
-    const isSkipped = targets > 0 && job !== undefined && runsOnAllNodes(job, state.meta.settings.defaultTargets);
+    const refusedMs = this.#refusedMs.get(run);
+    this.#refusedMs.delete(run);
+    if (end !== 'missed' || state.meta.loggedMs >= untilMs) return;
     check(
-      end !== 'missed' || isSkipped || state.meta.loggedMs >= untilMs,
+      isExpectedFailure(state, event, refusedMs),
       () =>
         `${run} of ${event.job} was accepted, and is missed at ${state.meta.loggedMs}: it had time until ${untilMs}`,
     );
+    this.#onExpectedFailure(run);
   }
 
   started(execution: string, run: string, fence: number): void {

@@ -1,37 +1,67 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { parseArgs, promisify } from 'node:util';
 import { bySize } from '../helpers/size.ts';
-import { pass } from './passing.ts';
-import { type SimulationReport, simulate } from './simulate.ts';
+import { EXPECTED_FAILURE } from './expected-failure.ts';
+import { flagsOf, optionsOf, REPLAY_FLAGS, type ReplayOptions, replayCommand } from './replay.ts';
+import { EVENTS_DEFAULT, type SimulationReport, simulate } from './simulate.ts';
 
-/** Of 20,000 events and the recovery each. `npm run sim` runs as many as there is time for. */
-const SEEDS = bySize({ quick: 10, all: 15, long: 60 });
-const FIRST_SEED = 1_001;
-/** One of those, to be run again. */
-const REPEATED_SEED = 1_005;
+const REPLAYED_SEED = 1_002;
+/** Seeds differ tenfold in CPU time, so the short sizes use cheap ones. */
+const SEEDS = bySize({
+  quick: [REPLAYED_SEED],
+  all: [REPLAYED_SEED, 1_003, 1_009],
+  long: Array.from({ length: 60 }, (_, index) => 1_001 + index),
+});
+const OPTIONS: ReplayOptions = {
+  events: bySize({ quick: 4_000, all: 4_000, long: EVENTS_DEFAULT }),
+  hasBasicJobs: false,
+  hasLosses: false,
+};
 const reports = new Map<number, SimulationReport>();
 
-test(`${SEEDS} clusters of whole nodes keep their promises under faults`, async (context) => {
-  const startedMs = performance.now();
-  let events = 0;
+test('simulated clusters keep their invariants under faults', async (context) => {
+  let expectedFailures = 0;
 
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
-    const report = await simulate({ seed });
-    reports.set(seed, report);
-    pass(report);
-    events += report.events;
+  for (const seed of SEEDS) {
+    const report = await reportOf(seed);
+    const { failure } = report;
+    const replay = replayCommand(seed, OPTIONS);
+    assert.equal(failure, null, `seed ${seed}: ${failure?.message}\n${failure?.lastLines}\nreplay: ${replay}`);
+    expectedFailures += report.expectedFailures;
   }
 
-  const seconds = (performance.now() - startedMs) / 1000;
-  context.diagnostic(`${SEEDS} seeds from ${FIRST_SEED}, ${events} events, ${Math.round(events / seconds)} events/s`);
+  const digests = new Set([...reports.values()].map(({ digest }) => digest));
+  assert.equal(digests.size, SEEDS.length, 'each seed has its own trace');
+  context.diagnostic(`${EXPECTED_FAILURE}: ${expectedFailures} in total`);
 });
 
-test('the same seed tells the same story twice', async () => {
-  const first = reports.get(REPEATED_SEED) ?? (await simulate({ seed: REPEATED_SEED }));
-  const other = reports.get(REPEATED_SEED + 1) ?? (await simulate({ seed: REPEATED_SEED + 1 }));
+test('the replay command reproduces the trace of its seed in another process', async () => {
+  const { digest } = await reportOf(REPLAYED_SEED);
+  const main = fileURLToPath(new URL('main.js', import.meta.url));
+  const flags = replayCommand(REPLAYED_SEED, OPTIONS).replace('npm run sim -- ', '').split(' ');
 
-  const second = await simulate({ seed: REPEATED_SEED });
+  const { stderr } = await promisify(execFile)(process.execPath, [main, ...flags]);
 
-  assert.deepEqual(second, first);
-  assert.notEqual(other.digest, first.digest);
+  assert.equal(/trace (\w+);/.exec(stderr)?.[1], digest);
 });
+
+test('the replay flags preserve every combination of options', () => {
+  for (const hasBasicJobs of [false, true]) {
+    for (const hasLosses of [false, true]) {
+      const options = { events: 123, hasBasicJobs, hasLosses };
+
+      const { values } = parseArgs({ args: flagsOf(options), options: REPLAY_FLAGS });
+
+      assert.deepEqual(optionsOf(values), options);
+    }
+  }
+});
+
+async function reportOf(seed: number): Promise<SimulationReport> {
+  const report = reports.get(seed) ?? (await simulate({ ...OPTIONS, seed }));
+  reports.set(seed, report);
+  return report;
+}

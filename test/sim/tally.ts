@@ -1,24 +1,24 @@
 /** What came of all seeds so far: failures and the sum on stdout, progress on stderr. */
 import { spawnSync } from 'node:child_process';
-import { EVENTS_DEFAULT, type SimulationReport } from './simulate.ts';
+import { EXPECTED_FAILURE } from './expected-failure.ts';
+import { type ReplayOptions, replayCommand } from './replay.ts';
+import type { SimulationReport } from './simulate.ts';
 import { addCounts, NO_WORKFLOW_COUNTS } from './workflow-records.ts';
 
 export class Tally {
   failures = 0;
   readonly #seeds: number;
-  readonly #eventsEach: number;
-  /** Command-line flags that a replay needs. */
-  readonly #flags: readonly string[];
+  readonly #options: ReplayOptions;
   readonly #startedMs = performance.now();
   #done = 0;
   #events = 0;
+  #expectedFailures = 0;
   readonly #sums = { hints: 0, lostHints: 0, wrongHints: 0, transfers: 0, transferred: 0, stops: 0, drained: 0 };
   readonly #workflows = { ...NO_WORKFLOW_COUNTS };
 
-  constructor(seeds: number, eventsEach: number, flags: readonly string[]) {
+  constructor(seeds: number, options: ReplayOptions) {
     this.#seeds = seeds;
-    this.#eventsEach = eventsEach;
-    this.#flags = flags;
+    this.#options = options;
   }
 
   add(report: SimulationReport): void {
@@ -34,6 +34,7 @@ export class Tally {
     sums.stops += operator.stops;
     sums.drained += operator.drained;
     addCounts(this.#workflows, report.workflows);
+    if (report.expectedFailures > 0) this.#printExpectedFailures(report);
     if (report.failure !== null) this.#tellFailure(report.seed, report.failure);
     this.#tellProgress(report);
   }
@@ -45,6 +46,7 @@ export class Tally {
     console.log(
       `${this.#done}${early} seeds from ${from}, ${this.#events} events, ${this.failures} failed, ${this.#rate()}`,
     );
+    console.log(`${EXPECTED_FAILURE}: ${this.#expectedFailures} in total`);
     console.log(
       `${sums.hints} hints reached raft, ${sums.lostHints} were lost, ${sums.wrongHints} were wrong; ` +
         `${sums.transferred} of ${sums.transfers} transfers succeeded; ` +
@@ -57,10 +59,15 @@ export class Tally {
     );
   }
 
+  #printExpectedFailures({ seed, expectedFailures }: SimulationReport): void {
+    this.#expectedFailures += expectedFailures;
+    console.log(`\n${EXPECTED_FAILURE}: ${expectedFailures} in seed ${seed}`);
+    console.log(`replay: ${replayCommand(seed, this.#options)}\n`);
+  }
+
   #tellFailure(seed: number, { message, lastLines }: NonNullable<SimulationReport['failure']>): void {
     this.failures += 1;
-    const option = this.#eventsEach === EVENTS_DEFAULT ? '' : ` --events ${this.#eventsEach}`;
-    const replay = [`npm run sim -- --seeds 1 --from ${seed}${option}`, ...this.#flags].join(' ');
+    const replay = replayCommand(seed, this.#options);
     console.log(
       `\nseed ${seed} fails: ${message}\n\n${lastLines}\nseed ${seed}, commit ${commit()}\nreplay: ${replay}\n`,
     );
