@@ -198,7 +198,9 @@ test('a server is trusted that the machine trusts, by the name in the address, a
   );
   const secure = createTlsServer({ key, cert }, (_request, response) => response.end('hello'));
   context.after(async () => {
-    process.env = environment;
+    // Assigning a copy to `process.env` would detach it from the real environment for all later tests.
+    for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
+    Object.assign(process.env, environment);
     secure.close();
     await rm(directory, { recursive: true });
   });
