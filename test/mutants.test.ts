@@ -38,7 +38,7 @@ before(() => {
   for (const file of ['tsconfig.json', 'test/tsconfig.json', 'package.json', 'scripts'])
     cpSync(join(projectRoot(), file), join(folder, file), { recursive: true });
   symlinkSync(join(projectRoot(), 'node_modules'), join(folder, 'node_modules'));
-  for (const part of ['src', 'test']) mkdirSync(join(folder, part));
+  mkdirSync(join(folder, 'src'));
   for (const [file, text] of Object.entries(PROJECT)) writeFileSync(join(folder, file), text);
   execFileSync(process.execPath, [join(folder, 'scripts/build.mjs')]);
 });

@@ -5,6 +5,7 @@ import { countInstants, nextInstant, previousInstant, type ScheduleContext } fro
 import { parseSchedule, type Schedule } from '../../src/jobs/schedule/schedule.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { pick, testRandom } from '../helpers/seed.ts';
+import { casesBySize } from '../helpers/size.ts';
 import { fittingInstants, wallMinutes } from './brute-force.ts';
 import { CHANGING_ZONES } from './changing-zones.ts';
 import { randomLine, sparseLine } from './cron-lines.ts';
@@ -180,7 +181,7 @@ test('every second around a change is named once by the line of all seconds', ()
 });
 
 test('where the asking starts makes no difference, forwards or backwards', () => {
-  for (let round = 0; round < 4_000; round += 1) {
+  for (let round = 0; round < casesBySize(4_000); round += 1) {
     const text = random() < 0.5 ? randomLine(random) : sparseLine(random);
     const schedule = scheduleOf(text);
     const context = contextOf(pick(random, CHANGING_ZONES));
@@ -203,7 +204,7 @@ test('where the asking starts makes no difference, forwards or backwards', () =>
 });
 
 test('a count is what stepping counts', () => {
-  for (let round = 0; round < 1_500; round += 1) {
+  for (let round = 0; round < casesBySize(1_500); round += 1) {
     const text = random() < 0.3 ? randomLine(random) : sparseLine(random);
     const schedule = scheduleOf(text);
     const context = contextOf(pick(random, CHANGING_ZONES));
@@ -234,7 +235,7 @@ function allInstantsUpTo(schedule: Schedule, context: ScheduleContext, fromMs: n
 }
 
 test('a time that several lines name is one, and is counted once', () => {
-  for (let round = 0; round < 500; round += 1) {
+  for (let round = 0; round < casesBySize(500); round += 1) {
     const texts = Array.from({ length: randomInteger(random, 2, 4) }, () => sparseLine(random));
     const context = contextOf(pick(random, CHANGING_ZONES));
     const fromMs = randomInteger(random, Date.UTC(2010, 0, 1), Date.UTC(2035, 0, 1));
@@ -252,7 +253,7 @@ test('a time that several lines name is one, and is counted once', () => {
 });
 
 test('counts of neighbouring ranges add up, over a century', () => {
-  for (let round = 0; round < 300; round += 1) {
+  for (let round = 0; round < casesBySize(300); round += 1) {
     const schedule = scheduleOf(randomLine(random));
     const context = contextOf(pick(random, CHANGING_ZONES));
     const [fromMs, middleMs, toMs] = [0, 0, 0]

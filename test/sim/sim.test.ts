@@ -9,12 +9,7 @@ import { flagsOf, optionsOf, REPLAY_FLAGS, type ReplayOptions, replayCommand } f
 import { EVENTS_DEFAULT, type SimulationReport, simulate } from './simulate.ts';
 
 const REPLAYED_SEED = 1_002;
-/** Seeds differ tenfold in CPU time, so the short sizes use cheap ones. */
-const SEEDS = bySize({
-  quick: [REPLAYED_SEED],
-  all: [REPLAYED_SEED, 1_003, 1_009],
-  long: Array.from({ length: 60 }, (_, index) => 1_001 + index),
-});
+const SEEDS = Array.from({ length: bySize({ quick: 1, all: 10, long: 60 }) }, (_, index) => REPLAYED_SEED + index);
 const OPTIONS: ReplayOptions = {
   events: bySize({ quick: 4_000, all: 4_000, long: EVENTS_DEFAULT }),
   hasBasicJobs: false,
