@@ -34,6 +34,8 @@ const steps = [
   ['Python and Go', () => languages.length > 0 && ['scripts/lint-languages.mjs', ...languages]],
   ['types', () => typeCheck('.', 'source')],
   ['web UI types', () => typeCheck('web', 'web')],
+  // The types of these tables require the simulator to draw every operation and job field.
+  ["the simulator's draws", () => typeCheck('test/sim', 'sim')],
   ['build', () => ['scripts/build.mjs']],
   ['unit tests', () => ['scripts/test.mjs', isWhole ? '--unit' : '--changed']],
   // Only the built files tell what the change reaches.

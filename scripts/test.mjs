@@ -19,8 +19,8 @@ const MINUTES_MAX = 8;
 const LONG_MINUTES_MAX = 45;
 /** The slowest files start first, so that no core is idle at the end. */
 const FIRST = ['sim/sim', 'integration/docs-commands', 'integration/upgrade-from', 'released/data'];
-/** They measure latency or use fixed ports, so nothing runs beside them. */
-const ALONE = ['integration/hostile-work', 'deploy/compose-faults'];
+/** They measure latency, use fixed ports or need both cores, so nothing runs beside them. */
+const ALONE = ['integration/hostile-work', 'deploy/compose-faults', 'kubernetes/chart'];
 /** They mostly wait for real nodes, so an extra one may run while the CPUs are idle. */
 const WAITING = ['integration/', 'released/'];
 /** The unit tests of a folder share a process, because most take less time than loading and compiling their code. */

@@ -2,8 +2,8 @@
 import { patternsOf } from './selection.mjs';
 
 const TEST = 'node scripts/test.mjs';
-const SYSTEM_TOOLS = ['curl', 'iproute2', 'jq', 'python3-venv', 'tcpdump', 'tinyproxy-bin'];
-const PACKAGING = ['debootstrap', 'gcc', 'iproute2', 'patchelf', 'xz-utils'];
+const SYSTEM_TOOLS = ['curl', 'iproute2', 'jq', 'procps', 'python3-venv', 'tcpdump', 'tinyproxy-bin'];
+const PACKAGING = ['debootstrap', 'gcc', 'iproute2', 'patchelf', 'procps', 'xz-utils'];
 const HELM = { helm: 'kubernetes-helm' };
 /** The test files that do more at full length. */
 const SIZED = `$(grep -rlF helpers/size.ts test --include='*.test.ts' | sed 's/^test.//; s/.ts$//')`;
@@ -12,6 +12,11 @@ const filesOf = (suite) => `${TEST} ${patternsOf(suite).join(' ')}`;
 
 export const SUITES = {
   unit: { about: 'unit tests on the packaged Node', command: `${TEST} --unit`, debian: SYSTEM_TOOLS },
+  'oldest-node': {
+    about: 'executors and client libraries on the installed Node',
+    command: `'${process.execPath}' scripts/test.mjs --ci executors/ client/ clients/conformance`,
+    debian: SYSTEM_TOOLS,
+  },
   cluster: { about: 'the slowest cluster tests', command: filesOf('cluster'), debian: SYSTEM_TOOLS },
   system: {
     about: 'the npm package, examples, benchmarks, planted differences',
@@ -28,7 +33,11 @@ export const SUITES = {
     command: `${filesOf('clients')} && node scripts/generated-client.mjs`,
     debian: ['postgresql', 'python3-venv'],
   },
-  chaos: { about: 'real clusters under faults', command: filesOf('chaos'), debian: ['iproute2', 'iptables'] },
+  chaos: {
+    about: 'real clusters under faults',
+    command: `${filesOf('chaos')} && node dist/test/chaos/main.js --minutes 5`,
+    debian: ['iproute2', 'iptables'],
+  },
   fuzzer: { about: 'the API fuzzer', command: 'node scripts/schema-fuzz.mjs', debian: ['python3-venv'] },
   brokers: {
     about: 'Kafka, RabbitMQ, email, S3 and traces against real servers',
@@ -47,7 +56,7 @@ export const SUITES = {
   deploy: {
     about: 'Docker Compose, container jobs and the Helm chart',
     command: `CARILLON_TEST_DEPLOY=1 ${filesOf('deploy')}`,
-    debian: PACKAGING,
+    debian: [...PACKAGING, 'docker-compose', 'docker.io', 'iptables'],
     conda: HELM,
   },
   systemd: { about: 'the .deb under a real systemd', command: 'node scripts/systemd.mjs', debian: PACKAGING },
@@ -64,7 +73,8 @@ export const SUITES = {
   },
   seeds: {
     about: '300 simulated clusters',
-    command: 'node dist/test/sim/main.js --seeds 300 --from 2001 --events 8000 --jobs 2',
+    command:
+      'npx tsc --project test/sim --noEmit && node dist/test/sim/main.js --seeds 300 --from 2001 --events 8000 --jobs 2',
   },
   planted: { about: 'planted bugs that the simulator must catch', command: 'node dist/test/sim/planted.js --jobs 2' },
 };

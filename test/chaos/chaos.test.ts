@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { ChaosReport } from './report.ts';
 
 const MAIN = fileURLToPath(new URL('main.js', import.meta.url));
-const FAULTS = ['kill-leader', 'kill-follower', 'kill-agent', 'pause-leader', 'nats-kill', 'disk-full'];
+const FAULTS = ['kill-leader', 'kill-follower', 'kill-agent', 'pause-leader', 'nats-kill', 'disk-full'] as const;
 /** Found by looking for one that has all six within its time. */
 const SEED = 0;
 const MINUTES = 0.7;
@@ -18,12 +18,13 @@ test('three servers and two agents keep their promises while they are killed, st
 
   assert.equal(code, 0, `${error}\n${out}`);
   const report = JSON.parse(out) as ChaosReport;
-  t.diagnostic(
-    `seed ${report.options.seed}; ${JSON.stringify(report.leftOut)} left out; fires: ${report.fires.outcomes}`,
-  );
+  t.diagnostic(`seed ${report.options.seed}; fires: ${report.fires.outcomes}`);
   assert.deepEqual(report.violations, []);
-  const done = new Set([...report.faults.map(({ kind }) => kind), ...Object.keys(report.leftOut)]);
-  assert.deepEqual([...done].sort(), [...FAULTS].sort(), 'each fault was there, or it was said why not');
+  for (const fault of FAULTS) {
+    await t.test(`the fault ${fault} was injected`, { skip: report.leftOut[fault] }, () => {
+      assert.ok(report.faults.some(({ kind }) => kind === fault));
+    });
+  }
   assert.ok(report.registers.acknowledged > 0 && report.registers.reads > 0, JSON.stringify(report.registers));
   assert.ok(report.fires.count > 0 && report.fires.starts > 0, JSON.stringify(report.fires));
   assert.ok(report.handRuns.acknowledged > 0, JSON.stringify(report.handRuns));

@@ -22,6 +22,7 @@ const PROSE = new Set(['why', 'detail', 'title', 'message', 'meaning', 'warnings
 const MEASURED = new Set(['took_ms', 'duration_ms', 'fence', 'modified_index']);
 
 const DAY_MS = 86_400_000;
+const TOKYO_OFFSET_MS = 9 * 3_600_000;
 /** Generous for a loaded machine, and well below the hour by which the sequences' delays differ. */
 const CLOCK_TOLERANCE_MS = 600_000;
 
@@ -76,7 +77,7 @@ export class Comparer {
     if (grammar?.test(released)) return grammar.test(current) && this.#pair(released, current);
     if (RUN_NUMBER.test(released)) return RUN_NUMBER.test(current);
     if (TIME.test(released)) return TIME.test(current) && isSameTime(released, current, CLOCK_TOLERANCE_MS);
-    if (field === 'logical_date') return isSameTime(released, current, DAY_MS);
+    if (field === 'logical_date') return isSameTime(released, current, isJustAfterMidnight() ? DAY_MS : 0);
     // A reason is either one word, such as `overlap`, or a sentence.
     if (field === 'reason' && released.includes(' ')) return current !== '';
     return released === current;
@@ -94,6 +95,11 @@ function isSameTime(released: string, current: string, toleranceMs: number): boo
   const releasedMs = Date.parse(released);
   const isFixed = Math.abs(releasedMs - Date.now()) > 30 * DAY_MS;
   return Math.abs(releasedMs - Date.parse(current)) <= (isFixed ? 0 : toleranceMs);
+}
+
+/** In Tokyo, the jobs' time zone. The two builds may then have received the same request on different days. */
+function isJustAfterMidnight(): boolean {
+  return (Date.now() + TOKYO_OFFSET_MS) % DAY_MS < CLOCK_TOLERANCE_MS;
 }
 
 function typeOf(value: unknown): string {

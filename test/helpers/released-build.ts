@@ -10,9 +10,8 @@ export const LATEST_RELEASE = '5c8facfa';
 
 const run = promisify(execFile);
 
-/** The executable that upgrade tests start from: that of `CARILLON_UPGRADE_FROM`, or else of `commit`. */
-export async function earlierMain(commit = LATEST_RELEASE): Promise<string> {
-  return join(await releasedBuild(process.env['CARILLON_UPGRADE_FROM'] ?? commit), 'dist/src/main.js');
+export async function releasedMain(commit?: string): Promise<string> {
+  return join(await releasedBuild(commit), 'dist/src/main.js');
 }
 
 /** Returns the folder of a built checkout of the commit. A path to a built checkout is returned as it is. */

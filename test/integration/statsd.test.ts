@@ -22,7 +22,7 @@ interface StatsdParser {
   };
 }
 
-test('a public parser reads every packet that a node sends to StatsD, and those for Datadog without their tags', async (_t) => {
+test('a public parser reads every packet that a node sends to StatsD, and those for Datadog without their tags', async () => {
   const path = await fileOfDebianPackage('node-statsd-parser', 'usr/share/nodejs/statsd-parser/index.js');
   const { createStream } = createRequire(import.meta.url)(path) as StatsdParser;
   const [statsd, datadog] = [await listen(), await listen()];

@@ -16,13 +16,13 @@ import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { endFires } from '../helpers/end-fires.ts';
 import { HalfFinishedJoins } from '../helpers/half-finished-joins.ts';
 import { QueuedRuns } from '../helpers/queued-runs.ts';
-import { earlierMain } from '../helpers/released-build.ts';
+import { releasedMain } from '../helpers/released-build.ts';
 
 const run = promisify(execFile);
 const SERVERS = ['s1', 's2', 's3'] as const;
 
 test('servers are upgraded one by one, and keep token, jobs, clients, waiting runs and joins', async (t) => {
-  const main = await earlierMain();
+  const main = await releasedMain(process.env['CARILLON_UPGRADE_FROM']);
   const token = randomBytes(32).toString('hex');
   const tokenFile = join(await temporaryDirectory(), 'token');
   await writeFile(tokenFile, token, { mode: 0o600 });

@@ -11,7 +11,7 @@ import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { endFires } from '../helpers/end-fires.ts';
 import { assertNoHole, describeFires, firstSecondMs } from '../helpers/fires.ts';
 import { JoinedCluster } from '../helpers/joined-cluster.ts';
-import { earlierMain } from '../helpers/released-build.ts';
+import { releasedMain } from '../helpers/released-build.ts';
 
 const SERVERS = ['s1', 's2', 's3'] as const;
 
@@ -22,7 +22,7 @@ test('a running --join cluster moves to encryption, agent identities and a new k
     await writeFile(file, randomBytes(32).toString('hex'), { mode: 0o600 });
   const cluster = await JoinedCluster.create(SERVERS, await readFile(tokenFile, 'utf8'));
   t.after(() => cluster.close());
-  const earlier = [process.execPath, await earlierMain('9c52d5a6')] as const;
+  const earlier = [process.execPath, await releasedMain('9c52d5a6')] as const;
   const flagsOf = (name: string, key: string, ...more: readonly string[]): string[] => [
     ...['--cluster-key-file', key, ...more],
     ...(name === 'a1' ? [] : ['--api-token-file', tokenFile]),

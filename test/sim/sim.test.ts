@@ -9,12 +9,12 @@ import { flagsOf, optionsOf, REPLAY_FLAGS, type ReplayOptions, replayCommand } f
 import { EVENTS_DEFAULT, type SimulationReport, simulate } from './simulate.ts';
 
 const REPLAYED_SEED = 1_002;
-const SEEDS = Array.from({ length: bySize({ quick: 1, all: 10, long: 60 }) }, (_, index) => REPLAYED_SEED + index);
-const OPTIONS: ReplayOptions = {
+const SEEDS = Array.from({ length: bySize({ quick: 1, all: 8, long: 60 }) }, (_, index) => REPLAYED_SEED + index);
+const optionsFor = (seed: number): ReplayOptions => ({
   events: bySize({ quick: 4_000, all: 4_000, long: EVENTS_DEFAULT }),
   hasBasicJobs: false,
-  hasLosses: false,
-};
+  hasLosses: seed % 2 === 1,
+});
 const reports = new Map<number, SimulationReport>();
 
 test('simulated clusters keep their invariants under faults', async (context) => {
@@ -23,7 +23,7 @@ test('simulated clusters keep their invariants under faults', async (context) =>
   for (const seed of SEEDS) {
     const report = await reportOf(seed);
     const { failure } = report;
-    const replay = replayCommand(seed, OPTIONS);
+    const replay = replayCommand(seed, optionsFor(seed));
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}\n${failure?.lastLines}\nreplay: ${replay}`);
     expectedFailures += report.expectedFailures;
   }
@@ -36,7 +36,7 @@ test('simulated clusters keep their invariants under faults', async (context) =>
 test('the replay command reproduces the trace of its seed in another process', async () => {
   const { digest } = await reportOf(REPLAYED_SEED);
   const main = fileURLToPath(new URL('main.js', import.meta.url));
-  const flags = replayCommand(REPLAYED_SEED, OPTIONS).replace('npm run sim -- ', '').split(' ');
+  const flags = replayCommand(REPLAYED_SEED, optionsFor(REPLAYED_SEED)).replace('npm run sim -- ', '').split(' ');
 
   const { stderr } = await promisify(execFile)(process.execPath, [main, ...flags]);
 
@@ -56,7 +56,7 @@ test('the replay flags preserve every combination of options', () => {
 });
 
 async function reportOf(seed: number): Promise<SimulationReport> {
-  const report = reports.get(seed) ?? (await simulate({ ...OPTIONS, seed }));
+  const report = reports.get(seed) ?? (await simulate({ ...optionsFor(seed), seed }));
   reports.set(seed, report);
   return report;
 }
