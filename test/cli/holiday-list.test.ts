@@ -40,7 +40,7 @@ test('a name may look like a date or start with a number', () => {
 test('a header says which columns count', () => {
   const table = [
     ['Date,Name\r\n2026-12-25,"Christmas,\n""Day"""\r\n,\r\n', ['2026-12-25 # Christmas, "Day"']],
-    ['sep=;\nLand;Feiertag;Datum\nDE;Neujahr;01.01.2027', ['2027-01-01 # Neujahr']],
+    ['sep=;\nFeiertag;Datum\nNeujahr;01.01.2027', ['2027-01-01 # Neujahr']],
     ['| Date | Name |\n| --- | --- |\n| Dec 25, 2026 | Noël |', ['2026-12-25 # Noël']],
     ['date\n2026-12-25\ndate\n2027-12-25', ['2026-12-25', '2027-12-25']],
     ['created_at,date\n2020-01-01 10:15,2026-12-25', ['2026-12-25']],
@@ -71,6 +71,67 @@ test('ranges, hours, closures and comments can be mixed, and a title is skipped 
   });
 });
 
+test('an early close or a late opening closes part of the day', () => {
+  const table = [
+    ['14:00-24:00', ['from 14:00', '(after 2pm)', 'ab 14 Uhr', 'closed from 14:00', 'open until 14:00']],
+    ['13:00-24:00', ['Early close 13:00', 'Closes at 1:00 p.m.', 'early closing: 13:00:00']],
+    ['00:00-12:00', ['closed until noon', 'Opens at 12 pm', 'Late opening 12:00', 'open from 12:00']],
+    ['14:00-18:00', ['from 14:00 to 18:00', '(14:00-18:00)', '2pm - 6pm']],
+    ['14:00-24:00 +01:00', ['from 14:00 +01:00']],
+  ] as const;
+  for (const [hours, phrases] of table)
+    for (const text of phrases.flatMap((one) => [`2027-12-24 ${one},Eve`, `Date,Status,Name\n2027-12-24,${one},Eve`]))
+      assert.deepEqual(readHolidayList(text, 'list'), { closed: [`2027-12-24 ${hours} # Eve`], warnings: [] }, text);
+});
+
+test('hours apply to the date or the weekdays beside them, unless they are in a comment', () => {
+  assert.deepEqual(closed('Holiday,2027,2028\nEve,Dec 24 14:00-24:00,Dec 24'), [
+    '2027-12-24 14:00-24:00 # Eve',
+    '2028-12-24 # Eve',
+  ]);
+  assert.deepEqual(closed('24.12.2027;\nmon-fri;18:00-24:00'), ['2027-12-24', 'mon-fri 18:00-24:00']);
+  assert.deepEqual(closed('mon-fri;18:00-24:00\n24.12.2027;'), ['mon-fri 18:00-24:00', '2027-12-24']);
+  assert.deepEqual(closed('24.12.2027 # the shop closes at 14:00'), ['2027-12-24 # the shop closes at 14:00']);
+});
+
+test('a number of days closes that many calendar days', () => {
+  const table = [
+    ['Date,Name,Days\n2027-10-01,Golden Week,7\n2027-05-01,,1', ['2027-10-01..2027-10-07 # Golden Week', '2027-05-01']],
+    ['Start;Duration (days)\n28.02.2028;3,0', ['2028-02-28..2028-03-01']],
+    ['Start,End,No. of days\n2027-10-01,2027-10-07,7', ['2027-10-01..2027-10-07']],
+    ['Dec 30,4 days', ['12-30..01-02']],
+    ['2027-10-01 for 2 days', ['2027-10-01..2027-10-02']],
+  ] as const;
+  for (const [text, expected] of table)
+    assert.deepEqual(readHolidayList(text, 'list'), { closed: expected, warnings: [] }, text);
+});
+
+test('a column that is not read is named in one warning', () => {
+  const table = [
+    ['Land;Feiertag;Datum\nBY;A;06.01.2027\nBE;B;08.03.2027', "'BY', 'BE' in column 'Land'"],
+    ['Date,Status\n2027-12-24,Normal\n2027-12-25,Closed', "'Normal' in column 'Status'"],
+    ['Date,Days\n2027-12-24,0.5', "'0.5' in column 'Days'"],
+    ['Date,Working days\n2027-12-24,5', "'5' in column 'Working days'"],
+    ['Start,End,Days\n2027-10-01,2027-10-07,5', "'5' in column 'Days'"],
+    ['Start,End\n2027-10-01,TBD', "'TBD' in column 'End'"],
+    ['2027-05-01,A\n2027-10-01,B,7', "'7' in column 3"],
+  ] as const;
+  for (const [text, ignored] of table)
+    assert.deepEqual(readHolidayList(text, 'list').warnings, [`list, from line 2: ignored ${ignored}`], text);
+  assert.deepEqual(closed(table[0][0]), ['2027-01-06 # A', '2027-03-08 # B']);
+});
+
+test('a name that may limit or extend its date gets a warning', () => {
+  for (const name of ['Eve (half day)', 'Early close', 'until 12:00', 'Parade from 10:00', 'to Dec 31', 'cancelled'])
+    assert.deepEqual(readHolidayList(`2027-12-24 ${name}`, 'list'), {
+      closed: [`2027-12-24 # ${name}`],
+      warnings: [`list, line 1: read '${name}' only as a name, and closed all of 2027-12-24`],
+    });
+  assert.match(readHolidayList('2027-12-24 closes 1pm ET', 'list').warnings.join(), /read 'ET' only as a name/);
+  for (const name of ['2nd Day of Christmas', '1. Weihnachtstag', 'Half term', 'Early May bank holiday', 'Expo 2027'])
+    assert.deepEqual(readHolidayList(`2027-12-24,${name}`, 'list').warnings, [], name);
+});
+
 test('other dates of the file settle whether the day or the month comes first', () => {
   assert.deepEqual(closed('05/06/2027\n25/12/2027'), ['2027-06-05', '2027-12-25']);
   assert.deepEqual(closed('05/06/2027\n12/25/2027'), ['2027-05-06', '2027-12-25']);
@@ -91,6 +152,14 @@ test('a line that is ambiguous or wrong is refused with its number, its text and
     ['31.02.2027', /'31.02.2027' has a date that does not exist/],
     ['2026-12-24 14:00', /has a time of day/],
     ['2026-12-24 14:00-25:00', /has an invalid time of day/],
+    ['Date,Opening hours\n2027-12-24,09:00-13:00', /may be the open or the closed hours/],
+    ['2027-12-24,Early close,09:30-13:00', /may be the open or the closed hours/],
+    ['2027-12-24,08:00-10:00,14:00-18:00', /has several times of day/],
+    ['2027-12-24 closes at 1:00', /'1:00' may be before or after noon/],
+    ['2027-12-24 1:00-5:00 pm', /'1:00' may be before or after noon/],
+    ['2027-12-24..2027-12-31 from 14:00', /may apply to one day or to each/],
+    ['Date,Days\nFeb 27,4', /differs in leap years/],
+    ['Date,Days\n2027-13-45,4', /has a date that does not exist/],
     ['2026-12-24..31', /is not a day or a time range/],
     ['24.-26.12.2026', /is not a day or a time range/],
     ['Dec 24-26', /is not a day or a time range/],

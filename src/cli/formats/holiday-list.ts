@@ -1,10 +1,12 @@
 /**
  * Converts a list or table of holidays to closures. Lines that are closures already stay as they are. Whatever has two
- * readings is refused with its line, because a wrong guess would run jobs on a holiday.
+ * readings is refused with its line, because a wrong guess would run jobs on a holiday. Whatever is not read is named in
+ * a warning.
  */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { CLOSURE_SYNTAX, readCalendar } from '../../jobs/schedule/calendar.ts';
 import { dayText } from '../../jobs/schedule/closed-period.ts';
+import { closedHoursIn, dayCountIn, HOURS_ADVICE, mayQualifyDate } from './holiday-extent.ts';
 import { type Row, rowsOf } from './table-rows.ts';
 import { datesIn, type WrittenDate } from './written-date.ts';
 
@@ -32,24 +34,35 @@ interface Entry {
   readonly rest: string;
 }
 
+/** A closure, and the text of its row that has no effect on it. */
+interface Reading {
+  readonly closure: string;
+  /** By column; empty for a cell that was read, or that is the name. */
+  readonly ignored: readonly string[];
+  /** A name that may be more than a name, such as `Half day`. */
+  readonly qualifier?: string;
+}
+
+const DAY_MS = 86_400_000;
 const REMARK_MAX = 60;
+const EXAMPLES_MAX = 5;
 const DATE_COLUMN = /\b(?:dates?|datum|fecha|data|ds|day|tag|start|begin\w*|from|von|first|observed)\b/;
 const END_COLUMN = /\b(?:end|ends|ende|enddate|to|until|through|bis|last|fin)\b/;
 const OTHER_COLUMN = /\b(?:created|updated|modified|reminder)\b/;
 const NAME_COLUMN = /\b(?:name|holiday|feiertag|bezeichnung|subject|title|summary|event|description)\b/;
 const FLAG_COLUMN = /\b(?:holiday|feiertag|off|work\w*|business|closed|open)\b/;
+const STATUS_COLUMN = /\b(?:status|type|hours|time|days|duration|end|until)\b/;
 const WEEKDAY = /\b(?:mon|tues?|wed(?:nes)?|thu(?:rs?)?|fri|sat(?:ur)?|sun)(?:day)?\b\.?/i;
 const YEAR = /\b(?:19|20)\d\d\b/;
 const RANGE_MARK = /^\s*(?:\.{1,3}|[-–—~]|to|until|through|bis)\s*$/i;
-const HOURS = /(?:^|\s)(\d\d?:\d\d) ?[-–] ?(\d\d?:\d\d)( (?:Z|[+-]\d\d:\d\d))?(?=\s|$)/;
 const MIDNIGHT = /^(?:00?:00(?::00)?|12:00(?::00)? ?am)$/i;
 
 /** Throws `invalid` for the first line that cannot be read. `what` prefixes the message. */
 export function readHolidayList(text: string, what: string): HolidayList {
   const lines = text.split(/\r\n?|\n/);
   const isNative = lines.every((line) => isClosure(line.trim() || '#'));
-  const { entries, skipped } = isNative
-    ? { entries: lines.map((closure, at) => ({ closure, line: at + 1, text: closure.trim() })), skipped: [] }
+  const { entries, warnings } = isNative
+    ? { entries: lines.map((closure, at) => ({ closure, line: at + 1, text: closure.trim() })), warnings: [] }
     : convert(text, what);
   const closed = entries.map(({ closure }) => closure);
   // Validate locally for correct line numbers: the server counts from 0 and skips empty lines.
@@ -57,13 +70,12 @@ export function readHolidayList(text: string, what: string): HolidayList {
   const entry = entries[Number(fault?.field.replace('closed.', ''))];
   if (fault !== undefined && entry !== undefined)
     throw refusal(what, entry, `${fault.message}; allowed: ${fault.allowed}`);
-  const warnings = skipped.map((row) => `${what}, line ${row.line}: skipped ${quoted(row)} as a title`);
   return { closed: isNative ? closed : [...new Set(closed)], warnings };
 }
 
 type Place = Pick<Row, 'line' | 'text'>;
 
-function convert(text: string, what: string): { entries: (Place & { closure: string })[]; skipped: readonly Row[] } {
+function convert(text: string, what: string): { entries: (Place & { closure: string })[]; warnings: string[] } {
   // Skip empty rows, Excel's `sep=;` and Markdown's rules and fences.
   const all = rowsOf(text).filter((row) => /[^\s,;|:"`-]/.test(row.text) && !/^"?sep=.?"?$/i.test(row.text));
   const top = all.slice(0, dataStart(all));
@@ -82,20 +94,48 @@ function convert(text: string, what: string): { entries: (Place & { closure: str
       `has the yes-or-no column '${headerRow.cells[flag]}': keep only the rows of closed days`,
     );
   const entries = rows.flatMap((row) => {
-    if (isComment(row)) return [{ ...row, closure: row.text }];
-    const closures = isClosure(row.text) ? [row.text] : closuresOf(row, table);
-    if (typeof closures === 'string') throw refusal(what, row, closures);
-    return closures.map((closure) => ({ ...row, closure }));
+    const readings = isComment(row) || isClosure(row.text) ? [{ closure: row.text, ignored: [] }] : readRow(row, table);
+    if (typeof readings === 'string') throw refusal(what, row, readings);
+    return readings.map((reading: Reading) => ({ ...row, ...reading }));
   });
   if (rows.every(isComment)) throw new CodedError('invalid', `${what} has no dates`);
-  return { entries, skipped: above.filter((row) => row !== headerRow || !header.some(isDateColumn)) };
+  const titles = above.filter((row) => row !== headerRow || !header.some(isDateColumn));
+  const warnings = [
+    ...titles.map((row) => `line ${row.line}: skipped ${quoted(row)} as a title`),
+    ...describeIgnored(entries, headerRow?.cells ?? []),
+  ];
+  return { entries, warnings: warnings.map((warning) => `${what}, ${warning}`) };
+}
+
+/** One warning for each ignored column, and for each name that may qualify its date. */
+function describeIgnored(entries: readonly (Place & Reading)[], header: readonly string[]): readonly string[] {
+  const columns = new Map<number, { line: number; values: Set<string> }>();
+  const qualifiers: string[] = [];
+  for (const { line, closure, ignored, qualifier } of entries) {
+    for (const [column, text] of ignored.entries()) {
+      if (text === '') continue;
+      const found = columns.get(column) ?? { line, values: new Set<string>() };
+      found.values.add(`'${text.slice(0, REMARK_MAX)}'`);
+      columns.set(column, found);
+    }
+    if (qualifier !== undefined)
+      qualifiers.push(
+        `line ${line}: read '${qualifier.slice(0, 200)}' only as a name, and closed all of ${closure.split(' #')[0]}`,
+      );
+  }
+  const ignoredColumns = [...columns].map(([column, { line, values }]) => {
+    const name = header[column] ? `'${header[column]}'` : column + 1;
+    const more = values.size > EXAMPLES_MAX ? ` and ${values.size - EXAMPLES_MAX} more` : '';
+    return `from line ${line}: ignored ${[...values].slice(0, EXAMPLES_MAX).join(', ')}${more} in column ${name}`;
+  });
+  return [...ignoredColumns, ...qualifiers];
 }
 
 /** Returns the index of the first row after the titles and the header. */
 function dataStart(rows: readonly Row[]): number {
   const isTitle = (row: Row): boolean => {
     if (isComment(row)) return true;
-    if (isClosure(row.text)) return false;
+    if (isClosure(row.text) || startsWithClosure(row.cells)) return false;
     const [entry] = entriesOf(row.cells);
     // A date that cannot be read must not pass for a title.
     return entry === undefined
@@ -115,7 +155,7 @@ function isComment({ text, cells }: Row): boolean {
 }
 
 /** Returns an error message if the row cannot be read. */
-function closuresOf(row: Row, table: Table): readonly string[] | string {
+function readRow(row: Row, table: Table): readonly Reading[] | string {
   const { header } = table;
   const cells = withJoinedDate(row.cells, header);
   const found = entriesOf(cells).filter(({ column }) => !OTHER_COLUMN.test(header[column] ?? ''));
@@ -127,36 +167,79 @@ function closuresOf(row: Row, table: Table): readonly string[] | string {
   if (named.length === 0 && entries.length > 1)
     return 'has several dates: write one per line, or a range as FIRST..LAST';
   const end = entries.length > 1 ? entries.find(({ column }) => END_COLUMN.test(header[column] ?? '')) : undefined;
-  const others = cells.map((cell, column) =>
-    OTHER_COLUMN.test(header[column] ?? '') ? '' : (entries.find((entry) => entry.column === column)?.rest ?? cell),
-  );
-  const [, from, to, offset = ''] = others.map((cell) => HOURS.exec(cell)).find(Boolean) ?? [];
-  const words = others.map((cell) => (MIDNIGHT.test(cell) ? '' : trimMarks(cell.replace(HOURS, ''))));
-  if (words.some((cell) => /^t?\d\d?:\d\d/i.test(cell)))
-    return 'has a time of day: write hours as 2026-12-24 14:00-18:00';
-  if (words.some((cell) => /^open$/i.test(cell))) return 'is an open day: write it as open 2026-12-19';
-  const yearCell = words.find((cell) => /^(?:19|20)\d\d$/.test(cell));
-  const remark = remarkOf(words, header);
-  const closures: string[] = [];
-  for (const { column, first, last = end?.first, rest } of entries.filter((entry) => entry !== end)) {
-    if (/^[-–—.~+&\d]*\d|\d[-–—.~+&]+$|^\.\./.test(rest.replace(HOURS, '').replace(/\s/g, '')) && !isNamed(rest))
-      return `is not a day or a time range; allowed: ${CLOSURE_SYNTAX}`;
-    const rowYear = Number(yearCell ?? YEAR.exec(header[column] ?? '')?.[0] ?? YEAR.exec(rest)?.[0]) || undefined;
-    const dates = [first, ...(last === undefined ? [] : [last])];
-    const ambiguous = dates.map((date) => ambiguityOf(date, table)).find(Boolean);
-    if (ambiguous !== undefined) return ambiguous;
-    const year = first.year ?? last?.year ?? rowYear;
-    const hint =
-      table.yearTitle ?? cells.find((cell) => WEEKDAY.test(cell.replace(first.text, '')) && !isNamed(cell, first));
-    if (year === undefined && hint !== undefined)
-      return `is ambiguous: '${first.text}' would close every year, but '${hint}' suggests one year; add the year`;
-    const [firstDay = '', lastDay = firstDay] = dates.map((date) => isoDate(date, date.year ?? year, table));
-    // Outlook exports an all-day event as ending at 00:00 of the next day.
-    const isExclusive = year !== undefined && lastDay > firstDay && others.some((cell) => MIDNIGHT.test(cell));
-    const days = new Set([firstDay, isExclusive ? dayText(Date.parse(lastDay) - 1) : lastDay]);
-    closures.push(`${[...days].join('..')}${from === undefined ? '' : ` ${from}-${to}${offset}`}${remark}`);
+  const readings: Reading[] = [];
+  for (const entry of entries.filter((other) => other !== end)) {
+    // The text beside another date of the row applies only to that date.
+    const others = cells.map((cell, column) => {
+      const isUnrelated = OTHER_COLUMN.test(header[column] ?? '') || entries.some((other) => other.column === column);
+      return [entry, end].find((own) => own?.column === column)?.rest ?? (isUnrelated ? '' : cell);
+    });
+    const reading = readEntry(end === undefined ? entry : { last: end.first, ...entry }, cells, others, table);
+    if (typeof reading === 'string') return reading;
+    readings.push(reading);
   }
-  return closures;
+  return readings;
+}
+
+/** `others` are the row's cells without their dates. */
+function readEntry(entry: Entry, cells: readonly string[], others: readonly string[], table: Table): Reading | string {
+  const { header } = table;
+  const part = closedHoursIn(others, header);
+  if (typeof part === 'string') return part;
+  const words = part.rest.map((cell) => (MIDNIGHT.test(cell) ? '' : trimMarks(cell)));
+  if (words.some((cell) => /^t?\d\d?:\d\d/i.test(cell))) return `has a time of day: ${HOURS_ADVICE}`;
+  if (words.some((cell) => /^open$/i.test(cell))) return 'is an open day: write it as open 2026-12-19';
+  const rest = part.rest[entry.column] ?? '';
+  if (/^[-–—.~+&\d]*\d|\d[-–—.~+&]+$|^\.\./.test(rest.replace(/\s/g, '')) && !isNamed(rest))
+    return `is not a day or a time range; allowed: ${CLOSURE_SYNTAX}`;
+  const days = daysOf(entry, cells, words, table);
+  if (typeof days === 'string') return days;
+  const [firstDay = '', lastWritten = firstDay] = days;
+  const counts = part.rest.map((cell, column) => dayCountIn(cell, header[column] ?? ''));
+  // Outlook exports an all-day event as ending at 00:00 of the next day.
+  const isExclusive = YEAR.test(firstDay) && lastWritten > firstDay && others.some((cell) => MIDNIGHT.test(cell));
+  const lastDay = addDays(
+    lastWritten,
+    entry.last === undefined ? (counts.find(Boolean) ?? 1) - 1 : isExclusive ? -1 : 0,
+  );
+  if (lastDay === undefined) return 'is ambiguous: its last day differs in leap years; write a range as FIRST..LAST';
+  if (part.isOpenEnded && lastDay !== firstDay)
+    return 'is ambiguous: its time may apply to one day or to each; write a period as 2026-12-24 14:00..2027-01-04 06:00';
+  const unread = part.rest.map((cell, column) => {
+    const count = counts[column];
+    return MIDNIGHT.test(cell) || (count !== undefined && addDays(firstDay, count - 1) === lastDay) ? '' : cell;
+  });
+  return withName(`${[...new Set([firstDay, lastDay])].join('..')}${part.hours}`, unread, header);
+}
+
+/** Returns the first day and, for a range, the last day; or an error message. */
+function daysOf(
+  entry: Entry,
+  cells: readonly string[],
+  words: readonly string[],
+  table: Table,
+): readonly string[] | string {
+  const { column, first, last, rest } = entry;
+  const yearCell = words.find((cell) => /^(?:19|20)\d\d$/.test(cell));
+  const rowYear = Number(yearCell ?? YEAR.exec(table.header[column] ?? '')?.[0] ?? YEAR.exec(rest)?.[0]) || undefined;
+  const dates = [first, ...(last === undefined ? [] : [last])];
+  const ambiguous = dates.map((date) => ambiguityOf(date, table)).find(Boolean);
+  if (ambiguous !== undefined) return ambiguous;
+  const year = first.year ?? last?.year ?? rowYear;
+  const hint =
+    table.yearTitle ?? cells.find((cell) => WEEKDAY.test(cell.replace(first.text, '')) && !isNamed(cell, first));
+  if (year === undefined && hint !== undefined)
+    return `is ambiguous: '${first.text}' would close every year, but '${hint}' suggests one year; add the year`;
+  return dates.map((date) => isoDate(date, date.year ?? year, table));
+}
+
+/** Returns undefined if the day has no year and the result depends on it. An invalid day is left to validation. */
+function addDays(day: string, count: number): string | undefined {
+  if (count === 0 || !isClosure(day)) return day;
+  const add = (date: string): string => dayText(Date.parse(date) + count * DAY_MS);
+  if (/^\d{4}/.test(day)) return add(day);
+  const [beforeLeapYear, inLeapYear] = [2027, 2028].map((year) => add(`${year}-${day}`).slice(5));
+  return beforeLeapYear === inLeapYear && count < 365 ? inLeapYear : undefined;
 }
 
 /** Whether the text beside a date is a name, such as `2nd Day of Christmas`, and not a weekday or a broken range. */
@@ -168,12 +251,19 @@ function isNamed(text: string, date?: WrittenDate): boolean {
 }
 
 /** A row without a date may still have a closure in its first cell, as in `sat-sun;Weekend`. */
-function withoutDate({ text, cells: [first = '', ...others] }: Row, { header }: Table): readonly string[] | string {
-  // A lone weekday may be the column beside a missing date.
-  if (isClosure(first) && /[-,]/.test(first)) return [`${first}${remarkOf(['', ...others], header)}`];
+function withoutDate({ text, cells: [first = '', ...others] }: Row, { header }: Table): readonly Reading[] | string {
+  if (startsWithClosure([first])) {
+    const part = closedHoursIn(['', ...others], header);
+    return typeof part === 'string' ? part : [withName(`${first}${part.hours}`, part.rest, header)];
+  }
   if ([first, ...others].some((cell) => /^[45]\d{4}$/.test(cell)))
     return "has a spreadsheet's serial number instead of a date: format the column as dates";
   return `${faultsOf([text])[0]?.message}; allowed: ${CLOSURE_SYNTAX}`;
+}
+
+/** A lone weekday does not count, because it may be the column beside a missing date. */
+function startsWithClosure([first = '']: readonly string[]): boolean {
+  return isClosure(first) && /[-,]/.test(first);
 }
 
 function entriesOf(cells: readonly string[]): readonly Entry[] {
@@ -239,12 +329,21 @@ function isoDate(date: WrittenDate, year: number | undefined, { order }: Pick<Ta
   return [...(year === undefined ? [] : [year]), ...parts].map((part) => String(part).padStart(2, '0')).join('-');
 }
 
-/** The holiday's name as a comment: the name column, or else the first text that is not a weekday. */
-function remarkOf(cells: readonly string[], header: readonly string[]): string {
-  const names = cells.map((cell) => (/\p{L}/u.test(cell.replace(WEEKDAY, '')) ? cell : ''));
-  const name =
-    names.find((cell, column) => cell !== '' && NAME_COLUMN.test(header[column] ?? '')) ?? names.find(Boolean);
-  return name === undefined ? '' : ` # ${name.slice(0, REMARK_MAX)}`;
+/** Adds the holiday's name as a comment: the name column, or else the first text that is not a weekday. */
+function withName(closure: string, unread: readonly string[], header: readonly string[]): Reading {
+  const words = unread.map(trimMarks);
+  const texts = [...words.keys()].filter((column) => /\p{L}/u.test(words[column]?.replace(WEEKDAY, '') ?? ''));
+  const at = texts.find((column) => NAME_COLUMN.test(header[column] ?? '')) ?? texts[0] ?? -1;
+  // A weekday, a year and the status `Closed` add nothing to the date.
+  const informative = words.map((cell) =>
+    /^[\s.,()]*$|^closed$/i.test(cell.replace(WEEKDAY, '').replace(YEAR, '')) ? '' : cell,
+  );
+  const isStatus = STATUS_COLUMN.test(header[at] ?? '');
+  const ignored = informative.map((cell, column) => (column === at && !isStatus ? '' : cell));
+  const name = words[at];
+  if (name === undefined) return { closure, ignored };
+  const reading = { closure: `${closure} # ${name.slice(0, REMARK_MAX)}`, ignored };
+  return !isStatus && mayQualifyDate(unread[at] ?? '') ? { ...reading, qualifier: name } : reading;
 }
 
 function trimMarks(text: string): string {
