@@ -70,11 +70,17 @@ func (e *Error) Is(target error) bool {
 // responseError converts an error response, which may be a proxy's rather than a problem document.
 func responseError(server string, status int, body []byte) *Error {
 	problem := &Error{}
-	if json.Unmarshal(body, problem) != nil || problem.Code == "" {
+	if json.Unmarshal(body, problem) != nil || problem.Code == "" || problem.Detail == "" {
 		problem = &Error{Detail: fmt.Sprintf("%s responded with status %d and no Carillon error", server, status)}
 	}
 	problem.Status = status
 	return problem
+}
+
+// isFromProxy reports whether an error response came from something other than a Carillon server.
+func isFromProxy(err error) bool {
+	var problem *Error
+	return errors.As(err, &problem) && problem.Code == ""
 }
 
 // unavailable wraps a network error.

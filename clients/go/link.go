@@ -54,7 +54,7 @@ func (l *link) run(ctx context.Context) error {
 		if err == nil && ctx.Err() == nil {
 			continue
 		}
-		if errors.Is(err, ErrInvalid) || errors.Is(err, ErrUnauthorized) || errors.Is(err, ErrForbidden) {
+		if isRejection(err) {
 			return err
 		}
 		status := l.session.status()
@@ -82,6 +82,14 @@ func (l *link) run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// isRejection reports whether retrying is pointless. While servers restart, their proxy can respond with any status.
+func isRejection(err error) bool {
+	if isFromProxy(err) {
+		return false
+	}
+	return errors.Is(err, ErrInvalid) || errors.Is(err, ErrUnauthorized) || errors.Is(err, ErrForbidden)
 }
 
 func isMissingJob(err error) bool {

@@ -102,7 +102,7 @@ func sleep(ctx context.Context, delay time.Duration) bool {
 func (c *Client) send(ctx context.Context, call request, timeout time.Duration) (reply *response, err error) {
 	server := c.servers.current()
 	defer func() {
-		if ctx.Err() == nil && errors.Is(err, ErrUnavailable) {
+		if ctx.Err() == nil && (errors.Is(err, ErrUnavailable) || isFromProxy(err)) {
 			c.servers.skip(server)
 		}
 	}()

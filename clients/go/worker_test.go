@@ -424,6 +424,24 @@ func TestARejectedWorkerCancelsItsHandlersAndReturnsTheError(t *testing.T) {
 	}
 }
 
+func TestAWorkerTriesTheNextServerAfterAnyErrorFromAProxy(t *testing.T) {
+	for _, status := range []int{400, 401, 403, 404, 521} {
+		for _, body := range []any{"a proxy's page", object{"code": "denied", "message": "by a gateway"}} {
+			scenario(t, "a b", func(t *testing.T, n *network) {
+				p := startWorker(n, echo, nil)
+				p.open("POST a/v1/work")
+
+				p.reply(status, body)
+
+				p.poll("b", object{})
+				p.open("POST b/v1/work/stream")
+				p.answer(tasks(7))
+				equal(t, string(p.ends(1)["e0"].Result), "7")
+			})
+		}
+	}
+}
+
 func TestAWorkerPollsWhereStreamsDoNotWorkAndTriesAgainLater(t *testing.T) {
 	for name, block := range map[string]func(*peer){
 		"buffered":    func(p *peer) { p.open("POST a/v1/work/stream") },

@@ -123,6 +123,36 @@ class WorkerTest(ServerTest):
             self.assertRaisesRegex(carillon.CarillonError, "unknown token", self.call(worker.run))
         self.assertTrue(any("there is no job 'mail'" in line for line in logs.output))
 
+    @mock.patch("carillon._session.backoff_seconds", lambda *_: 0)
+    def test_no_response_from_a_proxy_ends_the_worker_or_loses_a_result_during_shutdown(self):
+        worker = self.work(echo)
+        stream = self.server.take_stream()
+        stream.write_line(start=[task("a", 7)])
+        stream.read_end()
+        worker.stop()
+        stream.read_until(lambda line: line.get("leaving"))
+        stream.drop()
+
+        for status in (404, 521, 200, 302, 400, 401, 403, 413):
+            for body in ("a page", {"detail": "no route"}, {"code": "forbidden"}) * 2:
+                request = self.server.take()
+                sent = request.body or request.read_line()
+                self.assertEqual(sent["runs"][0]["result"], 7)
+                request.respond(body, status, {"Connection": "close"})
+        self.server.take().refuse(401, "unauthorized", "unknown token")
+
+        self.assertRaisesRegex(carillon.CarillonError, "unknown token", self.call(worker.wait))
+
+    def test_it_tries_the_next_server_after_a_404_from_a_proxy(self):
+        other = self.start_server()
+        self.mail = self.connect([self.server.url, other.url]).get_queue("mail")
+        self.work(echo)
+
+        self.server.take_stream().respond("no route", 404, {"Connection": "close"})
+        self.server.take().respond("no route", 404)
+
+        self.assertEqual(other.take_stream().line["jobs"], ["mail"])
+
     def test_it_polls_if_the_stream_is_refused_or_fails_twice(self):
         for act, times in ((lambda stream: stream.refuse(501, "internal"), 1), (lambda stream: stream.drop(), 2)):
             worker = self.work(echo)

@@ -77,7 +77,7 @@ class Cluster:
     def on_failure(self, address: Address, cause: BaseException) -> CarillonError:
         """Moves on from `address` if another server might do better, and returns the error to report."""
         addresses = self.settings.addresses
-        is_local = not isinstance(cause, CarillonError) or cause.status >= 500
+        is_local = not isinstance(cause, CarillonError) or cause.status >= 500 or cause._is_from_proxy
         if is_local and address == self._current:
             self._current = addresses[(addresses.index(address) + 1) % len(addresses)]
         if isinstance(cause, CarillonError):
@@ -120,8 +120,15 @@ class Cluster:
             await asyncio.sleep(backoff_seconds(failures, count, 0.5))
 
     async def request_once(
-        self, method: str, path: str, body: bytes, headers: Mapping[str, str], timeout: float
+        self,
+        method: str,
+        path: str,
+        body: bytes,
+        headers: Mapping[str, str],
+        timeout: float,
+        check: Callable[[Any], None] | None = None,
     ) -> Any:
+        """`check` raises ValueError for a successful response that cannot be a server's."""
         address = await self.pick()
         try:
             head, data = await self._exchange(address, method, path, body, headers, timeout)
@@ -130,6 +137,8 @@ class Cluster:
                 raise error_from_response(address, head, data)
             is_json = "json" in head.headers.get("content-type", "")
             value = loads(data) if is_json and data else data.decode(errors="replace")
+            if check is not None:
+                check(value)
         except (CarillonError, *NETWORK_ERRORS) as cause:
             error = self.on_failure(address, cause)
             raise error from error.__cause__

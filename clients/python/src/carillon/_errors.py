@@ -11,6 +11,8 @@ from ._options import Duration, format_duration
 class CarillonError(Exception):
     """A request failed. `code` is the API error code, and `status` the HTTP status (0 without a response)."""
 
+    _is_from_proxy = False
+
     def __init__(self, message: str, code: str = "internal", status: int = 0) -> None:
         super().__init__(message)
         self.code = code

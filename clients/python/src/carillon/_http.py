@@ -52,9 +52,12 @@ def error_from_response(address: Address, head: Head, body: bytes) -> CarillonEr
         problem = loads(body)
     except ValueError:
         problem = None
-    if not isinstance(problem, dict) or "detail" not in problem:
-        problem = {"detail": f"{address.url} responded with {head.status}, and not as a Carillon server does"}
-    return error_from_problem(problem, head.status)
+    if isinstance(problem, dict) and isinstance(problem.get("code"), str) and "detail" in problem:
+        return error_from_problem(problem, head.status)
+    detail = f"{address.url} responded with {head.status}, and not as a Carillon server does"
+    error = error_from_problem({"detail": detail}, head.status)
+    error._is_from_proxy = True
+    return error
 
 
 class Connection:

@@ -183,8 +183,8 @@ class Session:
             try:
                 await (self._run_stream() if self._polling_until == -math.inf else self._poll())
             except CarillonError as error:
-                is_job_error = error.code in ("not-found", "conflict")
-                if not is_job_error and not isinstance(error, UnavailableError):
+                is_job_error = error.code in ("not-found", "conflict") and not error._is_from_proxy
+                if not is_job_error and not _is_outage(error):
                     raise
                 # No server accepts the results of a deleted job.
                 if state.is_leaving and (state.is_idle or (is_job_error and not state.is_running)):
@@ -230,13 +230,17 @@ class Session:
             if head.status != 200:
                 self._stream = None
                 error = error_from_response(address, head, await connection.read_body(head))
-                if head.status in _NO_STREAM_STATUSES and not str(error).startswith("there is no job"):
+                is_refused = head.status in _NO_STREAM_STATUSES or (
+                    error._is_from_proxy and not isinstance(error, UnavailableError)
+                )
+                if is_refused and not str(error).startswith("there is no job"):
                     return self._fall_back(was_silent=False)
                 raise error
             async for line in connection.read_lines(head):
                 response = loads(line)
-                if "problem" in response:
+                if isinstance(response, dict) and "problem" in response:
                     raise error_from_problem(response["problem"])
+                _check_response(response)
                 has_line, self._silent_streams = True, 0
                 connection.close_after(SILENCE_SECONDS)
                 if not self._apply(response):
@@ -292,14 +296,24 @@ class Session:
         is_long = state.is_idle and not state.is_leaving
         wait = _IDLE_WAIT_SECONDS if is_long else 0 if self._is_full else _BUSY_WAIT_SECONDS
         body = state.first_line(self._loop.time(), f"{wait}s")
-        request = self._cluster.request_once("POST", "/v1/work", body, {}, wait + 3.5)
+        request = self._cluster.request_once("POST", "/v1/work", body, {}, wait + 3.5, _check_response)
         try:
             response = await (self._unless_leaving(asyncio.ensure_future(request)) if is_long else request)
-        except UnavailableError:
-            if not self._has_polled:
+        except CarillonError as error:
+            if _is_outage(error) and not self._has_polled:
                 # Polls fail too, so the streams failed because of an outage.
                 self._polling_until, self._silent_streams = -math.inf, 0
             raise
         if response is not None:
             self._has_polled = True
             self._apply(response)
+
+
+def _is_outage(error: CarillonError) -> bool:
+    """While the servers behind it restart, a proxy can respond with any status."""
+    return isinstance(error, UnavailableError) or error._is_from_proxy
+
+
+def _check_response(response: object) -> None:
+    if not isinstance(response, dict) or "place" not in response:
+        raise ValueError("something other than a Carillon server responded")
