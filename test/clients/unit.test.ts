@@ -2,13 +2,18 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { runProgram } from './programs.ts';
 
-test('the unit tests of the Python library pass', async () => {
-  const options = { cwd: join(projectRoot(), 'clients/python'), environment: { PYTHONPATH: 'src' } };
+test('the unit tests of the Python library pass, with Pydantic from PyPI and without skips', async () => {
+  const [cwd, venv] = [join(projectRoot(), 'clients/python'), await temporaryDirectory()];
+  const python = join(venv, 'bin/python');
+  await runProgram(['python3', '-m', 'venv', venv]);
+  const flags = ['--disable-pip-version-check', '--no-compile', '--requirement', 'requirements-test.txt'];
+  await runProgram([python, '-m', 'pip', 'install', ...flags], { cwd });
 
-  const { errors } = await runProgram(['python3', '-B', '-m', 'unittest'], options);
+  const { errors } = await runProgram([python, '-B', '-m', 'unittest'], { cwd, environment: { PYTHONPATH: 'src' } });
 
   assert.match(errors, /^Ran [1-9]\d* tests.*\n\nOK$/m);
 });

@@ -44,7 +44,7 @@ class Model:
 
 
 class Validated:
-    """Has the two methods of a Pydantic model that the library uses."""
+    """Imitates a Pydantic model."""
 
     def model_dump(self, mode, by_alias):
         return {"mode": mode}
@@ -84,7 +84,7 @@ class CodecTest(unittest.TestCase):
             with self.assertRaisesRegex(TypeError, message):
                 convert(value, list[Model], "payload")
 
-    def test_pydantic_models_convert_themselves(self):
+    def test_a_class_with_model_dump_and_model_validate_converts_itself(self):
         self.assertEqual(convert(loads(dumps(Validated())), Validated, "payload"), ("validated", {"mode": "json"}))
 
     def test_text_is_utf8_and_lone_surrogates_are_escaped(self):

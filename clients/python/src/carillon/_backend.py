@@ -30,6 +30,7 @@ class WorkerSpec:
     queue: str
     handler: Callable[..., Any]
     payload_type: Any
+    result_type: Any
     slots: int
     tags: Mapping[str, str]
     name: str

@@ -5,8 +5,8 @@ from __future__ import annotations
 import base64
 import dataclasses
 import enum
-import functools
 import json
+import math
 import re
 import types
 import typing
@@ -15,6 +15,9 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
+
+from ._pydantic import validate
+from ._types import field_types, is_model, is_typed_dict, is_untyped, matching_literals, members_of, misfit, origin_of
 
 
 def _to_json(value: Any) -> Any:
@@ -70,33 +73,25 @@ _FROM_STRING: dict[Any, Callable[[str], Any]] = {
 }
 
 
-@functools.lru_cache(maxsize=1024)
-def _field_types(kind: Any) -> dict[str, Any]:
-    return typing.get_type_hints(kind)
-
-
 def convert(value: Any, kind: Any, path: str) -> Any:
     """Builds an instance of `kind` from parsed JSON. Raises TypeError, with the `path` of a value that does not fit."""
-    if kind is Any or kind is object:
+    if kind is Any or kind is type(value):
         return value
-    origin, arguments = typing.get_origin(kind) or kind, typing.get_args(kind)
-    if origin is typing.Union or origin is types.UnionType:
-        errors = []
-        for member in arguments:
-            try:
-                return convert(value, member, path)
-            except TypeError as error:
-                errors.append(str(error))
-        raise TypeError("; or ".join(errors))
+    members = members_of(kind)
+    if (len(members) == 1 or origin_of(kind) is typing.Annotated) and all(map(is_model, members)):
+        return _parse(lambda data: validate(data, kind), value, kind, path)
+    if len(members) > 1:
+        return _convert_union(value, members, path)
+    kind = members[0]
+    if is_untyped(kind):
+        return value
+    origin, arguments = origin_of(kind), typing.get_args(kind)
     if origin is typing.Literal:
-        _require(value in arguments, value, kind, path)
-        return value
-    if isinstance(kind, typing.NewType):
-        return convert(value, kind.__supertype__, path)
-    if not isinstance(origin, type):
-        return value
-    if dataclasses.is_dataclass(origin) or hasattr(origin, "__required_keys__"):
-        return _convert_record(value, origin, path)
+        literals = matching_literals(value, kind)
+        _require(bool(literals), value, kind, path)
+        return literals[0]
+    if dataclasses.is_dataclass(origin) or is_typed_dict(origin):
+        return _convert_record(value, kind, path)
     if origin in (list, Sequence, tuple):
         _require(isinstance(value, list), value, origin, path)
         is_fixed = origin is tuple and bool(arguments) and arguments[-1] is not ...
@@ -116,10 +111,32 @@ def convert(value: Any, kind: Any, path: str) -> Any:
     return _convert_scalar(value, origin, path)
 
 
+def _convert_union(value: Any, members: list[Any], path: str) -> Any:
+    """Prefers the member that ignores the fewest keys, then the one that needs the fewest defaults, then the first."""
+    if type(value) is int and int in members:
+        members = [member for member in members if member not in (float, Decimal)]
+    ranked = [(*misfit(value, member), member) for member in members]
+    # A plain dict never needs a default, which must not put it ahead of a record.
+    plain = [member for member in members if is_untyped(member) or origin_of(member) in (dict, Mapping)]
+    ranked.sort(key=lambda rank: rank[: 1 if plain else 2])
+    errors, unknown_max = [], math.inf
+    for unknown, _, member in ranked:
+        # An invalid `Refund` must fail, and not pass for a `Charge` that ignores the invalid field.
+        if unknown > unknown_max:
+            break
+        try:
+            return convert(value, member, path)
+        except TypeError as error:
+            errors.append(str(error))
+        if member not in plain:
+            unknown_max = unknown
+    raise TypeError("; or ".join(errors))
+
+
 def _convert_member(value: Any, kind: Any, path: str) -> Any:
     """Go sends a nil slice or map as null. At the top level, null is an omitted result, which must not look empty."""
     if value is None:
-        origin = typing.get_origin(kind) or kind
+        origin = origin_of(kind)
         if origin in (list, Sequence, tuple):
             value = []
         elif origin in (dict, Mapping):
@@ -131,16 +148,20 @@ def _convert_member(value: Any, kind: Any, path: str) -> Any:
 
 def _convert_record(value: Any, kind: Any, path: str) -> Any:
     _require(isinstance(value, dict), value, kind, path)
-    hints = _field_types(kind)
+    hints, origin = field_types(kind), origin_of(kind)
     items = {name: _convert_member(item, hints.get(name, Any), f"{path}.{name}") for name, item in value.items()}
-    if not dataclasses.is_dataclass(kind):
+    if is_typed_dict(origin):
         return items
     # Unknown fields are ignored, so that producers can be upgraded before workers.
-    known = {field.name: items[field.name] for field in dataclasses.fields(kind) if field.init and field.name in items}
+    known = [field for field in dataclasses.fields(origin) if field.name in items]
     try:
-        return typing.cast("Any", kind)(**known)
-    except TypeError as error:
+        record = origin(**{field.name: items[field.name] for field in known if field.init})
+    except (TypeError, ValueError) as error:
         raise TypeError(f"{path}: {error}") from error
+    for field in known:
+        if not field.init and getattr(record, field.name, dataclasses.MISSING) != items[field.name]:
+            object.__setattr__(record, field.name, items[field.name])
+    return record
 
 
 def _convert_scalar(value: Any, kind: Any, path: str) -> Any:
@@ -148,6 +169,8 @@ def _convert_scalar(value: Any, kind: Any, path: str) -> Any:
         return _parse(kind.model_validate, value, kind, path)
     if issubclass(kind, enum.Enum):
         return _parse(kind, value, kind, path)
+    if kind is Decimal and type(value) is int:
+        return Decimal(value)
     if kind in _FROM_STRING:
         _require(isinstance(value, str), value, kind, path)
         return _parse(_FROM_STRING[kind], value, kind, path)
@@ -155,7 +178,7 @@ def _convert_scalar(value: Any, kind: Any, path: str) -> Any:
         _require(type(value) in (int, float), value, kind, path)
         return float(value) if kind is float else timedelta(seconds=value)
     if hasattr(kind, "_fields") and isinstance(value, list):
-        kinds = [_field_types(kind).get(name, Any) for name in kind._fields]
+        kinds = [field_types(kind).get(name, Any) for name in kind._fields]
         return kind(*convert(value, types.GenericAlias(tuple, tuple(kinds)), path))
     _require(type(value) is kind, value, kind, path)
     return value
@@ -165,7 +188,9 @@ def _parse(parse: Callable[[Any], Any], value: Any, kind: Any, path: str) -> Any
     try:
         return parse(value)
     except (ValueError, ArithmeticError) as error:
-        raise TypeError(f"{path}: not a valid {kind.__name__}: {error}") from error
+        raise TypeError(
+            f"{path}: not a valid {kind.__name__ if isinstance(kind, type) else 'value'}: {error}"
+        ) from error
 
 
 def _require(fits: bool, value: Any, kind: Any, path: str) -> None:

@@ -17,6 +17,7 @@ from ._backend import Accepted, Backend, Submission, WorkerHandle, WorkerSpec, q
 from ._codec import convert, dumps
 from ._options import Duration, RunOptions, format_run_options, to_seconds
 from ._remote import RemoteBackend, read_settings
+from ._round_trip import check_round_trip
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -83,15 +84,17 @@ class BaseQueue(Generic[P, R]):
     def _enqueue(self, payload: P, request_id: str | None, options: Mapping[str, Any]) -> Future[list[Accepted]]:
         if request_id is not None and not re.fullmatch(r"[!-~]+", request_id):
             raise ValueError("request_id must consist of printable ASCII characters, without spaces")
-        return self._backend.enqueue(self.name, [_submission(payload, options)], is_bulk=False, request_id=request_id)
+        return self._backend.enqueue(
+            self.name, [self._submission(payload, options)], is_bulk=False, request_id=request_id
+        )
 
     def _enqueue_many(self, items: Iterable[P | Item[P]], options: Mapping[str, Any]) -> Future[list[Accepted]]:
         if isinstance(items, str | bytes | Mapping):
             raise TypeError(f"enqueue_many takes an iterable of payloads, not a {type(items).__name__}")
         runs = [
-            _submission(item.payload, {**options, **item.options})
+            self._submission(item.payload, {**options, **item.options})
             if isinstance(item, Item)
-            else _submission(item, options)
+            else self._submission(item, options)
             for item in items
         ]
         return self._backend.enqueue(self.name, runs, is_bulk=True, request_id=None)
@@ -109,12 +112,15 @@ class BaseQueue(Generic[P, R]):
         if type(slots) is not int or not 1 <= slots <= _SLOTS_MAX:
             raise ValueError(f"slots must be an integer from 1 to {_SLOTS_MAX}, not {slots!r}")
         return self._backend.work(
-            WorkerSpec(self.name, handler, self._payload_type, slots, dict(tags or {}), name, loop)
+            WorkerSpec(self.name, handler, self._payload_type, self._result_type, slots, dict(tags or {}), name, loop)
         )
 
-
-def _submission(payload: object, options: Mapping[str, Any]) -> Submission:
-    return Submission(dumps({"payload": payload, **format_run_options(options)}), options)
+    def _submission(self, payload: object, options: Mapping[str, Any]) -> Submission:
+        # Serializes once, so that the JSON that is sent is the JSON that was checked.
+        data, fields = dumps(payload), format_run_options(options)
+        check_round_trip(payload, data, self._payload_type, "payload")
+        rest = b"," + dumps(fields)[1:] if fields else b"}"
+        return Submission(b'{"payload":' + data + rest, options)
 
 
 class BaseRun(Generic[R]):

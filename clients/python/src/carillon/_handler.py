@@ -14,6 +14,7 @@ from typing import Any, Literal
 from ._codec import convert, dumps
 from ._context import Context, current_context
 from ._errors import Cancelled, Fail, Snooze
+from ._round_trip import check_round_trip
 
 logger = logging.getLogger("carillon")
 
@@ -36,7 +37,9 @@ class End:
     exception: BaseException | None = None
 
 
-def call_handler(handler: Callable[..., Any], payload_type: Any, payload: Any, context: Context) -> End:
+def call_handler(
+    handler: Callable[..., Any], payload_type: Any, result_type: Any, payload: Any, context: Context
+) -> End:
     token = current_context.set(context)
     try:
         context.raise_if_cancelled()
@@ -44,26 +47,28 @@ def call_handler(handler: Callable[..., Any], payload_type: Any, payload: Any, c
         if inspect.iscoroutine(result):
             result.close()
             raise TypeError("the handler returned a coroutine: use AsyncClient for async handlers")
-        return _success(result, context)
+        return _success(result, result_type, context)
     except BaseException as error:
         return failure(error, context)
     finally:
         current_context.reset(token)
 
 
-async def await_handler(handler: Callable[..., Any], payload_type: Any, payload: Any, context: Context) -> End:
+async def await_handler(
+    handler: Callable[..., Any], payload_type: Any, result_type: Any, payload: Any, context: Context
+) -> End:
     token = current_context.set(context)
     try:
         context.raise_if_cancelled()
         result = handler(convert(payload, payload_type, "payload"), context)
-        return _success(await result if inspect.isawaitable(result) else result, context)
+        return _success(await result if inspect.isawaitable(result) else result, result_type, context)
     except BaseException as error:
         return failure(error, context)
     finally:
         current_context.reset(token)
 
 
-def _success(result: object, context: Context) -> End:
+def _success(result: object, result_type: Any, context: Context) -> End:
     """Omits a result that cannot be stored. The run still succeeds, because a retry would repeat the work."""
     if result is None:
         return End()
@@ -74,6 +79,12 @@ def _success(result: object, context: Context) -> End:
         context.log(f"carillon: the result is left out: {error}")
         _log(logging.WARNING, "the result of run %s of %s is left out: %s", context.run_id, context.queue, error)
         return End()
+    try:
+        check_round_trip(result, data, result_type, "result")
+    except Exception as error:
+        # The work is done, and the JSON is still of use to a reader with another type.
+        context.log(f"carillon: {error}")
+        _log(logging.WARNING, "run %s of %s: %s", context.run_id, context.queue, error)
     return End(data)
 
 

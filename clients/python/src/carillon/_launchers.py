@@ -47,7 +47,9 @@ class ThreadLauncher:
 
     def _serve(self) -> None:
         while (work := self._work.get()) is not None:
-            end = contextvars.Context().run(call_handler, self._spec.handler, self._spec.payload_type, *work)
+            end = contextvars.Context().run(
+                call_handler, self._spec.handler, self._spec.payload_type, self._spec.result_type, *work
+            )
             self._idle.release()
             self._on_end(work[1], end)
             del work, end
@@ -80,7 +82,9 @@ class TaskLauncher:
             # A task that is cancelled before its first step never enters `await_handler`.
             self._on_end(context, failure(asyncio.CancelledError(), context) if task.cancelled() else task.result())
 
-        task = self._loop.create_task(await_handler(self._spec.handler, self._spec.payload_type, payload, context))
+        task = self._loop.create_task(
+            await_handler(self._spec.handler, self._spec.payload_type, self._spec.result_type, payload, context)
+        )
         self._tasks[context] = task
         task.add_done_callback(on_done)
 

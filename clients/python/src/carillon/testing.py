@@ -83,7 +83,7 @@ class _Inline:
     ) -> None:
         self.context = _Recorder("test", "test-run", attempt)
         self.context.workflow, self.context.batch = workflow, batch
-        self.arguments = (type(payload), loads(dumps(payload)), self.context)
+        self.arguments = (type(payload), Any, loads(dumps(payload)), self.context)
         self._cancelled = cancelled
         self._result_type: Any = Any
 
@@ -268,11 +268,15 @@ class _FakeBackend:
 
     def call(self, run: EnqueuedRun, spec: WorkerSpec) -> Outcome[Any]:
         run.state, context = "running", _Recorder(run.queue, run.id, 1)
-        return _record(run, context, call_handler(spec.handler, spec.payload_type, loads(dumps(run.payload)), context))
+        return _record(
+            run,
+            context,
+            call_handler(spec.handler, spec.payload_type, spec.result_type, loads(dumps(run.payload)), context),
+        )
 
     async def call_async(self, run: EnqueuedRun, spec: WorkerSpec) -> Outcome[Any]:
         run.state, context = "running", _Recorder(run.queue, run.id, 1)
-        end = await await_handler(spec.handler, spec.payload_type, loads(dumps(run.payload)), context)
+        end = await await_handler(spec.handler, spec.payload_type, spec.result_type, loads(dumps(run.payload)), context)
         return _record(run, context, end)
 
     def result(self, run_id: str, timeout: float | None) -> Future[Any]:

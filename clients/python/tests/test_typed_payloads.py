@@ -1,0 +1,237 @@
+"""A handler gets the value that was enqueued, or the call is refused. Needs the packages in requirements-test.txt."""
+
+import enum
+import subprocess
+import sys
+import unittest
+from dataclasses import dataclass, field
+from datetime import date, datetime, timedelta, timezone, tzinfo
+from decimal import Decimal
+from typing import Annotated, Any, Generic, Literal, TypeVar
+from uuid import UUID, uuid4
+
+import pydantic
+from pydantic import BaseModel, Field, RootModel, SecretStr, computed_field
+from typing_extensions import TypeAliasType
+
+from carillon.testing import FakeCluster
+
+from . import SOURCE
+
+T = TypeVar("T")
+NOON = datetime(2027, 1, 31, 12, tzinfo=timezone.utc)
+
+
+@dataclass
+class Charge:
+    order: int
+
+
+@dataclass
+class Refund:
+    order: int
+    amount: Decimal = Decimal(0)
+
+
+@dataclass
+class Void(Charge):
+    pass
+
+
+@dataclass
+class Envelope(Generic[T]):
+    body: T
+
+
+@dataclass
+class Charges(Envelope[list[Charge]]):
+    pass
+
+
+class Kind(enum.Enum):
+    TICKET = "ticket"
+
+
+@dataclass(frozen=True)
+class Ticket:
+    kind: Literal[Kind.TICKET] = Kind.TICKET
+    id: UUID = field(init=False, default_factory=uuid4)
+
+
+class ChargeModel(BaseModel):
+    order: int
+
+
+class RefundModel(ChargeModel):
+    amount: Decimal
+
+
+class Cat(BaseModel):
+    kind: Literal["cat"] = "cat"
+
+
+class Dog(BaseModel):
+    kind: Literal["dog"] = "dog"
+    name: str = ""
+
+
+class Strict(BaseModel, strict=True):
+    id: UUID
+    at: datetime
+    tags: set[int]
+
+
+class Plan(BaseModel):
+    steps: "dict[str, list[Aliased | None]]"
+
+
+class Aliased(BaseModel):
+    dry_run: bool = Field(False, serialization_alias="dryRun")
+    user_id: int = Field(0, alias="userId")
+    limit: int = Field(0, validation_alias="max")
+
+
+class Square(BaseModel, extra="forbid"):
+    side: int
+
+    @computed_field
+    def area(self) -> int:
+        return self.side**2
+
+
+class Page(BaseModel, Generic[T]):
+    item: T
+
+
+class Login(BaseModel):
+    password: SecretStr | None = None
+    force: bool = Field(False, exclude=True)
+
+
+@pydantic.dataclasses.dataclass
+class Upload:
+    data: bytes
+    keep: timedelta
+
+
+class RepeatedHour(tzinfo):
+    def utcoffset(self, time):
+        return timedelta(hours=2 - time.fold)
+
+
+def deliver(payload, producer_type, worker_type):
+    """Returns what the handler receives, or raises what the attempt raised."""
+    cluster, received = FakeCluster(), []
+    cluster.client().queue("q", producer_type).enqueue(payload)
+    cluster.client().queue("q", worker_type).work(lambda value, _: received.append(value))
+    [outcome] = cluster.drain()
+    if outcome.exception is not None:
+        raise outcome.exception
+    return received[0]
+
+
+class TypedPayloadTest(unittest.TestCase):
+    def test_the_handler_gets_the_value_that_was_enqueued(self):
+        refund, aliased = Refund(7, Decimal(5)), Aliased(dry_run=True, userId=1, max=2)
+        for kind, value in (
+            (Charge | Refund, refund),
+            (Charge | Refund, Refund(7, 5)),
+            (Refund | Charge, Charge(7)),
+            (list[Charge] | list[Refund], [refund]),
+            (dict[str, Charge | Refund | None], {"a": refund, "b": Charge(1), "c": None}),
+            (Envelope[Charge] | Envelope[Refund], Envelope(refund)),
+            (Charges, Charges([Charge(1)])),
+            (TypeAliasType("Payment", Charge | Refund), refund),
+            (Annotated[Charge, "a note"], Charge(1)),
+            (Ticket, Ticket()),
+            (float | int, 2**63 - 1),
+            (ChargeModel | RefundModel, RefundModel(order=7, amount=5)),
+            (Charge | RefundModel, RefundModel(order=7, amount=5)),
+            (Annotated[Cat | Dog, Field(discriminator="kind")], Dog()),
+            (Annotated[Cat, {"not": "hashable"}], Cat()),
+            (Strict, Strict(id=UUID(int=7), at=NOON, tags={1, 9})),
+            (Aliased, aliased),
+            (Plan, Plan(steps={"a": [aliased, None]})),
+            (RootModel[list[Aliased]], RootModel[list[Aliased]]([aliased])),
+            (Envelope[Aliased], Envelope(aliased)),
+            (Square, Square(side=2)),
+            (Page[int], Page(item=1)),
+            (Login, Login()),
+        ):
+            with self.subTest(kind):
+                self.assertEqual(deliver(value, kind, kind), value)
+
+    def test_a_payload_that_would_change_is_refused_and_nothing_is_stored(self):
+        for kind, value, message in (
+            (Charge | Void, Void(7), "payload: this Void would arrive as Charge; .* Literal"),
+            (list[Charge], [Void(7)], r"payload\[0\]: this Void would arrive as Charge"),
+            (Charge, Refund(7), "Refund would arrive as Charge"),
+            (Charge, Charge("7"), "payload.order: expected int, got str"),
+            (bytes | str, "abcd", "str would arrive as bytes"),
+            (Envelope[str | date], Envelope(NOON.date()), "payload.body: this date would arrive as str"),
+            (dict[str | int, int], {1: 1}, "a key of payload: this int would arrive as str"),
+            (Page[ChargeModel], Page[ChargeModel](item=RefundModel(order=7, amount=5)), "arrive as ChargeModel"),
+            (Login, Login(password="hunter2"), "payload.password: this SecretStr would arrive with a different"),
+            (Login, Login(force=True), "payload.force: this bool would arrive with a different"),
+        ):
+            with self.subTest(kind):
+                cluster = FakeCluster()
+                queue = cluster.client().queue("q", kind)
+
+                self.assertRaisesRegex(TypeError, message, queue.enqueue, value)
+                self.assertRaisesRegex(TypeError, message, queue.enqueue_many, [value])
+                self.assertEqual(cluster.enqueued(), [])
+
+    def test_conversions_that_the_declared_type_asks_for_are_allowed(self):
+        for kind, value, expected in (
+            (Charge, {"order": 7}, Charge(7)),
+            (tuple[UUID, float], [str(UUID(int=7)), 1], (UUID(int=7), 1.0)),
+            (dict[str, Any], {"a": NOON.date(), "b": (Charge(7),)}, {"a": "2027-01-31", "b": [{"order": 7}]}),
+            (datetime, NOON.replace(hour=13, tzinfo=RepeatedHour(), fold=1), NOON),
+        ):
+            with self.subTest(kind):
+                self.assertEqual(deliver(value, kind, kind), expected)
+
+    def test_the_json_of_version_0_10_is_still_written_and_read(self):
+        for kind, value, json in (
+            (Charge | Refund, Refund(7, Decimal(5)), {"order": 7, "amount": "5"}),
+            (Aliased, Aliased(dry_run=True, userId=1, max=2), {"dryRun": True, "userId": 1, "limit": 2}),
+            (Upload, Upload(b"abc", timedelta(minutes=1)), {"data": "YWJj", "keep": 60}),
+            (tuple[Page[bytes], bytes], (Page[bytes](item=b"abc"), b"abc"), [{"item": "abc"}, "YWJj"]),
+            (Square, Square(side=2), {"side": 2, "area": 4}),
+        ):
+            with self.subTest(kind):
+                self.assertEqual(deliver(value, kind, Any), json)
+                self.assertEqual(deliver(json, Any, kind), value)
+
+    def test_json_from_other_producers_may_have_more_or_fewer_fields(self):
+        for kind, json, expected in (
+            (Charge | Refund, {"order": 7, "amount": "5", "new": 1}, Refund(7, Decimal(5))),
+            (Dog | Cat, {"kind": "cat", "name": "new"}, Cat()),
+            (Refund | dict, {"order": 7}, Refund(7)),
+            (Aliased, {"dry_run": True, "max": 2}, Aliased(dry_run=True, max=2)),
+        ):
+            with self.subTest(kind):
+                self.assertEqual(deliver(json, Any, kind), expected)
+
+    def test_an_invalid_refund_does_not_pass_for_a_charge(self):
+        for kind in (Charge | Refund, ChargeModel | RefundModel):
+            self.assertRaisesRegex(TypeError, "amount", deliver, {"order": 7, "amount": "five"}, Any, kind)
+
+    def test_a_result_keeps_its_class_or_is_stored_with_a_warning(self):
+        cluster = FakeCluster()
+        queue = cluster.client().queue("q", bool, Charge | Refund | Void)
+        queue.work(lambda is_void, _: Void(7) if is_void else Refund(7))
+
+        self.assertEqual(queue.enqueue(False).result(), Refund(7))
+        queue.enqueue(True)
+        with self.assertLogs("carillon", "WARNING"):
+            [outcome] = cluster.drain()
+
+        self.assertEqual((outcome.state, outcome.result), ("succeeded", {"order": 7}))
+        self.assertIn("result: this Void would arrive as Charge", outcome.output)
+
+    def test_the_library_works_without_site_packages(self):
+        program = "from carillon.testing import *; print(FakeCluster().client().queue('q', int | str).enqueue(1).id)"
+
+        self.assertEqual(subprocess.check_output([sys.executable, "-SBc", program], cwd=SOURCE).strip(), b"run-1")
