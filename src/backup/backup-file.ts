@@ -6,6 +6,7 @@ import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import type { BackupEnd, BackupHead, BackupItem, BackupOutput, BackupRow } from './backup-format.ts';
 import { readBackup } from './read-backup.ts';
+import { RestoreCheck } from './restorable.ts';
 import { readBytes } from './system-backup-location.ts';
 
 export type { BackupHead, BackupOutput, BackupRow } from './backup-format.ts';
@@ -13,6 +14,8 @@ export type { BackupHead, BackupOutput, BackupRow } from './backup-format.ts';
 export interface Backup {
   readonly head: BackupHead;
   readonly end: BackupEnd;
+  /** Throws `invalid` if a full restore would reject a row. */
+  assertRestorable(): void;
   /** Each call reads again from the first row. */
   rows(): AsyncIterable<readonly BackupRow[]>;
   /** The full outputs of those executions whose row holds only the end of the output. */
@@ -24,7 +27,9 @@ export async function openBackup(path: string): Promise<Backup> {
   let head: BackupHead | undefined;
   let end: BackupEnd | undefined;
   if (path === '-') throw new CodedError('invalid', 'a backup is read twice, so give the name of a file, not -');
+  const check = new RestoreCheck();
   for await (const items of readBackupFile(path)) {
+    check.add(items);
     for (const item of items) {
       if (item.type === 'head') head = item.head;
       if (item.type === 'end') end = item.end;
@@ -36,6 +41,7 @@ export async function openBackup(path: string): Promise<Backup> {
   return {
     head,
     end,
+    assertRestorable: () => check.assertRestorable(path),
     rows: () => pick(path, sha256, (item) => (item.type === 'row' ? item.row : undefined)),
     outputs: () => pick(path, sha256, (item) => (item.type === 'output' ? item.output : undefined)),
   };

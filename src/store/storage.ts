@@ -63,7 +63,11 @@ export function endOfPrefix(prefix: string): string {
 
 /** A non-ASCII key is a bug: JavaScript and LevelDB would sort it differently, and `endOfPrefix` would miss it. */
 export function assertBatch(batch: readonly Write[]): void {
-  for (const { key } of batch) assert(PRINTABLE_ASCII.test(key), `a storage key must be printable ASCII: ${key}`);
+  for (const { key } of batch) assert(isStorageKey(key), `a storage key must be printable ASCII: ${key}`);
+}
+
+export function isStorageKey(key: string): boolean {
+  return PRINTABLE_ASCII.test(key);
 }
 
 const PRINTABLE_ASCII = /^[\x20-\x7e]+$/;

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { BackupHead } from '../../src/backup/backup-file.ts';
-import type { BackupItem } from '../../src/backup/backup-format.ts';
+import type { BackupItem, BackupRow } from '../../src/backup/backup-format.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
 import { SecretBox } from '../../src/cluster/secret-box.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
@@ -25,11 +26,12 @@ const HEAD: BackupHead = {
   hasOutputs: false,
 };
 
-async function backupFile(): Promise<string> {
+async function backupFile(rows: readonly BackupRow[] = [], head = HEAD): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'carillon-restore-'));
   after(() => rm(directory, { recursive: true }));
   async function* items(): AsyncGenerator<readonly BackupItem[]> {
-    yield [{ type: 'head', head: HEAD }];
+    yield [{ type: 'head', head }];
+    yield rows.map((row) => ({ type: 'row', row }));
   }
   const file = join(directory, 'backup');
   await writeFile(file, packBackup(items()));
@@ -85,4 +87,66 @@ test('a restore asks twice a second for fifteen seconds, and then says that some
 
   assert.deepEqual([code, refused], [125, 32]);
   assert.match(error, /not every server knows 'restore' yet: upgrade the others first/);
+});
+
+const FUTURE_ROW: BackupRow = { key: 'run/1', value: '[2,{"type":"future"}]' };
+const runRow = (field: string, key = 'run/1'): BackupRow => ({ key, value: `[2,{"type":"run","change":${field}}]` });
+
+test('verification finds each row that a server rejects, and a restore does not begin', async () => {
+  const { backend, cli, url } = await serve();
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: KNOWN_LEVEL } };
+  const cases: readonly (readonly [BackupRow, RegExp])[] = [
+    [FUTURE_ROW, /"run\/1" is not a row that this version supports/],
+    [{ key: 'run/1', value: '[3,{"type":"run"}]' }, /is not a row/],
+    [runRow('1', 'run/é'), /not printable ASCII/],
+    [runRow(`"${'語'.repeat(200_000)}"`), /has more than 585728 bytes/],
+    [runRow('['.repeat(999) + ']'.repeat(999)), /nested deeper than 1000/],
+    [runRow('['.repeat(30_000) + ']'.repeat(30_000)), /nested deeper than 1000/],
+  ];
+  for (const [row, reason] of cases) {
+    const file = await backupFile([row]);
+    const body = `{"backup":"b","step":"rows","rows":[["${row.key}",${row.value}]]}`;
+
+    const commands = [await cli(['backup', 'show', file]), await cli(['restore', file])];
+    const response = await fetch(`${url}/v1/cluster/restore`, { method: 'POST', body });
+
+    for (const { code, error } of commands) {
+      assert.equal(code, 125);
+      assert.match(error, reason);
+    }
+    assert.equal(response.status, 400, await response.text());
+    assert.deepEqual(backend.submissions, []);
+  }
+});
+
+test('verification finds rows that a restore would skip because of their order', async () => {
+  const { cli } = await serve();
+  for (const key of ['run/0', 'run/1']) {
+    const { error } = await cli(['backup', 'show', await backupFile([runRow('1'), runRow('2', key)])]);
+
+    assert.match(error, /is out of order/);
+  }
+});
+
+test('the rows of a newer feature level are not judged, with a warning', async () => {
+  const { cli } = await serve();
+  const file = await backupFile([FUTURE_ROW], { ...HEAD, featureLevel: KNOWN_LEVEL + 1, version: '9.0.0' });
+
+  const { code, error } = await cli(['backup', 'show', file]);
+
+  assert.deepEqual([code, error], [0, 'warning: only the checksum was verified: use carillon 9.0.0 or newer\n']);
+});
+
+test('taking a backup that cannot be restored fails, but keeps the file', async () => {
+  const { backend, cli } = await serve();
+  backend.backupItems = [
+    { type: 'head', head: HEAD },
+    { type: 'row', row: FUTURE_ROW },
+  ];
+  const file = `${await backupFile()}.new`;
+
+  const { code, error } = await cli(['backup', file]);
+
+  assert.deepEqual([code, existsSync(file)], [125, true]);
+  assert.match(error, /cannot be restored in full: the row "run\/1"/);
 });

@@ -14,7 +14,7 @@ import {
   PAYLOAD_BYTES_MIN,
 } from '../../src/cluster/nats/nats-connection.ts';
 import { clientOptions, type NatsEndpoint } from '../../src/cluster/nats/nats-endpoint.ts';
-import { DEFAULT_LIMITS } from '../../src/raft/core/state.ts';
+import { DEFAULT_LIMITS, ENTRY_HEADROOM_BYTES } from '../../src/raft/core/state.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { makeCertificates } from '../helpers/certificates.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
@@ -246,7 +246,7 @@ describe('a connection to NATS', { concurrency: true }, () => {
 
   test('a server that does not carry an entry of the log in one frame is not used, until it does', async () => {
     const { log, open } = setup();
-    assert.ok(DEFAULT_LIMITS.entryBytesMax + 64 * 1024 <= PAYLOAD_BYTES_MIN);
+    assert.ok(DEFAULT_LIMITS.entryBytesMax + ENTRY_HEADROOM_BYTES + 64 * 1024 <= PAYLOAD_BYTES_MIN);
     const server = await startNatsServer({ config: `max_payload: ${PAYLOAD_BYTES_MIN - 1}` });
     const connection = open(doorOf(server));
     const { fields } = await log.has('NATS cannot be reached');

@@ -1,14 +1,12 @@
 /** Backups are streamed as they are generated. A restore arrives in idempotent steps that return the progress. */
 import { backupName } from '../../backup/backup-store.ts';
+import { whyUnrestorable } from '../../backup/restorable.ts';
 import { packBackup } from '../../backup/state-items.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
-import { isKnownKind } from '../../scheduler/state/cluster/restore.ts';
-import type { WrittenRow } from '../../scheduler/state/model/feature-level.ts';
 import type { RestoredRow, RestoreStep } from '../../scheduler/state/model/meta-fields.ts';
-import { readRow } from '../../scheduler/state/model/row-bytes.ts';
-import { checkJson, parseBody } from '../json.ts';
+import { parseBody } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalidField, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
@@ -71,18 +69,19 @@ function readRows(rows: Json | undefined): readonly RestoredRow[] {
   const allowed = 'backup rows, in key order';
   if (!Array.isArray(rows)) throw invalidField('rows', rows, allowed, 'is not a list');
   return rows.map((row, index) => {
-    const [key, written] = Array.isArray(row) ? row : [];
-    if (typeof key === 'string' && isRow(written)) return [key, written];
-    throw invalidField(`rows[${index}]`, row, allowed, 'is not a row that this server supports');
+    const [key, written = null] = Array.isArray(row) ? row : [];
+    const name = typeof key === 'string' ? key : '';
+    const problem = whyUnrestorable({ key: name, value: textOf(written) });
+    if (problem !== undefined) throw invalidField(`rows[${index}]`, name, allowed, problem);
+    return [name, written];
   });
 }
 
-function isRow(written: Json | undefined): written is Json & WrittenRow {
+/** Returns an empty string, which is not a row, if the value is nested too deeply to serialise. */
+function textOf(written: Json): string {
   try {
-    if (!Array.isArray(written)) return false;
-    checkJson(written);
-    return isKnownKind(readRow(written as unknown as WrittenRow));
+    return JSON.stringify(written);
   } catch {
-    return false;
+    return '';
   }
 }

@@ -35,7 +35,7 @@ export function openNatsConnection(options: NatsConnectionOptions): NatsConnecti
   return new NatsConnection(options);
 }
 
-/** Minimum `max_payload`. A log entry can be 512 KiB, and one that fits in no frame would block the log forever. */
+/** Minimum `max_payload`. A log entry can be 576 KiB, and one that fits in no frame would block the log forever. */
 export const PAYLOAD_BYTES_MIN = 640 * 1024;
 
 const NOT_YET = 'it has not been reached yet';

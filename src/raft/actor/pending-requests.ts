@@ -2,7 +2,7 @@
 import type { Reply } from '../../actors/actor.ts';
 import type { Metrics } from '../../base/telemetry.ts';
 import type { Raft } from '../core/raft.ts';
-import type { RaftLimits } from '../core/state.ts';
+import { ENTRY_HEADROOM_BYTES, type RaftLimits } from '../core/state.ts';
 import type { ProposeAnswer, RaftRequest, ReadAnswer, TransferAnswer } from '../model/raft-protocol.ts';
 import { entryBytes, type ReadResult } from '../model/types.ts';
 import type { RaftDriver } from './driver.ts';
@@ -47,10 +47,11 @@ export class PendingProposals {
     const { data, term } = proposal;
     const { state, isTransferring } = this.#raft;
     const { role, leader } = state;
+    const bytesMax = this.#limits.entryBytesMax + (proposal.usesHeadroom === true ? ENTRY_HEADROOM_BYTES : 0);
     if (role !== 'leader' || (term ?? state.term) !== state.term)
       this.#refuse(reply, leader === null ? 'no-leader' : 'not-leader', leader);
     else if (isTransferring) this.#refuse(reply, 'no-leader', null);
-    else if (data.length > this.#limits.entryBytesMax) this.#refuse(reply, 'too-large', leader);
+    else if (data.length > bytesMax) this.#refuse(reply, 'too-large', leader);
     else if (!this.#hasCapacity(proposal)) this.#refuse(reply, 'overloaded', leader);
     else {
       this.#waiting.push({ ...proposal, reply });

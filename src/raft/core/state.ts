@@ -46,6 +46,9 @@ export const DEFAULT_LIMITS: RaftLimits = {
   uncommittedBytesMax: 32 * 1024 * 1024,
 };
 
+/** What a proposal with `usesHeadroom` may add to `entryBytesMax`. The transport must carry the sum. */
+export const ENTRY_HEADROOM_BYTES = 64 * 1024;
+
 export interface RaftOptions {
   readonly id: string;
   readonly log: StableLog;

@@ -56,6 +56,8 @@ export type RaftRequest =
       readonly term?: number;
       /** No other server awaits the commit, so followers can learn of it with the next append or heartbeat. */
       readonly isQuiet?: boolean;
+      /** The entry may exceed the size limit by `ENTRY_HEADROOM_BYTES`. */
+      readonly usesHeadroom?: boolean;
     }
   | { readonly type: 'frame'; readonly from: string; readonly channel: 'raft' | 'bulk'; readonly body: Uint8Array }
   /** The state is durable up to `index`, so the log may be compacted that far. */

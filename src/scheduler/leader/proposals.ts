@@ -72,7 +72,9 @@ export class Proposals {
 
   proposeForClient(command: Command, isQuiet: boolean, settled?: Settled): void {
     this.#proposeGathered();
-    this.#propose(encodeCommand(command), { class: 'client', isQuiet }, settled);
+    // A restored row can be larger than the entry that first created it.
+    const usesHeadroom = command.type === 'restore';
+    this.#propose(encodeCommand(command), { class: 'client', isQuiet, usesHeadroom }, settled);
   }
 
   /** Proposes the command after the messages that are queued now, or before any other command. */
@@ -108,7 +110,7 @@ export class Proposals {
 
   #propose(
     data: Uint8Array,
-    kind: Pick<Extract<RaftRequest, { type: 'propose' }>, 'class' | 'isQuiet'>,
+    kind: Pick<Extract<RaftRequest, { type: 'propose' }>, 'class' | 'isQuiet' | 'usesHeadroom'>,
     settled?: Settled,
   ): void {
     const request: RaftRequest = { type: 'propose', data, term: this.#leader.term, ...kind };

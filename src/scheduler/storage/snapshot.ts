@@ -6,7 +6,14 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { SnapshotMeta, SnapshotPort, SnapshotReader, SnapshotWriter } from '../../raft/model/raft-protocol.ts';
 import type { Disk } from '../../store/disk.ts';
-import type { PutWrite, Row, ScanRange, Storage, StorageSnapshot } from '../../store/storage.ts';
+import {
+  isStorageKey,
+  type PutWrite,
+  type Row,
+  type ScanRange,
+  type Storage,
+  type StorageSnapshot,
+} from '../../store/storage.ts';
 import { HASH_KEY, hashRow, readMeta, readRowHash, type State } from '../state/core/state.ts';
 import { checkLevel } from '../state/model/feature-level.ts';
 import { decodeRow } from '../state/model/row-bytes.ts';
@@ -15,6 +22,14 @@ import type { MetaRow } from '../state/model/rows.ts';
 import { FIRST_NAME, pointToState, type StateNames } from './state-names.ts';
 
 const CHUNK_BYTES = 200 * 1024;
+/**
+ * A larger row continues in the next chunk. Older servers cannot join the parts, so only rows that would not fit the
+ * default `max_payload` of NATS are split.
+ */
+const CHUNK_BYTES_MAX = 1023 * 1024;
+/** Far larger than any row, so that a damaged length cannot make the receiver buffer the whole snapshot. */
+const PARTIAL_BYTES_MAX = 64 * 1024 * 1024;
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 const ROWS_PER_PAGE = 500;
 const LEFT_MS = 60_000;
 const ALL_ROWS = { from: '', to: '\x7f' };
@@ -85,6 +100,8 @@ class RowReader implements SnapshotReader {
   readonly #snapshot: StorageSnapshot;
   #from: string | null = ALL_ROWS.from;
   #rows: Row[] = [];
+  /** The rest of a row that was split. */
+  #unsent = NO_BYTES;
 
   constructor(snapshot: StorageSnapshot, meta: MetaRow) {
     this.#snapshot = snapshot;
@@ -92,6 +109,7 @@ class RowReader implements SnapshotReader {
   }
 
   next(done: (error: Error | null, chunk: Uint8Array | null) => void): void {
+    if (this.#unsent.length > 0) return done(null, this.#split(this.#unsent));
     if (this.#rows.length > 0) return done(null, this.#take());
     if (this.#from === null) return done(null, null);
     const range: ScanRange = { from: this.#from, to: ALL_ROWS.to, limit: ROWS_PER_PAGE };
@@ -124,7 +142,12 @@ class RowReader implements SnapshotReader {
       count += 1;
     }
     this.#rows = this.#rows.slice(count);
-    return Buffer.concat(parts);
+    return this.#split(Buffer.concat(parts));
+  }
+
+  #split(bytes: Uint8Array): Uint8Array {
+    this.#unsent = bytes.subarray(CHUNK_BYTES_MAX);
+    return bytes.subarray(0, CHUNK_BYTES_MAX);
   }
 }
 
@@ -165,6 +188,8 @@ class Leftovers {
 class RowWriter implements SnapshotWriter {
   readonly #receiving: Receiving;
   #rowHash = 0;
+  /** The start of a row that continues in the next chunk. */
+  #partial = NO_BYTES;
   #isAborted = false;
   #isInstalled = false;
 
@@ -173,8 +198,9 @@ class RowWriter implements SnapshotWriter {
   }
 
   write(chunk: Uint8Array, done: (error: Error | null) => void): void {
-    const batch = rowsOfChunk(chunk);
-    if (batch === undefined) return done(this.#damaged());
+    const { rows: batch, rest } = rowsOfChunk(Buffer.concat([this.#partial, chunk]));
+    if (rest.length > PARTIAL_BYTES_MAX || !batch.every(({ key }) => isStorageKey(key))) return done(this.#damaged());
+    this.#partial = rest;
     for (const { key, value } of batch) {
       if (key !== keys.meta && key !== HASH_KEY) this.#rowHash = (this.#rowHash + hashRow(key, value)) >>> 0;
     }
@@ -188,7 +214,7 @@ class RowWriter implements SnapshotWriter {
   finish(done: (error: Error | null) => void): void {
     const { disk, state, storage, meta, name, onInstalled } = this.#receiving;
     const found = stateMeta(storage);
-    if (found.index !== meta.index || readRowHash(storage) !== this.#rowHash) {
+    if (this.#partial.length > 0 || found.index !== meta.index || readRowHash(storage) !== this.#rowHash) {
       return done(this.#damaged());
     }
     // Throw instead of reporting an error: this build must stop, not request another snapshot.
@@ -215,23 +241,18 @@ class RowWriter implements SnapshotWriter {
   }
 }
 
-/** Returns undefined if the chunk has a truncated row or an invalid key. */
-function rowsOfChunk(chunk: Uint8Array): PutWrite[] | undefined {
+/** `rest` is what follows the last complete row. */
+function rowsOfChunk(bytes: Buffer): { readonly rows: readonly PutWrite[]; readonly rest: Uint8Array } {
   const rows: PutWrite[] = [];
-  const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; ; ) {
     const keyEnd = offset + 4 + lengthAt(bytes, offset);
     const valueEnd = keyEnd + 4 + lengthAt(bytes, keyEnd);
-    if (valueEnd > bytes.length) return undefined;
+    if (valueEnd > bytes.length) return { rows, rest: bytes.subarray(offset) };
     const key = bytes.toString('latin1', offset + 4, keyEnd);
-    if (!STORAGE_KEY.test(key)) return undefined;
     rows.push({ type: 'put', key, value: bytes.subarray(keyEnd + 4, valueEnd) });
     offset = valueEnd;
   }
-  return rows;
 }
-
-const STORAGE_KEY = /^[\x20-\x7e]+$/;
 
 /** Returns infinity if the length field is truncated, which fails the caller's bounds check. */
 function lengthAt(bytes: Buffer, offset: number): number {

@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import { BackupContents, readBackupFile } from '../../../backup/backup-file.ts';
 import { readBackupName } from '../../../backup/backup-store.ts';
 import { readBackup } from '../../../backup/read-backup.ts';
+import { canCheckRows, RestoreCheck } from '../../../backup/restorable.ts';
 import { openStore } from '../../../backup/system-backup-location.ts';
 import { writeFileAtomically } from '../../../backup/system-folder-store.ts';
 import { isS3 } from '../../../backup/system-s3-store.ts';
@@ -12,7 +13,14 @@ import { CodedError } from '../../../base/errors.ts';
 import type { ClientFile } from '../../../client/client.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { exitOnUsageError, INTERRUPTED, TERMINATED } from '../../exit-codes.ts';
-import { type ClientFlags, definedFields, fail, type Session, sessionAction } from '../common/session.ts';
+import {
+  type ClientFlags,
+  createReporter,
+  definedFields,
+  fail,
+  type Session,
+  sessionAction,
+} from '../common/session.ts';
 import { contentsJson, contentsText, jobsText, listText, Progress } from './backup-text.ts';
 
 interface BackupFlags extends ClientFlags {
@@ -58,11 +66,13 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
   const warning = file.header('Carillon-Warning');
   if (warning !== undefined) session.warn(warning);
   const contents = new BackupContents();
+  const check = new RestoreCheck();
   const progress = new Progress(process.stderr.isTTY && !isJson);
   const copy = async (write: (bytes: Uint8Array) => Promise<void>): Promise<void> => {
     try {
       for await (const items of readBackup(tee(file.bytes, write, progress))) {
         contents.add(items);
+        check.add(items);
         progress.show(contents.rows);
       }
     } finally {
@@ -72,6 +82,7 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
   if (target === '-') {
     await copy(writeOut);
     session.note(isJson ? JSON.stringify(contentsJson(contents)) : contentsText(contents).trimEnd());
+    check.assertRestorable('the backup');
     return 0;
   }
   // The default signal handlers skip exit hooks, and would leave a partial file behind.
@@ -86,6 +97,8 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
   });
   const found = contentsJson(contents, { file: path, bytes: progress.bytes });
   session.print(isJson ? `${JSON.stringify(found)}\n` : `${path}\n${contentsText(contents)}`);
+  // The file is kept, since its other rows may be needed.
+  check.assertRestorable(path);
   return 0;
 }
 
@@ -131,9 +144,17 @@ function showCommand(): Command {
     .description('verify a backup and summarize its contents')
     .argument('<file>', 'backup file, s3://BUCKET/KEY, or - for standard input')
     .option('--jobs', 'also list its jobs');
-  return offlineAction(show, async (file, flags: { readonly jobs?: boolean }) => {
+  return offlineAction(show, async (file, flags: { readonly jobs?: boolean; readonly json?: boolean }) => {
     const contents = new BackupContents({ listsJobs: flags.jobs === true });
-    for await (const items of readBackupFile(file)) contents.add(items);
+    const check = new RestoreCheck();
+    for await (const items of readBackupFile(file)) {
+      contents.add(items);
+      check.add(items);
+    }
+    check.assertRestorable(file);
+    const { head } = contents;
+    if (head !== undefined && !canCheckRows(head))
+      createReporter(flags.json === true).warn(`only the checksum was verified: use carillon ${head.version} or newer`);
     return { json: contentsJson(contents), text: `${contentsText(contents)}${jobsText(contents)}` };
   });
 }

@@ -1,6 +1,7 @@
 /** `carillon restore`: restores a full backup into a new cluster, or only its jobs into any cluster. */
 import { Command } from 'commander';
-import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-file.ts';
+import { type Backup, openBackup } from '../../../backup/backup-file.ts';
+import { restoreSteps } from '../../../backup/restorable.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
@@ -14,9 +15,6 @@ interface RestoreFlags extends ClientFlags {
   readonly replace?: boolean;
 }
 
-/** Size limit for the rows sent in one request: half the maximum size of a Raft log entry. */
-const STEP_BYTES = 256 * 1024;
-const STEP_ROWS = 500;
 const PROGRESS_EVERY_MS = 5_000;
 /** Poll interval while the cluster finalizes runs that were active in the backup. */
 const ENDING_POLL_MS = 100;
@@ -41,6 +39,8 @@ export function restoreCommand(): Command {
     }
     if (backup.head.isJobsOnly)
       throw new CodedError('invalid', `${file} contains only jobs: restore them with --jobs-only`);
+    // Check first: once a restore has begun, the cluster refuses other writes.
+    backup.assertRestorable();
     await restoreAll(session, backup);
     return 0;
   });
@@ -67,10 +67,14 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   if (progress.rows > 0) note(`resuming: the cluster has ${pluralize(progress.rows, 'row')} already`);
   const counts = { jobs: 0, runs: 0, open: 0 };
   let reportedMs = startedMs;
-  for await (const part of stepsOf(rows(), counts)) {
-    const last = part.at(-1)?.[0] ?? '';
-    if (last <= progress.after) continue;
-    progress = await send({ step: 'rows', rows: part });
+  for await (const part of restoreSteps(rows())) {
+    for (const { key } of part) {
+      if (key.startsWith('job/')) counts.jobs += 1;
+      else if (key.startsWith('run/')) counts.runs += 1;
+      else if (key.startsWith('open/')) counts.open += 1;
+    }
+    if ((part.at(-1)?.key ?? '') <= progress.after) continue;
+    progress = await send({ step: 'rows', rows: part.map(({ key, value }) => [key, JSON.parse(value)]) });
     if (performance.now() - reportedMs < PROGRESS_EVERY_MS) continue;
     reportedMs = performance.now();
     note(`${progress.rows} of ${end.rows} rows, ${Math.floor((100 * progress.rows) / end.rows)} %`);
@@ -113,31 +117,4 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
   }
-}
-
-type Step = [key: string, row: unknown][];
-
-/** Splits rows into batches that fit in one request, and tallies them in `counts`. */
-async function* stepsOf(
-  batches: AsyncIterable<readonly BackupRow[]>,
-  counts: Record<'jobs' | 'runs' | 'open', number>,
-): AsyncGenerator<Step> {
-  let step: Step = [];
-  let bytes = 0;
-  for await (const batch of batches) {
-    for (const { key, value } of batch) {
-      if (key.startsWith('job/')) counts.jobs += 1;
-      else if (key.startsWith('run/')) counts.runs += 1;
-      else if (key.startsWith('open/')) counts.open += 1;
-      const size = Buffer.byteLength(value) + key.length;
-      if (step.length === STEP_ROWS || (step.length > 0 && bytes + size > STEP_BYTES)) {
-        yield step;
-        step = [];
-        bytes = 0;
-      }
-      step.push([key, JSON.parse(value)]);
-      bytes += size;
-    }
-  }
-  if (step.length > 0) yield step;
 }

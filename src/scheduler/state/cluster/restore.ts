@@ -88,6 +88,10 @@ export function isKnownKind({ type }: StateRow): boolean {
   return Object.hasOwn(RESTORED_TYPES, type);
 }
 
+export function isRestoredKind({ type }: StateRow): boolean {
+  return RESTORED_TYPES[type];
+}
+
 /** For each cluster-wide field: whether a restore takes the backup's value or keeps this cluster's own. */
 const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   type: 'own',
@@ -209,7 +213,7 @@ function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
   if (row.type === 'meta') restoreMeta(applying, row);
   else if (row.type === 'record') restoreRecord(applying, key, row);
   else if (row.type === 'agent' || row.type === 'join-token') restoreAgentRow(applying, row);
-  else if (RESTORED_TYPES[row.type]) state.put(key, row);
+  else if (isRestoredKind(row)) state.put(key, row);
   state.meta = { ...state.meta, restoring: { ...restoring, after: key, rows: restoring.rows + 1 } };
 }
 

@@ -1,0 +1,213 @@
+/** Whatever the API accepts, up to each limit, survives a backup with its restore, and a snapshot. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { after, test } from 'node:test';
+import { openBackup } from '../../src/backup/backup-file.ts';
+import { restoreSteps } from '../../src/backup/restorable.ts';
+import { packBackup } from '../../src/backup/state-items.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
+import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { at, type Reply } from '../api/http-transport.ts';
+import { VirtualCluster } from '../api/virtual-cluster.ts';
+import { fc } from '../helpers/seed.ts';
+import { bySize } from '../helpers/size.ts';
+import { Site } from '../scheduler/snapshot-site.ts';
+
+const FOLDER = mkdtempSync(join(tmpdir(), 'carillon-round-trip-'));
+after(() => rmSync(FOLDER, { recursive: true }));
+
+type Rows = ReadonlyMap<string, StateRow>;
+
+async function startCluster() {
+  const cluster = new VirtualCluster(1, KNOWN_LEVEL);
+  await cluster.start();
+  const call = async (method: string, url: string, body: unknown) =>
+    (await cluster.send([{ method, url: `/v1/${url}`, body }]))[0] as Reply;
+  const ok = async (method: string, url: string, body: unknown) => {
+    const { status, text, json } = await call(method, url, body);
+    assert.ok(status < 300, `${url}: ${text.slice(0, 300)}`);
+    return json;
+  };
+  /** Bisects between an accepted and a refused size, so that the largest accepted request is stored last. */
+  const postLargest = async (url: string, bodyOf: (size: number) => unknown, [low, high]: [number, number]) => {
+    const [min, max] = [low, high];
+    while (high - low > 1) {
+      const size = (low + high) >> 1;
+      const { status, text } = await call('POST', url, bodyOf(size));
+      assert.ok(status < 500, text);
+      if (status < 300) low = size;
+      else high = size;
+    }
+    assert.ok(low > min && high < max, `${url}: the limit is not between ${min} and ${max}, but at ${low}`);
+  };
+  return { cluster, call, ok, postLargest };
+}
+
+/** Takes and verifies a backup, and returns the rows of a new cluster that was restored from it. */
+async function restoredRows(source: VirtualCluster): Promise<Rows> {
+  const backend = source.server.running?.backend;
+  assert.ok(backend != null);
+  const items = backend.backup({ isJobsOnly: false, hasOutputs: false }).then((all) => Readable.from(all).toArray());
+  const file = join(FOLDER, 'backup');
+  await writeFile(file, packBackup(Readable.from(await source.settled(items))));
+  const backup = await openBackup(file);
+  backup.assertRestorable();
+  const { cluster, ok } = await startCluster();
+  const send = (step: object) => ok('POST', 'cluster/restore', { backup: backup.end.sha256, ...step });
+  await send({ step: 'begin', level: backup.head.featureLevel });
+  for await (const rows of restoreSteps(backup.rows()))
+    await send({ step: 'rows', rows: rows.map(({ key, value }) => [key, JSON.parse(value)]) });
+  while (at(await send({ step: 'end' }), 'done') !== true) await cluster.runFor(100);
+  await ok('PUT', 'queues/after-restore', {});
+  return cluster.replica.rows();
+}
+
+async function checkSnapshot(rows: Rows): Promise<void> {
+  const [from, to] = [new Site(), new Site()];
+  const [sender, receiver] = [await from.filled(0, 70), await to.start()];
+  for (const [key, row] of rows) sender.state.put(key, row);
+  await from.call<void>((done) => sender.state.flush(done));
+  const { meta, chunks } = await from.chunks(sender.port);
+  for (const { length } of chunks)
+    assert.ok(length <= 1023 * 1024, `a chunk of ${length} bytes exceeds a NATS message`);
+  await to.install(receiver.port, meta, chunks);
+  for (const [key, row] of rows) assertSame(key, receiver.state.get(key), row);
+}
+
+/** Compares the JSON texts, and does not print rows of a megabyte. */
+function assertSame(key: string, actual: unknown, expected: unknown): void {
+  assert.ok(JSON.stringify(actual) === JSON.stringify(expected), `${key} has changed`);
+}
+
+/** Each of the row types must occur, and be restored unchanged. */
+async function roundTrip(source: VirtualCluster, types: readonly StateRow['type'][]): Promise<Rows> {
+  const rows = source.replica.rows();
+  const restored = await restoredRows(source);
+  for (const type of types) {
+    const ofType = [...rows].filter(([, row]) => row.type === type);
+    assert.ok(ofType.length > 0, `there is no ${type} row`);
+    for (const [key, row] of ofType) {
+      // A restore ends waiting runs, and keeps their payloads.
+      if (row.type === 'run' && row.state === 'pending') assertSame(key, at(restored.get(key), 'change'), row.change);
+      else assertSame(key, restored.get(key), row);
+    }
+  }
+  await checkSnapshot(rows);
+  return restored;
+}
+
+const HOOK_SECRET = 'a-webhook-secret-of-enough-length';
+const QUEUE = { delay: '24h', webhook_secret: HOOK_SECRET };
+const CHARACTER = fc.constantFrom('a', '語', '😀', '\u0001', '"', '\\', '\n', '\u2028', '\ud800');
+const KEY = fc.constantFrom('a', '', 'constructor', 'toJSON', 'type', '","row":', '語');
+const VALUE = fc.oneof(
+  fc.json({ maxDepth: 2, stringUnit: 'binary' }).filter((text) => !text.includes('__proto__')),
+  fc.constantFrom('12345678901234567890', '1.0', '-0', '1e400', '{"2":1,"1":2,"1":3}'),
+);
+
+test('random payloads and jobs at the limits of depth and size survive', async () => {
+  const draws = fc.record({ character: CHARACTER, key: fc.option(KEY), value: VALUE });
+  const property = fc.asyncProperty(fc.array(draws, { minLength: 2, maxLength: 2 }), async (cases) => {
+    const { cluster, ok, postLargest } = await startCluster();
+    for (const [index, { character, key, value }] of cases.entries()) {
+      const [open, close] = key === null ? ['[', ']'] : [`{${JSON.stringify(key)}:`, '}'];
+      const nested = (depth: number) => open.repeat(depth) + value + close.repeat(depth);
+      const run = (depth: number) => `{"payload":${nested(depth)}}`;
+      const job = (depth: number) =>
+        `{"name":"deep","schedule":"@manually","executor":"worker","executor_config":{"input":${nested(depth)}}}`;
+      const name = `q${index}`;
+      const url = `jobs/${name}/run?wait=false`;
+      const length = Math.floor(
+        (64 * 1024) / Buffer.byteLength(index === 0 ? JSON.stringify(character).slice(1, -1) : character),
+      );
+      await ok('PUT', `queues/${name}`, index === 0 ? QUEUE : { ...QUEUE, command: 'cat', tags: { role: 'none' } });
+      await postLargest(url, run, [24, 40]);
+      await postLargest(url, (size) => ({ payload: character.repeat(size) }), [length - 4, length + 4]);
+      await postLargest('jobs', job, [24, 40]);
+      await ok('POST', url, { payload: nested(2_000), key: `k${key}`, concurrency_key: `k${key}` });
+      await ok('POST', `jobs/${name}/runs`, `{"runs":[${run(28)}],"then":{"job":"deep","payload":${nested(27)}}}`);
+      await ok('POST', `hooks/${name}?key=${HOOK_SECRET}`, `[${nested(28)},"${'a'.repeat(70_000)}"]`);
+    }
+
+    await roundTrip(cluster, ['job', 'version', 'run', 'key', 'batch', 'payload', 'audit']);
+  });
+  await fc.assert(property, {
+    numRuns: bySize({ quick: 2, all: 4, long: 50 }),
+    endOnFailure: true,
+    includeErrorInReport: true,
+  });
+});
+
+test('the largest job and a run with the longest escapes survive', async () => {
+  const { cluster, ok, postLargest } = await startCluster();
+  const job = (name: string, extra: string) => ({
+    name,
+    schedule: '@manually',
+    executor: 'worker',
+    executor_config: { extra },
+  });
+  const nearEntry = (size: number) => '0'.repeat(511 * 1024 + 64 * size);
+  await ok('PUT', 'queues/q', {
+    ...QUEUE,
+    executor: 'http',
+    executor_config: { url: 'http://127.0.0.1/', method: 'POST' },
+  });
+  await postLargest('jobs', (size) => job(`large${size}`, nearEntry(size)), [0, 16]);
+  await ok('POST', 'jobs/q/run?wait=false', { payload: '\u0001'.repeat(64 * 1024) });
+
+  await roundTrip(cluster, ['job', 'run']);
+});
+
+test('history that has outgrown a log entry is shortened by a restore, and stays whole in a snapshot', async () => {
+  const { cluster, ok } = await startCluster();
+  const closed = (version: number) => Array.from({ length: 325 }, () => `12-25 # ${version} `.padEnd(200, 'x'));
+  for (let version = 0; version <= 10; version += 1) await ok('PUT', 'calendars/c', { closed: closed(version) });
+  for (const letter of 'ab') {
+    const options = Array.from({ length: 4_500 }, (_, index) => [String(index).padStart(105, letter), '']);
+    await ok('POST', 'jobs', {
+      name: 'j',
+      schedule: '@manually',
+      executor: 'worker',
+      executor_config: Object.fromEntries(options),
+    });
+  }
+
+  const rows = await roundTrip(cluster, ['job', 'version']);
+
+  const { value } = rows.get('calendar/c') as RecordRow<'calendar'>;
+  const versions = [value, ...(value.earlier ?? [])].map((version) => version.closed);
+  assertSame('the calendar', versions, [10, 9, 8, 7, 6, 5, 4, 3].map(closed));
+  assert.deepEqual(
+    [...rows.values()].flatMap((row) => (row.type === 'audit' && row.fields) || []),
+    ['executorConfig'],
+  );
+});
+
+test('the label of a pause is limited, since all such pauses share one row', async () => {
+  const { call } = await startCluster();
+  const pause = async (length: number) => (await call('POST', `pause?metadata[a]=${'x'.repeat(length)}`, '')).status;
+
+  assert.deepEqual([await pause(1_016), await pause(1_017)], [200, 400]);
+});
+
+test('a stored payload with a __proto__ key survives as data', async () => {
+  const { cluster, ok } = await startCluster();
+  const input = '{"__proto__":{"isAdmin":true}}';
+  const change = { executor: 'worker', executorConfig: { input: JSON.parse(input) } };
+  const backend = cluster.server.running?.backend;
+  assert.ok(backend != null);
+  await ok('PUT', 'queues/q', QUEUE);
+  await cluster.settled(
+    backend.submit({ requestId: 'r', bodyHash: '', intent: { type: 'run-job', name: 'q', change } }),
+  );
+
+  const rows = await roundTrip(cluster, ['run']);
+
+  const run = [...rows.values()].find((row) => row.type === 'run');
+  assert.equal(JSON.stringify(run?.change?.executorConfig?.['input']), input);
+});
