@@ -3,6 +3,7 @@
  * before the run's last attempt, this converts the payload, so that the run behaves as if it had been enqueued now.
  */
 import { compactJson } from '../../base/json/json-parts.ts';
+import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/decode.ts';
 import type { Payload } from '../executor-kinds/executor-kind.ts';
 import { kindOf } from '../executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../job.ts';
@@ -15,11 +16,18 @@ import { readVariables, writeVariables } from '../values/variables.ts';
 
 type Destination = Pick<Job, 'executor' | 'inputs'>;
 
+/** The `depthMax` for `apply`, which must read payloads as released builds of feature level 10 do. */
+export const DEPTH_IN_APPLY = Number.POSITIVE_INFINITY;
+
 /**
  * Returns the overrides in the form of the job's current executor. Returns them unchanged, with their old executor, if
  * something would be lost: a command, a variable that is not an input, or a payload that the executor cannot take.
  */
-export function followExecutor(job: Destination, change: SuppliedOverrides): SuppliedOverrides {
+export function followExecutor(
+  job: Destination,
+  change: SuppliedOverrides,
+  depthMax = JSON_DEPTH_MAX,
+): SuppliedOverrides {
   const { executor: from = job.executor, executorConfig, supplied, ...placement } = change;
   const stored = executorConfig ?? {};
   if (from === job.executor || 'command' in stored) return change;
@@ -27,7 +35,7 @@ export function followExecutor(job: Destination, change: SuppliedOverrides): Sup
   // Executors differ in where they look for secret references. Text that was none must not become one.
   const isLiteral = secrets.length === 0;
   const config = isLiteral ? withSecrets(from, stored, () => '') : stored;
-  const moved = moveOptions(job, { executor: from, executorConfig: config, ...(supplied && { supplied }) });
+  const moved = moveOptions(job, { executor: from, executorConfig: config, ...(supplied && { supplied }) }, depthMax);
   if (moved === undefined) return change;
   const options = isLiteral ? withoutReferences(moved) : moved;
   const kept = secretNames(job.executor, options);
@@ -50,10 +58,10 @@ export function jsonOfText(text: string): Json | undefined {
   }
 }
 
-function moveOptions(job: Destination, change: SuppliedOverrides): ExecutorConfig | undefined {
+function moveOptions(job: Destination, change: SuppliedOverrides, depthMax: number): ExecutorConfig | undefined {
   const target = payloadOptionOf(job.executor);
   const inputs = inputsOf(job, change);
-  const json = payloadJson(change);
+  const json = payloadJson(change, depthMax);
   if (inputs === undefined || (target === null && json !== undefined)) return undefined;
   const config = target === null || json === undefined ? {} : payloadOptions(target, json);
   if (Object.keys(inputs).length === 0) return config;
@@ -71,7 +79,7 @@ function inputsOf({ inputs }: Destination, { executorConfig, supplied }: Supplie
 }
 
 /** Returns the JSON text of the payload that the caller sent, unless there is none or it is stored separately. */
-export function payloadJson(change: SuppliedOverrides): string | undefined {
+export function payloadJson(change: SuppliedOverrides, depthMax = JSON_DEPTH_MAX): string | undefined {
   const { executor = '', executorConfig, supplied, storedPayload } = change;
   if (storedPayload !== undefined) return undefined;
   const source = payloadOptionOf(executor);
@@ -79,7 +87,9 @@ export function payloadJson(change: SuppliedOverrides): string | undefined {
   if (source === null || value === undefined || supplied?.isJobInput === true) return undefined;
   if (source.isJson === true) return inputText(value, executorConfig?.[WRITTEN_INPUT]);
   const text = source.isBase64 === true ? Buffer.from(String(value), 'base64').toString() : String(value);
-  const parsed = supplied?.isText === true ? undefined : jsonOfText(text);
+  // `isText` is missing below feature level 10 and after some updates. Text nested deeper than a request may be was a
+  // string, and would overflow the stack as a value.
+  const parsed = supplied?.isText === true || depthOfJson(text) > depthMax ? undefined : jsonOfText(text);
   // Only a string payload can have produced these: null is stored as no payload, and a string without its quotes.
   return parsed === undefined || parsed === null || typeof parsed === 'string' ? JSON.stringify(text) : text;
 }

@@ -7,7 +7,7 @@ import { mentionsSecrets } from '../secrets/references.ts';
 import { withRunInputs } from '../values/inputs.ts';
 import { WRITTEN_INPUT } from '../values/raw-input.ts';
 import { joinVariables, readVariables, writeVariables } from '../values/variables.ts';
-import { followExecutor, payloadJson, payloadOptionOf } from './follow-executor.ts';
+import { DEPTH_IN_APPLY, followExecutor, payloadJson, payloadOptionOf } from './follow-executor.ts';
 
 /** A scope identifies a token's restrictions. This value marks overrides from two scopes, and matches no token. */
 const MIXED = 'mixed';
@@ -23,7 +23,7 @@ export function mergeRunOverrides(waiting: SuppliedOverrides, update: SuppliedOv
   const { executor = waiting.executor } = update;
   const { executorConfig: _config, supplied: _supplied, ...placement } = waiting;
   // Options of the job's previous executor are converted, or dropped if they do not fit the current one.
-  const moved = executor === undefined ? waiting : followExecutor({ executor, inputs: null }, waiting);
+  const moved = executor === undefined ? waiting : followExecutor({ executor, inputs: null }, waiting, DEPTH_IN_APPLY);
   const earlier: SuppliedOverrides = executor === moved.executor ? moved : placement;
   const { executorConfig, supplied } = takesJson(executor ?? '')
     ? mergeInput(earlier, update)

@@ -2,6 +2,7 @@
  * Finds and masks plaintext secrets in a job. They are recognised by the names of options, variables and headers (such
  * as `saslPassword`, `API_KEY` and `Authorization`) and by their position in a URL.
  */
+import { depthOfJson } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
 import { isJsonMap, type Json } from '../values/field-types.ts';
 import { readVariables, writeVariables } from '../values/variables.ts';
@@ -74,6 +75,9 @@ function hideVariables(path: string, text: string, found: OnSecretFound): string
   return JSON.stringify(hidden) === JSON.stringify(variables) ? text : writeVariables(hidden);
 }
 
+/** JSON inside a string has no nesting limit. Beyond this depth it is masked whole, since the search is recursive. */
+const SEARCH_DEPTH_MAX = 100;
+
 /** Returns undefined if the text is not a JSON object or array. */
 function hideJson(path: string, text: string, found: OnSecretFound): string | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
@@ -83,6 +87,7 @@ function hideJson(path: string, text: string, found: OnSecretFound): string | un
   } catch {
     return undefined;
   }
+  if (depthOfJson(text) > SEARCH_DEPTH_MAX) return MASK;
   const isLines = Array.isArray(value) && path.endsWith('.headers');
   const hidden = isLines
     ? (value as readonly Json[]).map((line) => (typeof line === 'string' ? hideHeaders(path, line, found) : line))

@@ -140,16 +140,23 @@ export function refused(code: Refusal['code'], message: string): Applied {
 }
 
 /** Returns the job with the run's overrides, which also apply to retries; undefined if the job was deleted. */
-export function jobOfRun(state: Pick<State, 'get' | 'meta'>, run: string): JobOfRun | undefined {
+export function jobOfRun(state: Pick<State, 'get' | 'meta'>, run: string, depthMax?: number): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
   const change = job === undefined ? undefined : overridesOfRun(state, run);
-  return job === undefined || change === undefined ? job : { ...job, ...currentOverrides(state, job, change) };
+  return job === undefined || change === undefined
+    ? job
+    : { ...job, ...currentOverrides(state, job, change, depthMax) };
 }
 
 /** Returns a run's stored overrides as they apply now. Below feature level 10, a run keeps its first executor. */
-export function currentOverrides(state: Pick<State, 'meta'>, job: Job, change: RunOverrides): RunOverrides {
-  return change.executor === job.executor || !isAtLevel(state, 10) ? change : followExecutor(job, change);
+export function currentOverrides(
+  state: Pick<State, 'meta'>,
+  job: Job,
+  change: RunOverrides,
+  depthMax?: number,
+): RunOverrides {
+  return change.executor === job.executor || !isAtLevel(state, 10) ? change : followExecutor(job, change, depthMax);
 }
 
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */

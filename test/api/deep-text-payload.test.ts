@@ -1,0 +1,33 @@
+/** A string payload may contain JSON of any depth, which must never be processed as a value. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mergeRunOverrides } from '../../src/jobs/runs/merge-overrides.ts';
+import { withoutPlainSecrets } from '../../src/jobs/secrets/plain-secrets.ts';
+import { overrides } from './run-overrides.ts';
+
+const nested = (depth: number, inner = '') => '['.repeat(depth) + inner + ']'.repeat(depth);
+
+test('it stays a string after an update and two changes of executor', async () => {
+  const api = overrides();
+  const payload = nested(30_000);
+  await api.put({ executor: 'worker' });
+  const reply = await api.run('runner', { key: 'k', payload });
+  await api.put({ command: 'cat', inputs: { region: 'eu' } });
+  await api.run('runner', { key: 'k', on_same_key: 'update', inputs: { region: 'us' } });
+
+  await api.put({ executor: 'function', executor_config: { module: 'a.mjs' }, inputs: { region: 'eu' } });
+
+  assert.equal(api.configOf(reply)['input'], payload);
+});
+
+test('an update stores the same row as in released builds of feature level 10', () => {
+  const waiting = { executor: 'http', executorConfig: { body: nested(40) } };
+
+  const merged = mergeRunOverrides(waiting, { executor: 'worker' });
+
+  assert.equal(typeof merged === 'object' && JSON.stringify(merged.executorConfig?.['input']), nested(40));
+});
+
+test('it is masked whole for readers who may not see secrets', () => {
+  assert.equal(withoutPlainSecrets('payload', nested(30_000, '{"password":"x"}')), '***');
+});
