@@ -241,7 +241,7 @@ groups:
           severity: critical
         annotations:
           summary: "The scheduler of {{ $labels.cluster_name }} hit an internal error"
-          description: "The change was rolled back. The server log has the stack trace."
+          description: "A change was rolled back, or the leader skipped a job. The server log has the stack trace."
           runbook: docs/troubleshooting.md#a-job-is-quarantined
 
       - alert: CarillonServerRemoved

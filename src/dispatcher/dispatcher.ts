@@ -85,7 +85,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#leader = options.leader;
     const { clock, log, leaseMs, marginMs } = options;
     this.#lease = new LeaderLease(clock, marginMs);
-    this.#outgoing = new Outgoing({ ...options, orders: this.#orders });
+    this.#outgoing = new Outgoing({ ...options, orders: this.#orders, quarantine: options.leader.quarantine });
     this.#sessions = new Sessions({
       ...options,
       downMs: leaseMs + marginMs,

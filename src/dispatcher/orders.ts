@@ -5,13 +5,14 @@ import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
-import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
+import { parseExecutionId, partsOfRun, uidOfExecution } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
 import { isRetriedAfterStop, isRetriedWhenLost, isSuspect } from '../jobs/runs/retry.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { mentionsSecrets, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
+import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
 import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
@@ -28,6 +29,7 @@ export interface OutgoingOptions {
   readonly node: string;
   readonly state: State;
   readonly orders: Orders;
+  readonly quarantine: Pick<LeaderQuarantine, 'contain'>;
   /** Best-effort delivery. For `onUnheard`, see `Transport`. */
   readonly toNode: (node: string, message: ToNode, onUnheard?: () => void) => void;
 }
@@ -65,9 +67,9 @@ export class Outgoing {
 
   /** Sends all buffered messages. `onUnheard` creates the callback for an order that reaches no subscriber. */
   send(onUnheard: (node: string, executions: readonly string[]) => () => void): void {
-    const { node: leader, state, orders, toNode } = this.#options;
+    const { node: leader, orders, toNode } = this.#options;
     for (const [node, wanted] of this.#executes) {
-      const items = orders.send(wanted).flatMap((execution) => executeItem(state, execution) ?? []);
+      const items = orders.send(wanted).flatMap((execution) => this.#build(node, execution, executeItem) ?? []);
       for (const { execution, payload } of items) if (payload !== undefined) this.#deferred.set(execution, node);
       for (const part of executeBatches(items.filter(({ payload }) => payload === undefined))) {
         const executions = part.map(({ execution }) => execution);
@@ -77,12 +79,10 @@ export class Outgoing {
     for (const [execution, node] of this.#deferred) {
       if (this.#payloadBytes >= PAYLOAD_BYTES_PER_BEAT) break;
       this.#deferred.delete(execution);
-      const item = orders.isUndelivered(execution) ? undefined : executeItem(state, execution);
+      const item = orders.isUndelivered(execution) ? undefined : this.#build(node, execution, itemWithPayload);
       if (item?.payload === undefined) continue;
-      const parts = payloadParts(state, partsOfRun(item.run)[0], item.payload.id);
-      this.#payloadBytes += parts.reduce((sum, part) => sum + part.length, 0);
-      const items = [{ ...item, payload: { ...item.payload, parts } }];
-      toNode(node, { type: 'execute', leader, items }, onUnheard(node, [execution]));
+      this.#payloadBytes += item.payload.parts.reduce((sum, part) => sum + part.length, 0);
+      toNode(node, { type: 'execute', leader, items: [item] }, onUnheard(node, [execution]));
     }
     for (const [node, executions] of this.#cancels) {
       for (const execution of executions) this.#sendCancel(node, execution);
@@ -110,6 +110,18 @@ export class Outgoing {
     this.#executes.clear();
     this.#cancels.clear();
     this.#acknowledges.clear();
+  }
+
+  /**
+   * If building the order throws, sends `reconcile` instead. A node that has an earlier copy of the order continues.
+   * Otherwise it refuses the attempt, which frees the slot and returns the run to its queue.
+   */
+  #build(node: string, execution: string, itemOf: typeof executeItem): ExecuteItem | undefined {
+    const { state, quarantine, toNode } = this.#options;
+    const item = quarantine.contain(uidOfExecution(execution), 'dispatch', () => itemOf(state, execution) ?? null);
+    const session = item === undefined ? rowsOf(state, execution)?.row.session : undefined;
+    if (session !== undefined) toNode(node, { type: 'reconcile', executions: [{ execution, session }] });
+    return item ?? undefined;
   }
 
   /** Sends `reconcile` first: a node that never received the order reports that, and rejects the order from then on. */
@@ -178,6 +190,13 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     notBeforeMs: 0,
     startByMs: Math.max(row.startByMs, row.assignedMs + START_WINDOW_MS_MIN),
   };
+}
+
+function itemWithPayload(state: State, execution: string): ExecuteItem | undefined {
+  const item = executeItem(state, execution);
+  if (item?.payload === undefined) return undefined;
+  const parts = payloadParts(state, partsOfRun(item.run)[0], item.payload.id);
+  return { ...item, payload: { ...item.payload, parts } };
 }
 
 function taskWorkflow(context: WorkflowContext): TaskWorkflow {

@@ -8,9 +8,9 @@ import { functionCallOf } from '../../src/executors/functions/function-executor.
 import type { ExecuteItem } from '../../src/executors/protocol.ts';
 import { taskOfItem } from '../../src/executors/task-of-item.ts';
 import type { Job } from '../../src/jobs/job.ts';
+import { complete } from '../../src/scheduler/leader/complete.ts';
 import { callOf } from '../../src/scheduler/state/core/idempotency.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
-import { complete } from '../../src/scheduler/leader/complete.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { Machine } from '../scheduler/machine.ts';
 import { setup } from './http-transport.ts';
@@ -53,6 +53,7 @@ export function hookOf(fields: Partial<Job> = {}, level = 10) {
     node: 'leader',
     state: machine.state,
     orders: new Orders(),
+    quarantine: { contain: (_uid, _step, run) => run() },
     toNode: (_node, message) => void (message.type === 'execute' && items.push(...message.items)),
   });
   const order = (run: string, to = target) => {

@@ -135,7 +135,7 @@ export class Server {
       thread: 'main',
       clock: machine.clock,
       random: seededRandom(1),
-      log: options.log ?? silentLog,
+      log: options.log ?? this.#strictLog(),
       metrics: noMetrics,
       turns: this.turns,
       onStopProcess: (error) => this.failures.push(error),
@@ -235,6 +235,18 @@ export class Server {
         removeGoneAfterMs: 0,
       }),
     });
+  }
+
+  /** Fails the test if the leader contains an exception, so that containment hides no bug. */
+  #strictLog(): Log {
+    const log: Log = {
+      ...silentLog,
+      with: () => log,
+      error: (message, fields) => {
+        if (message.startsWith('internal error: the leader')) this.failures.push(new Error(String(fields?.['stack'])));
+      },
+    };
+    return log;
   }
 
   nextIndex(): number {

@@ -183,7 +183,11 @@ export class SimNode {
   #platformOf(life: Life, isThreaded: boolean): Platform {
     const world = this.#world;
     const { clock } = life.main;
-    const log = new SimLog({}, (level, message, fields) => world.onLine(this, level, message, fields));
+    const log = new SimLog({}, (level, message, fields) => {
+      // Containment must hide no bug.
+      if (message.startsWith('internal error: the leader')) onStopProcess(new Error(`${fields['stack']}`), 'scheduler');
+      world.onLine(this, level, message, fields);
+    });
     const disk = new SimDisk(this.drive.open(), world.diskWatch(this));
     const onStopProcess = (error: unknown, actor: string): void => {
       if (!life.isOver) world.onFailed(this, error, actor);

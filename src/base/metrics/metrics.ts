@@ -78,7 +78,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ),
   carillon_internal_errors_total: counter(
     'Internal scheduler errors that were contained.',
-    'a change was rolled back because of a bug in Carillon. The log has the stack trace',
+    'a change was rolled back or the leader skipped a job because of a bug in Carillon. The log has the stack trace',
   ),
   carillon_quarantined_jobs: gauge(
     'Jobs quarantined after an internal error.',

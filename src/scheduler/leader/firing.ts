@@ -16,6 +16,7 @@ import type { FireRow, JobRow } from '../state/model/rows.ts';
 import { Backlog } from './backlog.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
 import { nodeShortageField, type Placed } from './cache/roster.ts';
+import type { LeaderQuarantine } from './leader-quarantine.ts';
 import { delayMs, dueItems, undecided } from './planning/chain.ts';
 import type { Schedules } from './planning/schedules.ts';
 
@@ -23,6 +24,7 @@ export interface FiringOptions {
   readonly state: State;
   readonly schedules: Schedules;
   readonly cache: LeaderCache;
+  readonly quarantine: LeaderQuarantine;
   readonly random: Random;
   /** Whether this leader has had time to learn which nodes are alive. No backcluster time is missed before then. */
   readonly isSettled: () => boolean;
@@ -79,12 +81,18 @@ export class Firing {
 
   /** Plans as many due jobs as one turn allows; the rest stay due. `monotonicMs` is the timestamp for reservations. */
   fire(nowMs: number, monotonicMs: number): readonly Fired[] {
-    const { state, cache } = this.#options;
+    const { state, cache, quarantine } = this.#options;
     const { due, paused, roster } = cache;
     const commands = new Commands();
     const fire = (uid: string, mayBacklog: boolean) => {
-      const links = this.#linksOf(uid, { nowMs, monotonicMs, mayBacklog });
-      if (links.length > 0) commands.add(uid, links, overlapCheckCost(state, uid));
+      const wasReserved = cache.reservations.has(uid);
+      const pass = { nowMs, monotonicMs, mayBacklog };
+      const links = quarantine.containUnlessSuspended(uid, 'fire', () => this.#linksOf(uid, pass));
+      if (links === undefined) {
+        this.#backlog.remove(uid);
+        // The job may have reserved slots before it failed.
+        if (!wasReserved) cache.reservations.release(uid);
+      } else if (links.length > 0) commands.add(uid, links, overlapCheckCost(state, uid));
     };
     let budget = Math.min(COMMAND_ITEMS_MAX, roster.placementsPerTurn);
     if (this.#backlog.size > 0 && roster.freeSlots > 0) {

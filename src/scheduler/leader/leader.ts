@@ -8,6 +8,7 @@ import type { StateEvent } from '../state/model/event.ts';
 import type { WriteCall } from '../state/model/intent.ts';
 import type { EventsMessage, LeadingMessage } from '../storage/state-actor.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
+import type { LeaderQuarantine } from './leader-quarantine.ts';
 
 export interface CompleteMessage {
   readonly type: 'complete';
@@ -26,6 +27,7 @@ export type SchedulerMessage<NodeMessage> =
 /** The services that the scheduler actor offers its components. */
 export interface Leader {
   readonly cache: LeaderCache;
+  readonly quarantine: LeaderQuarantine;
   readonly term: number;
   /** Cluster time of the newest entry when this leader took office. */
   readonly sinceMs: number;

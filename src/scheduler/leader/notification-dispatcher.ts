@@ -23,7 +23,10 @@ import { SlowRuns } from './slow-runs.ts';
 
 export interface NotificationDispatcherOptions {
   readonly state: State;
-  readonly leader: Pick<Leader, 'nowMs' | 'term' | 'cache' | 'propose' | 'after' | 'bindToActor' | 'isBlackout'>;
+  readonly leader: Pick<
+    Leader,
+    'nowMs' | 'term' | 'cache' | 'propose' | 'after' | 'bindToActor' | 'isBlackout' | 'quarantine'
+  >;
   readonly askMessenger: (
     message: NotifierMessage,
     deadlineMs: number,
@@ -163,9 +166,15 @@ export class NotificationDispatcher {
     if (row === undefined) return;
     const { run, isStart } = subjectOf(row);
     if (this.#starting.has(run)) return void this.#starting.get(run)?.add(key);
+    // A notification that cannot be rendered counts as undelivered, and does not stop its job.
+    const message = leader.quarantine.contain(undefined, 'notify', () => notificationFromRow(state, row, leader));
+    if (message === undefined) {
+      this.#results.set(key, null);
+      return this.#settleSoon(SETTLE_MS);
+    }
     if (isStart) this.#starting.set(run, new Set());
     this.#inFlight.add(key);
-    askMessenger(notificationFromRow(state, row, leader), SEND_MS, (outcome) => {
+    askMessenger(message, SEND_MS, (outcome) => {
       this.#inFlight.delete(key);
       const isAnswered = outcome.type === 'answer' && outcome.answer.type === 'sent';
       this.#results.set(key, isAnswered ? outcome.answer.undelivered : null);

@@ -35,6 +35,7 @@ import type { LeaderCache } from './cache/leader-cache.ts';
 import { DUE_PRIORITY, PriorityTurns } from './cache/priorities.ts';
 import type { Placed } from './cache/roster.ts';
 import type { Lane } from './cache/wait-queue.ts';
+import type { LeaderQuarantine } from './leader-quarantine.ts';
 import type { Schedules } from './planning/schedules.ts';
 import { TargetSpread } from './target-spread.ts';
 
@@ -42,6 +43,7 @@ export interface PlacingOptions {
   readonly state: State;
   readonly schedules: Schedules;
   readonly cache: LeaderCache;
+  readonly quarantine: LeaderQuarantine;
   readonly random: Random;
 }
 
@@ -161,7 +163,8 @@ export class Placing {
 
   /** Lazily places the waits of one priority, each against the slots that are free when it is requested. */
   *#search(priority: number, search: PlacementPass): Generator<Placement, undefined> {
-    const { waiting, roster } = this.#options.cache;
+    const { cache, quarantine } = this.#options;
+    const { waiting, roster } = cache;
     const { nowMs } = search;
     let left = Math.ceil(Math.min(PLACEMENTS_PER_PASS, roster.placementsPerTurn) / search.queues);
     let failedStreak = 0;
@@ -171,7 +174,8 @@ export class Placing {
         search.fruitless += 1;
         if (nowMs < this.#fromMs) return;
       }
-      const found = this.#try(wait, search);
+      const found =
+        quarantine.containUnlessSuspended(lane.uid, 'place', () => this.#try(wait, search)) ?? 'quarantined';
       if (typeof found !== 'string') {
         failedStreak = 0;
         yield { lane, run: wait.run, ordinal: wait.ordinal, targets: found };

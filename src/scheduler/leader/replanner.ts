@@ -28,7 +28,7 @@ import type { Schedules } from './planning/schedules.ts';
 export interface ReplannerOptions {
   readonly state: State;
   readonly schedules: Schedules;
-  readonly leader: Pick<Leader, 'nowMs' | 'propose' | 'after' | 'bindToActor'>;
+  readonly leader: Pick<Leader, 'nowMs' | 'propose' | 'after' | 'bindToActor' | 'quarantine'>;
   readonly log: Log;
 }
 
@@ -43,6 +43,12 @@ const PAGE_RETRIES_MAX = 20;
 interface Planned {
   readonly row: JobRow;
   readonly status: StatusRow;
+}
+
+interface Moved {
+  readonly row: JobRow;
+  readonly fromMs: number | null;
+  readonly toMs: number | null;
 }
 
 interface Page {
@@ -99,18 +105,11 @@ export class Replanner {
   }
 
   #take({ jobs, nextFrom }: Page, from: string, retries: number): void {
-    const { schedules, leader, state } = this.#options;
-    const moved = jobs.flatMap(({ row, status }) => {
-      const hasOldCalendar = isOutdated(state, row.exceptions);
-      if (!hasOldCalendar && !this.#hasNewZones) return [];
-      const source = undecided(schedules, row, status);
-      // By the new data, the time that ran last is still in the future. Replanning now would run it again.
-      if (source.cursorMs > leader.nowMs) {
-        if (hasOldCalendar) this.#calendars = undefined;
-        return [];
-      }
-      const nextMs = nextDue(source);
-      return nextMs === status.nextMs && !hasOldCalendar ? [] : [{ row, fromMs: status.nextMs, toMs: nextMs }];
+    const { leader, state } = this.#options;
+    const moved = jobs.flatMap((job) => {
+      const found = leader.quarantine.contain(job.row.uid, 'replan', () => this.#movesOf(job));
+      if (found === undefined && isOutdated(state, job.row.exceptions)) this.#calendars = undefined;
+      return found ?? [];
     });
     if (moved.length > 0 && retries < PAGE_RETRIES_MAX) {
       for (const job of moved) this.#count(job);
@@ -123,7 +122,21 @@ export class Replanner {
     else this.#end();
   }
 
-  #count({ row, fromMs, toMs }: { row: JobRow; fromMs: number | null; toMs: number | null }): void {
+  #movesOf({ row, status }: Planned): readonly Moved[] {
+    const { schedules, leader, state } = this.#options;
+    const hasOldCalendar = isOutdated(state, row.exceptions);
+    if (!hasOldCalendar && !this.#hasNewZones) return [];
+    const source = undecided(schedules, row, status);
+    // By the new data, the time that ran last is still in the future. Replanning now would run it again.
+    if (source.cursorMs > leader.nowMs) {
+      if (hasOldCalendar) this.#calendars = undefined;
+      return [];
+    }
+    const nextMs = nextDue(source);
+    return nextMs === status.nextMs && !hasOldCalendar ? [] : [{ row, fromMs: status.nextMs, toMs: nextMs }];
+  }
+
+  #count({ row, fromMs, toMs }: Moved): void {
     if (this.#counted.has(row.uid)) return;
     this.#counted.add(row.uid);
     this.#moved += 1;
@@ -133,21 +146,27 @@ export class Replanner {
 
   /** Replans as many jobs as fit one entry; the next read of the page finds the rest. */
   #plan(uids: readonly string[]): void {
-    const { state, schedules, leader } = this.#options;
+    const { leader } = this.#options;
     const { nowMs } = leader;
     const jobs: Replan[] = [];
     let links = 0;
     for (const uid of uids) {
-      const row = jobRow(state, uid);
-      const closing = row && closeChain(schedules, state, row, nowMs);
-      if (row === undefined || closing === undefined) continue;
-      links += closing.items.length;
+      const replan = leader.quarantine.contain(uid, 'replan', () => this.#replanOf(uid, nowMs));
+      if (replan === undefined) continue;
+      links += replan.closing.items.length;
       if (jobs.length > 0 && links > COMMAND_ITEMS_MAX) break;
-      // The job keeps its time zone even if the cluster's default has changed.
-      const opening = reopenChain(schedules, state, row, row.job, { nowMs, defaultZone: row.zone });
-      jobs.push({ closing, opening });
+      jobs.push(replan);
     }
     if (jobs.length > 0) leader.propose({ type: 'renew-zones', nowMs, jobs });
+  }
+
+  #replanOf(uid: string, nowMs: number): Replan | undefined {
+    const { state, schedules } = this.#options;
+    const row = jobRow(state, uid);
+    const closing = row && closeChain(schedules, state, row, nowMs);
+    if (row === undefined || closing === undefined) return undefined;
+    // The job keeps its time zone even if the cluster's default has changed.
+    return { closing, opening: reopenChain(schedules, state, row, row.job, { nowMs, defaultZone: row.zone }) };
   }
 
   #end(): void {

@@ -68,6 +68,13 @@ export class Report {
     this.#errors.error('internal error: a request was refused', { command, stack: stackOf(error) });
   }
 
+  failedStep(error: unknown, step: string, uid: string | undefined): void {
+    this.#options.metrics.count('carillon_internal_errors_total');
+    const job = uid === undefined ? null : this.#options.jobName(uid);
+    const consequence = job === null ? 'skipped a step' : 'quarantined a job';
+    this.#errors.error(`internal error: the leader ${consequence}`, { job, step, stack: stackOf(error) });
+  }
+
   #logFire(event: Extract<StateEvent, { type: 'fired' }>): void {
     const { uid, outcome, reason, count, firstMs, isTrigger } = event;
     if (outcome === 'open') return;

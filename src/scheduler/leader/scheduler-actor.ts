@@ -31,6 +31,7 @@ import type { ClusterTime } from './cluster-time.ts';
 import { Firing } from './firing.ts';
 import { type Genesis, proposeGenesis } from './genesis.ts';
 import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
+import { LeaderQuarantine } from './leader-quarantine.ts';
 import { NotificationDispatcher } from './notification-dispatcher.ts';
 import { OldWaitIndexer } from './old-wait-indexer.ts';
 import { Placing } from './placing.ts';
@@ -94,6 +95,14 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   readonly #options: SchedulerOptions<NodeMessage>;
   readonly #context: ActorContext<SchedulerMessage<NodeMessage>, CompleteAnswer>;
   readonly cache: LeaderCache;
+  readonly quarantine: LeaderQuarantine = new LeaderQuarantine({
+    after: (delayMs, run) => this.after(delayMs, run),
+    onFailure: (error, step, uid) => this.#report.failedStep(error, step, uid),
+    onRelease: (uid) => {
+      this.cache.reloadDue(uid);
+      this.pollSoon();
+    },
+  });
   readonly #firing: Firing;
   readonly #placing: Placing;
   readonly #proposals: Proposals;
@@ -132,10 +141,11 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       state,
       schedules,
       cache: this.cache,
+      quarantine: this.quarantine,
       random,
       isSettled: () => this.#ledMs >= options.downMs,
     });
-    this.#placing = new Placing({ state, schedules, cache: this.cache, random });
+    this.#placing = new Placing({ state, schedules, cache: this.cache, quarantine: this.quarantine, random });
     this.#proposals = new Proposals(this, () => {
       this.#refusedUntilMs = this.nowMs + REFUSED_MS;
       this.#wake(this.#refusedUntilMs);
@@ -200,6 +210,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#timer?.cancel();
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     this.cache.restart();
+    this.quarantine.clear();
     this.#firing.restart();
     this.#proposals.restart();
     this.#calls.restart();
@@ -230,6 +241,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       this.#timers.onEvent(event);
       this.#deadlines.onEvent(event);
       this.#indexer.onEvent(event);
+      if (event.type === 'answered' && event.result.type === 'job') this.quarantine.release(event.result.job.uid);
       if (event.type === 'answered') this.#calls.ended(event.scope);
       else if (event.type === 'job-deleted') this.#firing.forget(event.uid);
       else if (event.type === 'purge-left') this.#purge(event.uid);
@@ -254,7 +266,10 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   isBlackout(uid: string): boolean {
     const { state, schedules } = this.#options;
     const row = jobRow(state, uid);
-    return row !== undefined && schedules.isBlackout(row, this.nowMs);
+    return (
+      row !== undefined &&
+      this.quarantine.contain(uid, 'dispatch', () => schedules.isBlackout(row, this.nowMs)) === true
+    );
   }
 
   pollSoon(): void {

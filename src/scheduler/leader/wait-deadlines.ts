@@ -61,7 +61,9 @@ export class WaitDeadlines {
     const backoffs = due.filter(({ phase }) => phase === 'backoff').map(({ run, ordinal }) => ({ run, ordinal }));
     if (backoffs.length > 0) leader.propose({ type: 'end-backoffs', nowMs, waits: backoffs });
     if (backoffs.length === due.length || !mayExpire) return;
-    const shortageOf = nodeShortageLookup(this.#state, roster);
+    const lookUp = nodeShortageLookup(this.#state, roster);
+    const shortageOf = (run: string) =>
+      leader.quarantine.containUnlessSuspended(partsOfRun(run)[0], 'place', () => lookUp(run));
     const waits = due
       .filter(({ phase }) => phase !== 'backoff')
       .map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? shortageOf(run) : {}) }));

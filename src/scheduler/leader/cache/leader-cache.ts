@@ -163,9 +163,13 @@ export class LeaderCache {
   releaseFires(uids: readonly string[]): void {
     for (const uid of uids) {
       this.reservations.release(uid);
-      const status = this.#state.get<StatusRow>(keys.status(uid));
-      if (status !== undefined) this.due.set(uid, status.nextMs);
+      this.reloadDue(uid);
     }
+  }
+
+  reloadDue(uid: string): void {
+    const status = this.#state.get<StatusRow>(keys.status(uid));
+    if (status !== undefined) this.due.set(uid, status.nextMs);
   }
 
   /** Makes waits assignable again after Raft rejected their assignments. */
