@@ -102,11 +102,13 @@ export class Membership {
   beat({ held, outbox, isTriedAgain }: Load): void {
     const { leader, session } = this.#lease;
     if (this.#hasLeft || leader === null || session === null) return;
-    const { node, boot } = this.#options;
+    const { node, boot, via } = this.#options;
     // `isContent` tells the leader that it need not answer. It is never set while an attempt could be retried
     // elsewhere, because each answer extends the time for which that attempt may outlive the node.
     const isContent = this.#lease.isFresh(this.#awakeMs()) && !isTriedAgain;
-    const load = { session, held, outbox, ...(isContent ? { isContent } : this.#availableExecutors()) };
+    // A worker's executors are its jobs, which an edit can change at any time.
+    const executors = isContent && via === undefined ? {} : this.#availableExecutors();
+    const load = { session, held, outbox, ...(isContent ? { isContent } : {}), ...executors };
     this.#options.toLeader(leader, { type: 'heartbeat', node, boot, ...load, ...this.#state() });
   }
 

@@ -82,6 +82,8 @@ export class HostedWorker {
   readonly #runs: RemoteRuns;
   readonly #executor: ActorRef<ExecutorMessage, ExecutorReply>;
   #jobs: readonly string[];
+  /** If so, the leader may still send runs of a job that the worker no longer serves. */
+  #haveJobsChanged = false;
   #lastSeenMs: number;
   /** Attempts that the worker has reported and whose results are not committed yet. */
   readonly #uncommitted = new Set<string>();
@@ -222,6 +224,13 @@ export class HostedWorker {
     this.#wake();
   }
 
+  #setJobs(jobs: readonly string[]): void {
+    if (jobs.join() === this.#jobs.join()) return;
+    this.#jobs = jobs;
+    this.#haveJobsChanged = true;
+    this.#executor.send({ type: 'beat' });
+  }
+
   #heartbeat(): WorkerAnswer {
     this.#lastSeenMs = this.#options.clock.monotonic();
     this.#pausedMs = this.#lastSeenMs;
@@ -236,7 +245,7 @@ export class HostedWorker {
     this.#lastSeenMs = Math.max(this.#lastSeenMs, sentMs);
     if (this.#pausedMs !== null && sentMs > this.#pausedMs) this.#pausedMs = null;
     this.#hasDisconnected = [...this.#openCalls].every(isAbandoned);
-    this.#jobs = call.jobs;
+    this.#setJobs(call.jobs);
     const known = new Set<string>();
     for (const run of call.runs) {
       known.add(run.execution);
@@ -337,6 +346,7 @@ export class HostedWorker {
       this.#executor.send({ type: 'beat' });
     }
     if (isAway || this.#isLeaving) this.#runs.refuseUndelivered();
+    else if (this.#haveJobsChanged) this.#runs.refuseUndelivered(this.#jobs);
   }
 
   get #silentMs(): number {

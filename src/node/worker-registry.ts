@@ -226,6 +226,8 @@ export class WorkerRegistry {
     // This fails without a leader, which prevents takeovers while the latest assignments are unknown.
     const begun = await this.#options.begun(node, executions);
     if (this.#isClosed) throw new CodedError('no-leader', 'this server is shutting down; retry the request');
+    if (call.jobs.length === 0 && begun.length === 0)
+      throw new CodedError('not-found', 'the worker has no active attempts, and none of its jobs is available to it');
     const boot = this.#uniqueBoot(
       Math.max((last?.boot ?? 0) + 1, (this.#boots.get(node) ?? 0) + 1, this.#options.clock.now()),
     );

@@ -369,3 +369,32 @@ test('a stream carries no run of a job that has left the scope of its token', as
 
   assert.deepEqual([(await read()).problem.status, server.abandoned], [403, [held.call]]);
 });
+
+test('a stream passes on the result of an attempt whose job was deleted', async () => {
+  const { open, nextCall, backend, clock } = await startServer();
+  const { send } = await open([task('a')]);
+  backend.stored.delete('resize');
+  for (const seq of [8, 9]) {
+    send({ seq });
+    await nextCall();
+    clock.advance(3_000);
+  }
+
+  send({ seq: 10, runs: [{ execution: 'a', ended: true, result: 1 }] });
+
+  const { call } = await nextCall();
+  assert.deepEqual([call.jobs, call.runs[0]?.end?.result], [[], '1']);
+});
+
+test('a stream with an attempt continues without the new runs of a job that has left its scope', async () => {
+  const server = await startServer();
+  const token = await tokenFor(server, { role: 'runner', labels: { team: 'images' } });
+  const { held, read } = await server.open([task('a')], token);
+
+  server.label('payroll');
+  held.answer({ start: [task('b')], stop: ['a'] });
+
+  const { start, stop } = await read();
+  assert.deepEqual([start, stop, server.abandoned], [[], ['a'], [held.call]]);
+  assert.deepEqual((await server.nextCall()).call.jobs, []);
+});

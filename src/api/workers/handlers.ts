@@ -1,5 +1,5 @@
 /** A worker's long poll, which reports progress and results and receives new tasks, and its heartbeat. */
-import { CodedError, noSuch } from '../../base/errors.ts';
+import { CodedError } from '../../base/errors.ts';
 import {
   isLargeTask,
   type WorkerAnswer,
@@ -8,10 +8,11 @@ import {
   withoutOutput,
 } from '../../executors/workers/worker-call.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import { type JsonOut, RawJson, shorten, writeJson } from '../json.ts';
-import type { ApiContext, ApiRequest, ApiResponse, WorkerPort } from '../request.ts';
+import { type JsonOut, RawJson, writeJson } from '../json.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, type WorkerPort, withWarnings } from '../request.ts';
 import { readResult } from '../view-json.ts';
 import { readWorkerCall } from './read-call.ts';
+import { isForbidden, ServedJobs } from './served-jobs.ts';
 
 /** The feature level from which every server can host a worker that has a stream. */
 export const STREAM_LEVEL = 10;
@@ -20,24 +21,25 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
   const { body, closed, responseBytesMax } = request;
   const workers = workersOf(context);
   const call = { ...readWorkerCall(body), id: context.makeRequestId() };
-  await checkJobs(context, call.jobs);
+  const jobs = await ServedJobs.of(context.backend, call);
+  const send = (sent: WorkerCall) => awaitWork(context, sent, jobs, true);
   try {
-    const answer = await Promise.race([closed ?? new Promise<void>(() => {}), awaitWork(context, call, true)]);
+    const answer = await Promise.race([closed ?? new Promise<void>(() => {}), send(call)]);
     if (answer === undefined) throw new CodedError('conflict', 'the worker has closed its connection');
     const fitting =
-      responseBytesMax === undefined ? answer : await withoutOversized(context, call, answer, responseBytesMax);
+      responseBytesMax === undefined ? answer : await withoutOversized(send, call, answer, responseBytesMax);
     const stream = context.backend.facts().level >= STREAM_LEVEL;
-    return { status: 200, headers: {}, body: { ...writeWorkerResponse(fitting), stream } };
+    return withWarnings({ status: 200, headers: {}, body: { ...writeWorkerResponse(fitting), stream } }, jobs.warnings);
   } catch (error) {
     workers.abandon(call);
-    await deregisterIfRejected(workers, call, error);
+    await deregisterIfRejected(workers, { ...call, jobs: jobs.names }, error);
     throw error;
   }
 }
 
 /** Fails a task that no NATS response can carry, which would otherwise block all of the worker's other tasks. */
 async function withoutOversized(
-  context: ApiContext,
+  send: WorkerPort['call'],
   call: WorkerCall,
   answer: WorkerAnswer,
   bytesMax: number,
@@ -48,32 +50,19 @@ async function withoutOversized(
   const error = `the payload does not fit in a NATS message of ${bytesMax} bytes: connect the worker by HTTP, or raise max_payload`;
   const failed = { execution: task.execution, output: '', progress: null, end: { result: null, error } };
   const report = { ...call, place: answer.place, waitMs: 0, runs: [...withoutOutput(call).runs, failed] };
-  return withoutOversized(context, report, await awaitWork(context, report, true), bytesMax);
+  return withoutOversized(send, report, await send(report), bytesMax);
 }
 
 export async function handleWorkerHeartbeat(context: ApiContext, { body }: ApiRequest): Promise<ApiResponse> {
-  const call = readWorkerCall(body);
-  await checkJobs(context, call.jobs);
-  const { validMs } = await workersOf(context).call({ ...call, runs: [], waitMs: 0, isHeartbeat: true });
+  const call = { ...readWorkerCall(body), runs: [], waitMs: 0, isHeartbeat: true } as const;
+  const { names } = await ServedJobs.of(context.backend, call);
+  const { validMs } = await workersOf(context).call({ ...call, jobs: names });
   return { status: 200, headers: {}, body: { valid_ms: validMs } };
 }
 
 export function workersOf({ workers }: ApiContext): WorkerPort {
   if (workers === null) throw new CodedError('internal', 'this server has no worker registry');
   return workers;
-}
-
-/** Throws unless all the jobs exist, have the `worker` executor and are in the token's scope. */
-export async function checkJobs({ backend }: ApiContext, names: readonly string[]): Promise<void> {
-  for (const name of names) {
-    // A rejection stops the worker, so catch up before rejecting: the job may have just been saved elsewhere.
-    if ((await backend.jobToRun(name, false))?.job.executor === 'worker') continue;
-    const job = (await backend.jobToRun(name, true))?.job;
-    if (job === undefined) throw new CodedError('not-found', noSuch('job', shorten(name, 78)));
-    if (job.executor === 'worker') continue;
-    const advice = 'set its executor to worker, so that workers can process it';
-    throw new CodedError('conflict', `job ${name} has the executor ${job.executor}: ${advice}`);
-  }
 }
 
 /** Deregisters a rejected worker now, instead of when it times out. */
@@ -83,14 +72,30 @@ export async function deregisterIfRejected(workers: WorkerPort, call: WorkerCall
 }
 
 /** The token may be revoked, or a job may leave its scope, during the wait. */
-export function awaitWork(context: ApiContext, call: WorkerCall, checksScope: boolean): Promise<WorkerAnswer> {
+export function awaitWork(
+  context: ApiContext,
+  sent: WorkerCall,
+  jobs: ServedJobs,
+  checksScope: boolean,
+): Promise<WorkerAnswer> {
   const { backend, unlessRevoked } = context;
-  const waiting = workersOf(context).call(call);
+  const workers = workersOf(context);
+  const call = { ...sent, jobs: jobs.names };
+  const waiting = workers.call(call);
   if (unlessRevoked === undefined) return waiting;
   return unlessRevoked(waiting).then(async (answer) => {
-    // Throws if the job is no longer in the token's scope.
-    if (checksScope)
-      for (const job of new Set(answer.start.map((task) => task.job))) await backend.jobToRun(job, false);
+    if (!checksScope) return answer;
+    for (const job of new Set(answer.start.map((task) => task.job))) {
+      try {
+        await backend.jobToRun(job, false);
+      } catch (error) {
+        // A task that is offered although the call omits its job would be offered again without end.
+        if (!isForbidden(error) || !call.jobs.includes(job)) throw error;
+        await jobs.refresh(call.runs.length > 0);
+        workers.abandon(call);
+        return { ...answer, start: [] };
+      }
+    }
     return answer;
   });
 }

@@ -11,15 +11,9 @@ import {
   type LineChannel,
   requireFeatureLevel,
 } from '../request.ts';
-import {
-  awaitWork,
-  checkJobs,
-  deregisterIfRejected,
-  STREAM_LEVEL,
-  workersOf,
-  writeWorkerResponse,
-} from './handlers.ts';
+import { awaitWork, deregisterIfRejected, STREAM_LEVEL, workersOf, writeWorkerResponse } from './handlers.ts';
 import { readFirstLine, readLaterLine } from './read-call.ts';
+import { ServedJobs } from './served-jobs.ts';
 import { type StreamLine, StreamSession } from './stream-session.ts';
 
 const NEWLINE = 0x0a;
@@ -40,7 +34,7 @@ export async function handleWorkerStream(context: ApiContext, request: ApiReques
   const workers = workersOf(context);
   const reader = new LineReader(channel);
   const first = readFirstLine(await reader.first);
-  await checkJobs(context, first.jobs);
+  const jobs = await ServedJobs.of(backend, first);
   const isLeader = backend.isLeading();
   const headers = { [LEADER_HEADER]: String(isLeader) };
   const isScoped = rights?.token?.value.limits !== undefined;
@@ -55,7 +49,7 @@ export async function handleWorkerStream(context: ApiContext, request: ApiReques
       return channel.write(`${writeJson({ seq, ...writeWorkerResponse(answer) })}\n`);
     };
     const onEnd = (error: unknown): void => {
-      void deregisterIfRejected(workers, { ...first, place: null, runs: [] }, error);
+      void deregisterIfRejected(workers, { ...first, jobs: jobs.names, place: null, runs: [] }, error);
       if (!hasStarted) return reject(error);
       if (error !== null) channel.write(`${writeJson({ problem: problemOf(error, log, 'a stream failed').body })}\n`);
       channel.end();
@@ -63,9 +57,9 @@ export async function handleWorkerStream(context: ApiContext, request: ApiReques
     const session = new StreamSession({
       ...{ clock, first, isLeader, openedMs, write, onEnd },
       id: context.makeRequestId(),
-      call: (call: WorkerCall) => awaitWork(context, call, isScoped),
+      call: (call: WorkerCall) => awaitWork(context, call, jobs, isScoped),
       abandon: (call) => workers.abandon(call),
-      checkJobs: () => checkJobs(context, first.jobs),
+      checkJobs: (hasAttempts) => jobs.refresh(hasAttempts),
     });
     session.receive([first]);
     reader.passTo(session);

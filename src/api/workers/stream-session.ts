@@ -27,8 +27,8 @@ export interface SessionOptions {
   readonly openedMs: number;
   readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
   readonly abandon: (call: WorkerCall) => void;
-  /** Rejects if the worker may no longer process its jobs. */
-  readonly checkJobs: () => Promise<void>;
+  /** Rejects if the worker has no attempts and may no longer process any of its jobs. */
+  readonly checkJobs: (hasAttempts: boolean) => Promise<void>;
   /** Returns false if the worker is not keeping up; `drained` must then follow. */
   readonly write: (seq: number, answer: WorkerAnswer) => boolean;
   /** Called once. `error` is null for a clean end. */
@@ -149,7 +149,8 @@ export class StreamSession {
       return this.fail(new CodedError('no-leader', "this server cannot renew the worker's lease: try another server"));
     if (nowMs - this.#writtenMs >= TICK_MS && !this.#isCongested) this.#write([], []);
     if (nowMs - openedMs >= LIFETIME_MS || nowMs - this.#heardMs >= SILENT_MS_MAX) this.close();
-    else if (this.#ticks % TICKS_PER_JOB_CHECK === 0) checkJobs().catch((error: unknown) => this.fail(error));
+    else if (this.#ticks % TICKS_PER_JOB_CHECK === 0)
+      checkJobs(this.#runs.size > 0).catch((error: unknown) => this.fail(error));
   }
 
   #call(): void {

@@ -167,9 +167,9 @@ export class RemoteRuns implements Executor {
   }
 
   /** Refuses the attempts that were in no response. Newest first, since each returns to the front of its queue. */
-  refuseUndelivered(): void {
+  refuseUndelivered(exceptJobs: readonly string[] = []): void {
     for (const [execution, run] of [...this.#runs].toReversed())
-      if (!isDelivered(run)) this.#end(execution, UNDELIVERED);
+      if (!isDelivered(run) && !exceptJobs.includes(run.task?.job ?? '')) this.#end(execution, UNDELIVERED);
   }
 
   cancel(execution: string, graceMs: number): void {

@@ -1,0 +1,72 @@
+/**
+ * The jobs whose runs a worker may take: those in its list that exist, have the `worker` executor and are in its token's
+ * scope. A new worker is rejected unless all of them qualify. Later, an edit only narrows the list, and the worker is
+ * rejected once it has neither a job nor an attempt left, so that no edit costs it a result.
+ */
+import { CodedError, noSuch } from '../../base/errors.ts';
+import type { WorkerCall } from '../../executors/workers/worker-call.ts';
+import type { Backend } from '../backend/backend.ts';
+import { shorten } from '../json.ts';
+
+type Standing = 'new' | 'idle' | 'busy';
+
+export class ServedJobs {
+  /** As of the last check that passed. */
+  names: readonly string[] = [];
+  /** Why each of the other jobs is not served. */
+  warnings: readonly string[] = [];
+  readonly #backend: Backend;
+  readonly #wanted: readonly string[];
+
+  private constructor(backend: Backend, wanted: readonly string[]) {
+    this.#backend = backend;
+    this.#wanted = wanted;
+  }
+
+  /** Throws if the worker is rejected. */
+  static async of(backend: Backend, { jobs, place, runs, isHeartbeat }: WorkerCall): Promise<ServedJobs> {
+    const served = new ServedJobs(backend, jobs);
+    await served.#check(place === null ? 'new' : runs.length > 0 || isHeartbeat === true ? 'busy' : 'idle', false);
+    return served;
+  }
+
+  /** Throws if the worker is rejected. */
+  refresh(hasAttempts: boolean): Promise<void> {
+    return this.#check(hasAttempts ? 'busy' : 'idle', false);
+  }
+
+  async #check(standing: Standing, isNewest: boolean): Promise<void> {
+    const names: string[] = [];
+    const errors: CodedError[] = [];
+    for (const name of this.#wanted) {
+      // Catching up once covers all the jobs.
+      const error = await this.#errorOf(name, isNewest && name === this.#wanted[0]);
+      if (error === undefined) names.push(name);
+      else errors.push(error);
+    }
+    if (errors.length > 0 && (standing === 'new' || (standing === 'idle' && names.length === 0))) {
+      if (isNewest) throw errors[0];
+      // Catch up before rejecting: the job may have just been saved elsewhere.
+      return this.#check(standing, true);
+    }
+    this.names = names;
+    this.warnings = errors.map(({ message }) => message);
+  }
+
+  async #errorOf(name: string, isNewest: boolean): Promise<CodedError | undefined> {
+    try {
+      const job = (await this.#backend.jobToRun(name, isNewest))?.job;
+      if (job === undefined) return new CodedError('not-found', noSuch('job', shorten(name, 78)));
+      if (job.executor === 'worker') return undefined;
+      const advice = 'set its executor to worker, so that workers can process it';
+      return new CodedError('conflict', `job ${name} has the executor ${job.executor}: ${advice}`);
+    } catch (error) {
+      if (isForbidden(error)) return error;
+      throw error;
+    }
+  }
+}
+
+export function isForbidden(error: unknown): error is CodedError {
+  return error instanceof CodedError && error.code === 'forbidden';
+}
