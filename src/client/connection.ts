@@ -49,6 +49,9 @@ const RUN_TIMEOUT_MS = 3_600_000;
 /** Extra time beyond the run's timeout, for the response to arrive. */
 const GRACE_MS = 15_000;
 
+/** `list.map(connection.start.bind(connection, 'job'))` passes an index in place of the options. It is ignored. */
+type OptionsOrIndex = RequestOptions | (number & RequestOptions);
+
 /** A cluster connection. Methods throw a `CodedError` on an error response, or if no server responds for 30 s. */
 export class Connection {
   readonly #client: Client;
@@ -112,7 +115,7 @@ export class Connection {
   }
 
   /** Runs a job and waits for the run to finish. `given` overrides the job's settings for this run. */
-  async run(job: string, given?: BodyOf<'run'>, { requestId = randomUUID() }: RequestOptions = {}): Promise<EndedRun> {
+  async run(job: string, given?: BodyOf<'run'>, { requestId = randomUUID() }: OptionsOrIndex = {}): Promise<EndedRun> {
     const call = { name: job, requestId, ...(given === undefined ? {} : { body: serializeRun(given) }) };
     const { ephemeral, run } = await this.call('run', { ...call, query: { timeout: FIRST_WAIT } });
     if (hasEnded(run)) return run;
@@ -129,7 +132,7 @@ export class Connection {
   }
 
   /** Enqueues a run and returns its id, for use with `logs` and `wait`. Concurrent calls for a job share a request. */
-  async start(job: string, given?: BodyOf<'run'>, { requestId }: RequestOptions = {}): Promise<string> {
+  async start(job: string, given?: BodyOf<'run'>, { requestId }: OptionsOrIndex = {}): Promise<string> {
     const body = serializeRun(given ?? {});
     return requestId === undefined && isBatchRun(body)
       ? this.#gatherer.add(job, JSON.stringify(body))

@@ -18,6 +18,34 @@ const OUTPUTS =
 /** Classes with private fields are never assignable to one another, so only their member names are compared. */
 const CLASSES = 'CodedError Connection Queue RefusedRunsError RunFailedError Worker';
 
+/** Methods that gained an options parameter after 9c52d5a6, as programs of both releases use them. */
+const CALLBACKS = `
+import type { Connection, WorkContext, Worker } from 'carillon';
+declare const client: Connection;
+declare const worker: Worker;
+
+// 9c52d5a6
+const ids: Promise<string>[] = [{ payload: 1 }].map(client.start.bind(client, 'a'));
+[{ payload: 1 }].map(client.run.bind(client, 'a'));
+process.once('SIGTERM', worker.close.bind(worker));
+process.once('SIGTERM', client.close.bind(client));
+
+// 5c8facfa
+client.start.bind(client, 'a')({}, { requestId: 'once' });
+client.close.bind(client, { timeout: '1s' });
+const closing: Parameters<Worker['close']> = [{ timeout: 1 }];
+const double: Pick<Connection, 'start' | 'close'> = {
+  start: async (job, given, { requestId = job } = {}) => requestId,
+  close: async (options) => void options?.timeout,
+};
+// @ts-expect-error
+client.start('a', {}, { requestID: 'once' });
+// This needs a required snooze, so a context literal written for 9c52d5a6 must add one.
+function handle(to: string | null, context: WorkContext): string {
+  if (to === null) context.snooze('1m');
+  return to;
+}`;
+
 const release = await releasedBuild();
 const read = (path: string): string => readFileSync(join(release, path), 'utf8');
 
@@ -33,6 +61,7 @@ test("the released client's examples and types compile against the current packa
     'producer.mts': `${producer}`,
     'worker.mts': `${worker}\n${result}`,
     'exports.mts': `${reexports('connect', 'carillon')}\n${reexports('testing', 'carillon/testing')}`,
+    'callbacks.mts': CALLBACKS,
     'types.mts': typeChecks(),
   };
 
