@@ -10,6 +10,8 @@ import { readStaleness, type Staleness, stalenessWarning } from '../jobs/stalene
 export interface Target {
   readonly url: string;
   readonly names: OptionNames;
+  /** Whether a request to this address has succeeded, which shows that the address is right. */
+  readonly hasAnswered?: boolean;
 }
 
 /** Flag names for the CLI, option names for the library. */
@@ -113,25 +115,42 @@ export interface ClientFile extends Pick<ClientReply, 'header'> {
 }
 
 export interface Problem {
+  readonly type?: string;
   readonly code?: ErrorCode | undefined;
   readonly reason?: ErrorReason | undefined;
   readonly detail?: string;
   readonly errors?: readonly ValidationError[] | undefined;
 }
 
+/** An error response that is not Carillon's, such as a proxy's. Its code is only a guess. */
+export class ForeignResponseError extends CodedError {
+  readonly status: number;
+  /** A bare 404 from an address that has worked before: a proxy removes the route of a server that restarts. */
+  readonly isLostRoute: boolean;
+
+  constructor({ code, message, reason }: CodedError, status: number, isLostRoute: boolean) {
+    super(code, message, { reason });
+    this.status = status;
+    this.isLostRoute = isLostRoute;
+  }
+}
+
 /** Throws for an error response. `where` holds connection flags to append to the commands that it suggests. */
 export function throwIfError(reply: ClientReply, target: Target, where = ''): ClientReply {
-  if (reply.status < 300) return reply;
-  const {
-    code = STATUS_CODES.get(reply.status),
-    detail = foreignResponseText(reply, target),
-    errors,
+  const { status } = reply;
+  if (status < 300) return reply;
+  const { type, code, detail, errors, reason } = readProblem(reply.text);
+  // A proxy's JSON may have the same fields with other types.
+  const text = typeof detail === 'string' ? detail : foreignResponseText(reply, target);
+  const problem = {
+    code: typeof code === 'string' ? code : codeOfStatus(status),
+    detail: status === 401 ? `${text}\n${target.names.token}` : text,
+    errors: Array.isArray(errors) ? errors : [],
     reason,
-  } = readProblem(reply.text);
-  throw failureOf(
-    { code, detail: reply.status === 401 ? `${detail}\n${target.names.token}` : detail, errors, reason },
-    where,
-  );
+  };
+  const error = failureOf(problem, where);
+  if (String(type).startsWith('urn:carillon:problem:')) throw error;
+  throw new ForeignResponseError(error, status, status === 404 && detail === undefined && target.hasAnswered === true);
 }
 
 /** Returns a response's percent-decoded warnings, except for the stale-read warning, which goes to `onStale`. */
@@ -180,12 +199,14 @@ const STATUS_CODES: ReadonlyMap<number, ErrorCode> = new Map([
   [401, 'unauthorized'],
   [429, 'overloaded'],
   [500, 'internal'],
-  // The proxy lost its upstream server, possibly after forwarding the request.
-  [502, 'outcome-unknown'],
   [503, 'no-leader'],
-  [504, 'outcome-unknown'],
   [507, 'storage-low'],
 ]);
+
+function codeOfStatus(status: number): ErrorCode {
+  // The proxy lost its upstream server, possibly after forwarding the request. Cloudflare uses 520 to 530 for that.
+  return STATUS_CODES.get(status) ?? (status >= 502 ? 'outcome-unknown' : 'invalid');
+}
 
 /** Errors caused by the request itself; a different request may succeed immediately. */
 const REQUEST_ERRORS: ReadonlySet<ErrorCode> = new Set([

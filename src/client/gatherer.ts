@@ -5,9 +5,16 @@
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers';
 import { type Clock, pauseOn } from '../base/clock.ts';
-import { CodedError, type ErrorCode } from '../base/errors.ts';
+import { CodedError, type ErrorCode, messageOf } from '../base/errors.ts';
 import { SystemClock } from '../base/system-clock.ts';
-import { failureOf, isNoResponders, type Problem, parseReply, type SendRequest } from './client.ts';
+import {
+  ForeignResponseError,
+  failureOf,
+  isNoResponders,
+  type Problem,
+  parseReply,
+  type SendRequest,
+} from './client.ts';
 import { isPermanent, OUTAGE_MS_MAX, RETRY_MS, type RetryPolicy } from './retry.ts';
 
 export interface GathererPort {
@@ -133,6 +140,7 @@ export class Gatherer {
     const body = `{"runs":[${calls.map(({ run }) => run).join()}]}`;
     const request = { operation: 'enqueue', name: job, body, requestId: randomUUID() } as const;
     let retryPolicy: Pick<RetryPolicy, 'wait'> | undefined;
+    let mayBeStored = false;
     for (;;) {
       try {
         const { runs } = parseReply(await this.#port.send(request));
@@ -144,6 +152,13 @@ export class Gatherer {
         // The ID is random, so an earlier try has stored runs, and the server now validates them differently.
         if (error instanceof CodedError && error.code === 'request-id-reused')
           throw new CodedError('outcome-unknown', `job ${job} changed during a retry: the run may have been stored`);
+        // Separate requests have other IDs, so they would store the runs a second time.
+        if (mayBeStored && isPermanent(error) && (this.#isSupported || error instanceof ForeignResponseError))
+          throw new CodedError(
+            'outcome-unknown',
+            `the run may have been stored, and a retry failed: ${messageOf(error)}`,
+          );
+        mayBeStored ||= error instanceof CodedError && error.code === 'outcome-unknown';
         if (error instanceof CodedError && this.#needsRun(error, retryPolicy === undefined)) return null;
         retryPolicy ??= this.#port.retryPolicy();
         await retryPolicy.wait(error);
@@ -152,6 +167,7 @@ export class Gatherer {
   }
 
   #needsRun(error: CodedError, isFirstTry: boolean): boolean {
+    if (error instanceof ForeignResponseError && error.isLostRoute) return isFirstTry && !this.#isSupported;
     // One invalid call may have caused the whole request to be rejected.
     if (this.#isSupported) return error.code === 'invalid' || error.code === 'too-large';
     // An older cluster, a proxy or a NATS permission may refuse only this operation. Over NATS, an older cluster looks

@@ -40,9 +40,12 @@ export function openHttpClient(options: ClientOptions): Client {
   const hasSeveral = targets.length > 1;
   const firstSearch = addresses.findLeader();
   let closes = 0;
+  let hasAnswered = false;
 
   const observe = (target: HttpTarget, { status, header }: Head): void => {
-    if (status === 502 || status === 503 || status === 504) addresses.failOver(target);
+    hasAnswered ||= status < 300;
+    const isUnrouted = status === 404 && header('Content-Type')?.includes('json') !== true;
+    if (isUnrouted || (status >= 502 && status !== 507)) addresses.failOver(target);
     else if (hasSeveral && header(LEADER_HEADER) === 'false') void addresses.findLeader();
   };
 
@@ -85,13 +88,16 @@ export function openHttpClient(options: ClientOptions): Client {
       const refusal = await readReply(response).catch((cause: unknown) => Promise.reject(failure(cause)));
       return { ...refusal, response, failure };
     });
-    throwIfError(reply, options);
+    throwIfError(reply, { ...options, hasAnswered });
     return reply;
   };
 
   return {
     url: options.url,
     names: options.names,
+    get hasAnswered() {
+      return hasAnswered;
+    },
     async call(call) {
       const request = requestOf(call, 'application/json');
       const isUrgent = hasSeveral && call.operation === 'enqueue';

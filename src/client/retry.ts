@@ -1,7 +1,14 @@
 /** Retries requests and resumes event streams across a server restart or a leader change. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CodedError } from '../base/errors.ts';
-import { type Client, type ClientCall, type ClientEvent, isRequestError, type SendRequest } from './client.ts';
+import {
+  type Client,
+  type ClientCall,
+  type ClientEvent,
+  ForeignResponseError,
+  isRequestError,
+  type SendRequest,
+} from './client.ts';
 
 /** How long to keep retrying: enough for a server to restart. */
 export const OUTAGE_MS_MAX = 30_000;
@@ -55,6 +62,7 @@ export class RetryPolicy {
 }
 
 export function isPermanent(failure: unknown): boolean {
+  if (failure instanceof ForeignResponseError && failure.isLostRoute) return false;
   return !(failure instanceof CodedError) || isRequestError(failure) || failure.code === 'unauthorized';
 }
 

@@ -12,6 +12,7 @@ import { messageOf } from '../base/errors.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import type { FailOptions } from '../executors/attempt-failure.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
+import { ForeignResponseError } from './client.ts';
 import { Attempts } from './work/attempts.ts';
 import { Polling } from './work/polling.ts';
 import type { Task, WorkerPort } from './work/port.ts';
@@ -68,6 +69,7 @@ export class Worker {
   readonly #onError: WorkOptions['onError'];
   readonly #attempts: Attempts;
   readonly #closeTimers: Timer[] = [];
+  readonly #warnedStatuses = new Set<number>();
   #giveUp = (): void => {};
   /** Resolves after `close`; rejects if a server permanently rejects the worker. It need not be handled. */
   readonly ended: Promise<void>;
@@ -85,7 +87,7 @@ export class Worker {
     const polling = new Polling({
       ...{ attempts, clock, call: port.call },
       mayStream: () => streaming?.isDue === true,
-      onFailure: (error) => this.#report(error, 'worker request failed, retrying', port.note),
+      onFailure: (error) => this.#reportFailure(error),
       onMissingJob: (error) => this.#report(error, `the worker for ${job} is waiting for its job`),
     });
     const run = async (): Promise<void> => {
@@ -118,6 +120,14 @@ export class Worker {
   #handBackRunning(): void {
     this.#closeTimers.push(this.#clock.after(HAND_BACK_MS, this.#giveUp));
     this.#attempts.handBackRunning();
+  }
+
+  /** Warns once about each status with which a proxy rejects the worker, since the address may be wrong. */
+  #reportFailure(error: Error): void {
+    const isNew =
+      error instanceof ForeignResponseError && error.status < 500 && !this.#warnedStatuses.has(error.status);
+    if (isNew) this.#warnedStatuses.add(error.status);
+    this.#report(error, 'worker request failed, retrying', isNew ? this.#port.warn : this.#port.note);
   }
 
   #report(error: Error, what: string, print = this.#port.warn ?? this.#port.note): void {

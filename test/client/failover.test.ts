@@ -134,3 +134,25 @@ test('concurrent failures at one address skip no other address', () => {
 test('the command line adds a scheme to each address of a list', () => {
   assert.equal(withScheme('s1:8080,https://s2'), 'http://s1:8080,https://s2');
 });
+
+for (const status of [404, 521]) {
+  test(`a request that gets ${status} from a proxy is repeated at the next address, under the same request ID`, async () => {
+    const [first, second] = [await serve('s1', true), await serve('s2')];
+    const carillon = await connect([first.url, second.url]);
+    after(() => carillon.close());
+    first.respond = (_request, response) => response.writeHead(status).end('unavailable');
+
+    assert.deepEqual(await carillon.call('pause', { name: 'a' }), { name: 's2' });
+    assert.deepEqual(second.writes, first.writes);
+  });
+}
+
+test('a 404 from an address that has never worked is not retried', async () => {
+  const server = await serve('other');
+  server.respond = (_request, response) => response.writeHead(404).end();
+  const carillon = await connect(server.url);
+  after(() => carillon.close());
+
+  await assert.rejects(carillon.call('pause', { name: 'a' }), /does not look like a Carillon server/);
+  assert.equal(server.writes.length, 1);
+});

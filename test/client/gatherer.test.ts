@@ -215,3 +215,13 @@ test('if the server is silent, closing rejects the unsent calls after five secon
 
   assert.deepEqual([await unsent, clock.monotonic()], ['stopped', 5_000]);
 });
+
+test('calls that may have been stored are not sent again separately', async () => {
+  const { add, alone } = world((runs, request) => {
+    if (request === 1) return accept(runs);
+    throw new CodedError(request === 2 ? 'outcome-unknown' : 'invalid', 'failed');
+  });
+  await add('a');
+
+  assert.deepEqual([await add('b'), alone], ['outcome-unknown', []]);
+});

@@ -9,13 +9,16 @@ import type { StreamPort, WorkerPort } from './port.ts';
 export function workerPort(client: Client, note: (text: string) => void, warn: (text: string) => void): WorkerPort {
   const call: WorkerPort['call'] = async (body, timeoutMs) => {
     const reply = await client.call({ operation: 'work', body: JSON.stringify(body), timeoutMs });
+    if (reply.status === 408) throw new CodedError('deadline', 'the request arrived too late (status 408)');
     const { text } = throwIfError(reply, client);
     try {
-      return JSON.parse(text) as WrittenWorkerAnswer;
+      const answer = JSON.parse(text) as WrittenWorkerAnswer;
+      if ([answer.start, answer.stop, answer.done].every(Array.isArray)) return answer;
     } catch {
-      // Such as a proxy's maintenance page.
-      throw new CodedError('outcome-unknown', `the response is not JSON (status ${reply.status})`);
+      // Reported below.
     }
+    // Such as a proxy's maintenance page.
+    throw new CodedError('outcome-unknown', `the response is not from a Carillon server (status ${reply.status})`);
   };
   const { endpoints } = client;
   if (endpoints === undefined) return { call, note, warn };

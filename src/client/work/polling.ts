@@ -7,7 +7,7 @@
 import type { WrittenWorkerCall } from '../../api/workers/definitions.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import { isRequestError } from '../client.ts';
+import { ForeignResponseError, isRequestError } from '../client.ts';
 import type { Attempts, Change } from './attempts.ts';
 import type { WorkerPort } from './port.ts';
 import type { Reports } from './reports.ts';
@@ -157,14 +157,20 @@ export class Polling {
     } catch (error) {
       if (attempts.hasEnded) return false;
       reports?.undo();
-      await this.#pause(this.#onError(error));
+      await this.#pause(this.#onError(error, reports));
       return false;
     }
   }
 
   /** Returns how long to wait before the next request, or throws if there should be none. */
-  #onError(error: unknown): number {
+  #onError(error: unknown, reports: Reports | null): number {
     if (!(error instanceof CodedError)) throw error;
+    if (error instanceof ForeignResponseError) {
+      // Only Carillon can reject the worker. A proxy's body limit rejects a result, which must then be omitted.
+      if (error.status === 413 && reports !== null) throw error;
+      this.#options.onFailure(error);
+      return RETRY_MS;
+    }
     if (error.code === 'not-found' || error.code === 'conflict') {
       if (this.#misses === 0) this.#options.onMissingJob(error);
       this.#misses += 1;
