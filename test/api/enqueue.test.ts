@@ -128,11 +128,12 @@ test('if a later part of a list is refused, the first part is not submitted agai
   const [many, gathered] = [await post('/v1/jobs/mail/runs', { runs }), await post('/v1/queues/mail/runs', { runs })];
 
   assert.deepEqual(sizes, [COMMAND_ITEMS_MAX, 1, COMMAND_ITEMS_MAX, 1]);
-  assert.equal(many.status, 409);
-  assert.deepEqual(
-    ['runs.0.id', `runs.${COMMAND_ITEMS_MAX}.problem.code`, 'refused'].map((path) => at(gathered.json, path)),
-    [RUN.id, 'conflict', 1],
-  );
+  for (const { json } of [many, gathered])
+    assert.deepEqual(
+      ['runs.0.id', `runs.${COMMAND_ITEMS_MAX}.problem.code`, 'refused'].map((path) => at(json, path)),
+      [RUN.id, 'conflict', 1],
+    );
+  assert.match(String(many.headers['carillon-warning']), /is incomplete/);
 });
 
 test('an unknown job refuses the whole request', async () => {

@@ -77,6 +77,7 @@ for (const [how, end] of Object.entries(ENDS)) {
       const { status, text } = await reply;
       assert.equal(status, 401);
       assert.match(text, how === 'expires' ? /token box expired/ : /may have been revoked/);
+      assert.equal(text.includes('is not undone'), url.endsWith('/run'));
     });
   }
 }

@@ -3,8 +3,10 @@ import { test } from 'node:test';
 import { API } from '../../src/api/dispatch.ts';
 import { writeJob } from '../../src/api/job-json.ts';
 import type { JsonOut } from '../../src/api/json.ts';
+import { problem } from '../../src/api/problem.ts';
 import { truncateResponse } from '../../src/api/transports/truncate-response.ts';
 import { writeExecution, writeMember } from '../../src/api/view-json.ts';
+import { PAYLOAD_BYTES_MIN } from '../../src/cluster/nats/nats-connection.ts';
 import { executionView, jobView, NOW_MS, node, operationOf } from './fake-backend.ts';
 import { at } from './http-transport.ts';
 
@@ -109,4 +111,32 @@ test('each refused job of a list keeps its outcome and the reason', () => {
   assert.equal(items.length, 100);
   for (const item of items)
     assert.deepEqual([at(item, 'outcome'), at(item, 'problem.detail')], ['refused', 'job a: schedule']);
+});
+
+for (const accepted of [0, 2_000, 9_999]) {
+  test(`each of 10,000 runs keeps its ID or its error code if ${accepted} were accepted`, () => {
+    const full = { problem: problem('overloaded', 'the backlog is full').body };
+    const ids = Array.from({ length: 10_000 }, (_, n) => (n < accepted ? String(n).padStart(32, '0') : undefined));
+    const runs = ids.map((id) => (id === undefined ? full : { id, state: 'pending', repeated: true }));
+    const response = { status: 202, headers: {}, body: { batch: 'm1', runs } };
+
+    const { answer, text } = truncateResponse(operationOf('run-many'), response, PAYLOAD_BYTES_MIN - 4_096);
+
+    assert.equal(answer.status, 202);
+    const outcomes: { id?: string; problem?: { code: string } }[] = JSON.parse(text).runs;
+    assert.deepEqual(
+      outcomes.map((one) => one.id ?? one.problem?.code),
+      ids.map((id) => id ?? 'overloaded'),
+    );
+    assert.deepEqual(outcomes[accepted], full);
+  });
+}
+
+test('a response that cannot be shortened is a 413 only if the operation changes nothing', () => {
+  for (const { name, changes } of API) {
+    const { status, json } = shortened(name, { other: CONTROLS });
+
+    const isApplied = String(at(json, 'detail')).includes('was applied');
+    assert.deepEqual([status, isApplied], changes === undefined ? [413, false] : [504, true], name);
+  }
 });

@@ -11,6 +11,7 @@ import { putList } from '../jobs/put-list.ts';
 import { unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
 import { checkJson, parseBody, shorten } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
+import { afterWrite } from '../partial-write.ts';
 import { invalid, problem, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
@@ -38,17 +39,23 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
   }));
   const requestId = shorten(requestIdOf(context, request), 200);
   const results: string[] = [];
-  for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
-    const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
-    const body = Buffer.from(JSON.stringify(some.map(({ document }) => document)));
-    const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
-    const outcomes = list.body as readonly { readonly problem?: { readonly detail: string } }[];
-    const reasons = outcomes.map(({ problem }) => problem?.detail);
-    const earlier = some.flatMap((job, index) =>
-      reasons[index] === undefined && hasRun(job.earlier) ? [job.earlier] : [],
-    );
-    await submitResults(context, { ...request, requestId: `${requestId} ${start} results` }, earlier);
-    results.push(...some.map(({ earlier: { name } }, index) => outcomeText(name, reasons[index])));
+  let saved = 0;
+  try {
+    for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
+      const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
+      const body = Buffer.from(JSON.stringify(some.map(({ document }) => document)));
+      const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
+      const outcomes = list.body as readonly { readonly problem?: { readonly detail: string } }[];
+      const reasons = outcomes.map(({ problem }) => problem?.detail);
+      saved += reasons.filter((reason) => reason === undefined).length;
+      const earlier = some.flatMap((job, index) =>
+        reasons[index] === undefined && hasRun(job.earlier) ? [job.earlier] : [],
+      );
+      await submitResults(context, { ...request, requestId: `${requestId} ${start} results` }, earlier);
+      results.push(...some.map(({ earlier: { name } }, index) => outcomeText(name, reasons[index])));
+    }
+  } catch (error) {
+    throw saved === 0 ? error : afterWrite(error, `${saved} of ${jobs.length} jobs were saved`);
   }
   const headers = warningHeader(unknownFieldWarnings(Object.assign({}, ...jobs.map(({ document }) => document))));
   // Dkron also returns the list encoded as a string.

@@ -11,6 +11,7 @@ import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import { type JsonOut, parseJson, shorten } from '../json.ts';
 import type { Params } from '../operation-definition.ts';
 import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
+import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
 import type { RunFilter } from '../reads/list-runs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, type Query } from '../request.ts';
@@ -40,18 +41,23 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   for (const name of new Set(filter.job === null ? listed.map(({ job }) => job) : [filter.job])) {
     // Oldest first, to preserve the order of runs with the same concurrency key.
     const runs = listed.filter(({ job }) => job === name).toReversed();
-    const view = (await backend.job(name))?.job;
-    if (view !== undefined) dropped.push(...droppedFailures(view, filter, context.clock.now()));
-    for (const run of runs) {
-      const missing = view && missingParentsError(run, view);
-      if (missing !== undefined) outcomes.set(run.id, refusal(missing));
-    }
     const left = () => runs.filter(({ id }) => !outcomes.has(id));
-    await replay(context, own, { name, runs: left() }, outcomes).catch((error: unknown) => {
+    try {
+      const view = (await backend.job(name))?.job;
+      if (view !== undefined) dropped.push(...droppedFailures(view, filter, context.clock.now()));
+      for (const run of runs) {
+        const missing = view && missingParentsError(run, view);
+        if (missing !== undefined) outcomes.set(run.id, refusal(missing));
+      }
+      await replay(context, own, { name, runs: left() }, outcomes);
+    } catch (error) {
+      const replayed = [...outcomes.values()].filter((outcome) => 'id' in outcome).length;
       // A disabled, deleted or full job must not block the other jobs.
-      if (!(error instanceof CodedError) || !['not-found', 'conflict', 'overloaded'].includes(error.code)) throw error;
+      const isOfJob = error instanceof CodedError && ['not-found', 'conflict', 'overloaded'].includes(error.code);
+      if (!isOfJob && replayed === 0) throw error;
+      if (!isOfJob && !isRefusal(error)) throw afterWrite(error, `${replayed} of ${listed.length} runs were replayed`);
       for (const { id } of left()) outcomes.set(id, refusal(error));
-    });
+    }
   }
   const items = listed.map(({ id, job }) => ({ of: id, job, ...outcomes.get(id) }));
   const next = page.next === null ? null : writeRunCursor(page.next);

@@ -18,6 +18,8 @@ export async function settleSome(
   const runs = all.slice(0, runsPerEntry(action));
   // A repeated request finds other failures than the first one, so each part's id depends on its runs.
   const requestId = sha256Hex(JSON.stringify([requestIdOf(context, request), action === 'discard', runs]));
-  const submitted = submit(context, { ...request, requestId }, { type: 'settle-failures', name, action, runs });
-  return expectResult(await (context.unlessRevoked?.(submitted) ?? submitted), 'settled');
+  // Check the token before each entry. A check after it would withhold the outcome of what is already stored.
+  await context.unlessRevoked?.(Promise.resolve());
+  const intent = { type: 'settle-failures', name, action, runs } as const;
+  return expectResult(await submit(context, { ...request, requestId }, intent), 'settled');
 }

@@ -12,12 +12,13 @@ import type { DesiredJob, JobChange, JobResult, VersionCondition } from '../../s
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { writeJob } from '../job-json.ts';
 import { checkJson, JOBS_PER_ENTRY_MAX, type JsonOut, LIST_JOBS_MAX, parseBody, shorten } from '../json.ts';
+import { afterWrite, isRefusal } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { withRawTexts } from '../raw-options.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { JoinChecker } from './join-warnings.ts';
-import { type PreparedJob, prepareJob, putError, warningsOf } from './prepare-job.ts';
+import { jobError, type PreparedJob, prepareJob, putError, warningsOf } from './prepare-job.ts';
 import { putSingle } from './put-job.ts';
 
 /** The size limit of a log entry. */
@@ -57,12 +58,20 @@ async function storeList(
   }
   const requestId = requestIdOf(context, request);
   const isSupported = context.backend.facts().level >= level;
-  // Submit batches in order, since parents precede their children.
-  for (let from = 0; from < documents.length; from += JOBS_PER_ENTRY_MAX) {
-    const part = new Map([...preparedJobs].filter(([index]) => index >= from && index < from + JOBS_PER_ENTRY_MAX));
-    const list = { ...request, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
-    const left = isSupported ? await putBatch(context, list, part, answers) : part;
-    await putEach(context, { ...request, requestId }, left, answers);
+  try {
+    // Submit batches in order, since parents precede their children.
+    for (let from = 0; from < documents.length; from += JOBS_PER_ENTRY_MAX) {
+      const part = new Map([...preparedJobs].filter(([index]) => index >= from && index < from + JOBS_PER_ENTRY_MAX));
+      const list = { ...request, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
+      const left = isSupported ? await putBatch(context, list, part, answers) : part;
+      await putEach(context, { ...request, requestId }, left, answers);
+    }
+  } catch (error) {
+    const saved = answers.filter((answer) => answer !== null && Object.hasOwn(answer as object, 'job')).length;
+    if (saved === 0) throw error;
+    const advice = `repeat the request with the request ID ${requestId} to complete it`;
+    if (!isRefusal(error)) throw afterWrite(error, `${saved} of ${documents.length} jobs were saved: ${advice}`);
+    for (const [index, { job }] of preparedJobs) answers[index] ??= writeRejectedJob(job, error);
   }
   return { status: 200, headers: {}, body: answers };
 }
@@ -120,7 +129,10 @@ async function putBatch(
     const put = results[order] as JobResult;
     if (put.type === 'job') answers[index] = writePut(context, prepared, put);
     else if (put.type === 'refused')
-      answers[index] = writeRejectedJob(prepared.job, await putError(context, prepared, put));
+      answers[index] = writeRejectedJob(
+        prepared.job,
+        await putError(context, prepared, put).catch(() => jobError(prepared, put)),
+      );
     else left.set(index, prepared);
   }
   return left;
@@ -137,17 +149,16 @@ async function putEach(
   preparedJobs: ReadonlyMap<number, PreparedJob>,
   answers: JsonOut[],
 ): Promise<void> {
-  let isAborted = false;
+  const failures: unknown[] = [];
   const put = async (index: number, prepared: PreparedJob): Promise<void> => {
-    if (isAborted) return;
+    if (failures.length > 0) return;
     try {
       const own = { ...request, requestId: sha256Hex(`${request.requestId} ${index}`) };
       const { job, isNew } = await putSingle(context, own, prepared, bodyOf(prepared));
       answers[index] = writePut(context, prepared, { job, change: isNew ? 'created' : 'changed' });
     } catch (error) {
-      isAborted = !hasCode(error, PER_JOB_ERRORS);
-      if (isAborted) throw error;
-      answers[index] = writeRejectedJob(prepared.job, error);
+      if (isRefusal(error)) answers[index] = writeRejectedJob(prepared.job, error);
+      else failures.push(error);
     }
   };
   /** The latest put for each job name. */
@@ -165,22 +176,14 @@ async function putEach(
     }
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, lane));
+  // Only now is it known what the concurrent puts have saved.
+  if (failures.length > 0) throw failures.find((error) => hasCode(error, ['outcome-unknown'])) ?? failures[0];
 }
 
 /** The text that is hashed to recognise retries. Without an expected version, it must match older builds. */
 function bodyOf({ job, runOnCreate, expectedIndex }: PreparedJob): string {
   return JSON.stringify(expectedIndex === undefined ? [job, runOnCreate] : [job, runOnCreate, expectedIndex]);
 }
-
-const PER_JOB_ERRORS: readonly ErrorCode[] = [
-  'invalid',
-  'forbidden',
-  'not-found',
-  'conflict',
-  'changed',
-  'too-large',
-  'storage-low',
-];
 
 function hasCode(error: unknown, codes: readonly ErrorCode[]): boolean {
   return error instanceof CodedError && codes.includes(error.code);

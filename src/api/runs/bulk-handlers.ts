@@ -15,6 +15,7 @@ import type { JobToRun } from '../backend/backend.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
 import { checkJson, type JsonOut, parseBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
+import { afterWrite, isRefusal } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
@@ -65,6 +66,8 @@ interface SubmittedList {
   readonly followUp: string | undefined;
   /** How many ended runs the job retains at most. */
   readonly retainedMax: number;
+  /** False if a later part was refused. */
+  readonly isWhole: boolean;
 }
 
 export interface Part {
@@ -75,11 +78,13 @@ export interface Part {
 }
 
 async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { batch, runs, followUp, retainedMax } = await submitList(context, request, {});
-  if (followUp === undefined) return listResponse(context.metrics, runs, { batch });
+  const { batch, runs, followUp, retainedMax, isWhole } = await submitList(context, request, {});
+  const skipped = followUp === undefined ? '' : `, and '${followUp}' will not start`;
+  const warnings = isWhole ? [] : [`batch ${batch} is incomplete: it stays open for an hour${skipped}`];
+  if (followUp === undefined) return listResponse(context.metrics, runs, { batch }, warnings);
   const tooMany = `job '${request.name}' retains only ${retainedMax} results, so '${followUp}' will not find all of them: raise keep_results`;
   const fields = { batch, follow_up: followUp };
-  return listResponse(context.metrics, runs, fields, runs.length > retainedMax ? [tooMany] : []);
+  return listResponse(context.metrics, runs, fields, isWhole && runs.length > retainedMax ? [tooMany] : warnings);
 }
 
 async function enqueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -99,12 +104,47 @@ async function submitList(context: ApiContext, request: ApiRequest, kind: ListKi
   const { list, batch, job } = await withJobToRun(context, request.name, async (found, version) => {
     const read = await readList(context, request, { given, written, kind, found, followUp });
     const list = { given, kind, requestId, followUp, ...read };
-    return { list, job: found.job, batch: await submitPart(context, request, list, 0, version) };
+    try {
+      return { list, job: found.job, batch: await submitPart(context, request, list, 0, version) };
+    } catch (error) {
+      const isRetried = version.checkedIndex !== undefined && mayBeOutdated(error);
+      if (error instanceof CodedError && !isRetried) countRefusedRuns(context.metrics, error.code, unsent(list).length);
+      throw error;
+    }
   });
-  for (let number = 1; number < list.parts.length; number += 1)
-    await submitPart(context, request, list, number, batch === '' ? {} : { batch });
+  const isWhole = await submitLaterParts(context, request, list, batch);
   const { keepRuns = JOB_DEFAULTS.keepRuns, keepResults = JOB_DEFAULTS.keepResults } = job;
-  return { batch, runs: list.answers, followUp: followUp?.wanted.name, retainedMax: Math.max(keepRuns, keepResults) };
+  const retainedMax = Math.max(keepRuns, keepResults);
+  return { batch, runs: list.answers, followUp: followUp?.wanted.name, retainedMax, isWhole };
+}
+
+/** Returns false if a part is refused. The parts after it are then refused too, so that no run overtakes it. */
+async function submitLaterParts(
+  context: ApiContext,
+  request: ApiRequest,
+  list: RunList,
+  batch: string,
+): Promise<boolean> {
+  const { parts, answers, requestId, kind } = list;
+  try {
+    for (let number = 1; number < parts.length; number += 1)
+      await submitPart(context, request, list, number, batch === '' ? {} : { batch });
+    return true;
+  } catch (error) {
+    const left = unsent(list);
+    if (!isRefusal(error) && !(kind.isUnbatched === true && mayBeOutdated(error))) {
+      const stored = `the first ${left[0]} of ${answers.length} runs were processed`;
+      throw afterWrite(error, `${stored}: repeat the request with the request ID ${requestId} to complete it`);
+    }
+    const refused = refusal(error);
+    for (const index of left) answers[index] = refused;
+    return false;
+  }
+}
+
+/** The positions of the valid runs whose parts have not been stored. */
+function unsent({ answers }: RunList): readonly number[] {
+  return [...answers.keys()].filter((index) => answers[index] === null);
 }
 
 async function readList(
@@ -114,7 +154,7 @@ async function readList(
 ): Promise<Pick<RunList, 'answers' | 'parts'>> {
   const view = { zone: found.zone, job: fullJob(found.job) };
   const answers: JsonOut[] = given.map(() => null);
-  const parts: Part[] = [{ runs: [], places: [], bytes: JSON.stringify(followUp?.wanted ?? '').length }];
+  const parts: Part[] = [{ runs: [], places: [], bytes: Buffer.byteLength(JSON.stringify(followUp?.wanted ?? '')) }];
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
@@ -145,25 +185,13 @@ async function submitPart(
   const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
   // Hash the runs as written: a time of day would resolve differently on a retry.
   const body = JSON.stringify(places.map((index) => given[index])) + (first?.text ?? '');
-  try {
-    const result = expectResult(await submit(context, own, intent, { body }), 'runs');
-    for (const [order, outcome] of result.runs.entries()) {
-      // The call that a client repeats has succeeded, even if its run is gone by now.
-      const id = outcome.type === 'refused' && kind.isUnbatched === true ? outcome.removedRun : undefined;
-      answers[places[order] as number] = id === undefined ? writeOutcome(outcome) : { id };
-    }
-    return result.batch;
-  } catch (error) {
-    if (number > 0 && kind.isUnbatched === true && mayBeOutdated(error)) {
-      // An error response would tell the callers of the earlier parts that their runs do not exist.
-      for (const index of places) answers[index] = refusal(error);
-      return '';
-    }
-    const left = parts.slice(number).reduce((sum, part) => sum + part.runs.length, 0);
-    const isRetried = position.checkedIndex !== undefined && mayBeOutdated(error);
-    if (error instanceof CodedError && !isRetried) countRefusedRuns(context.metrics, error.code, left);
-    throw error;
+  const result = expectResult(await submit(context, own, intent, { body }), 'runs');
+  for (const [order, outcome] of result.runs.entries()) {
+    // The call that a client repeats has succeeded, even if its run is gone by now.
+    const id = outcome.type === 'refused' && kind.isUnbatched === true ? outcome.removedRun : undefined;
+    answers[places[order] as number] = id === undefined ? writeOutcome(outcome) : { id };
   }
+  return result.batch;
 }
 
 /** `next` is the field `then`, or null. */
@@ -211,7 +239,7 @@ function readRun(
 }
 
 export function addToParts(parts: Part[], index: number, run: Run): void {
-  const bytes = JSON.stringify(run).length;
+  const bytes = Buffer.byteLength(JSON.stringify(run));
   let part = parts.at(-1);
   if (part === undefined || (part.runs.length > 0 && !hasRoom(part, bytes))) {
     part = { runs: [], places: [], bytes: 0 };

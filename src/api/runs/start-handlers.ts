@@ -1,7 +1,7 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 import { CodedError } from '../../base/errors.ts';
-import { decodeText } from '../../base/text/decode.ts';
 import { sha256Hex } from '../../base/hash.ts';
+import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { isAtLeast } from '../../jobs/role.ts';
@@ -12,6 +12,7 @@ import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.
 import { insufficientRole } from '../access/authorize.ts';
 import type { JobToRun, Submitted } from '../backend/backend.ts';
 import { jobPath, writeJob } from '../job-json.ts';
+import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
@@ -143,6 +144,11 @@ async function awaitRun(
     // The wait timed out. The run may have started since it was accepted, so try to refresh its state.
     const newest = await backend.run(result.run.id).catch(() => undefined);
     return runResponse(context, { ...result, run: newest?.run ?? result.run });
+  }).catch((error: unknown) => {
+    const isRevoked = error instanceof CodedError && error.code === 'unauthorized';
+    throw isRevoked
+      ? afterWrite(error, 'the request was submitted while the token was valid, and is not undone')
+      : error;
   });
 }
 
@@ -170,7 +176,7 @@ async function runResponse(
     const begins = state === 'delayed' && beginsMs !== undefined ? { begins_at: writeInstant(beginsMs) } : {};
     return { status: 202, headers, body: { ...job, run: { id, state, workflow: workflow?.id, ...begins } } };
   }
-  const run = await writeFinishedRun(context, finished);
+  const run = await readAfterWrite(writeFinishedRun(context, finished));
   return { status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } };
 }
 

@@ -17,6 +17,7 @@ import {
 } from '../../jobs/secrets/references.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { parseJson, shorten } from '../json.ts';
+import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
@@ -46,7 +47,7 @@ async function setSecret(context: ApiContext, request: ApiRequest): Promise<ApiR
   const isShort = value.length < MASKED_CHARACTERS_MIN;
   const short = `shorter than ${MASKED_CHARACTERS_MIN} characters: it is not masked in job output`;
   const headers = warningHeader([...(isShort ? [short] : []), ...warnings]);
-  return { status: 200, headers, body: writeSecret(await find(context, name), box) };
+  return { status: 200, headers, body: writeSecret(await readAfterWrite(find(context, name)), box) };
 }
 
 async function deleteSecret(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -69,10 +70,14 @@ async function rekeySecrets(context: ApiContext, request: ApiRequest): Promise<A
     const remedy = 'start this server with the previous key in --other-cluster-key-file, or set the secrets again';
     throw new CodedError('conflict', `this server lacks the key that encrypts ${names}: ${remedy}`);
   }
-  for (const { name, sealed, value = '' } of opened) {
+  for (const [done, { name, sealed, value = '' }] of opened.entries()) {
     const change = { kind: 'secret', name, value: { sealed: box.seal(name, value) }, instead: sealed } as const;
     // Ignore a refusal, which means that the secret was changed meanwhile. If needed, the next rekey covers it.
-    await submit(context, { ...request, requestId: undefined }, { type: 'set-record', ...change });
+    await submit(context, { ...request, requestId: undefined }, { type: 'set-record', ...change }).catch(
+      (error: unknown) => {
+        throw done === 0 ? error : afterWrite(error, `${done} of ${opened.length} secrets were re-encrypted`);
+      },
+    );
   }
   return { status: 200, headers: {}, body: { rekeyed: opened.length } };
 }

@@ -1,7 +1,7 @@
 /**
  * Truncates responses to fit in a NATS message. An error after a write would suggest that nothing was done, so the
- * least important parts are dropped with a warning: first outputs, then results, job fields and list items. Pageable
- * lists are never cut; the client must request a smaller page.
+ * least important parts are dropped with a warning: first outputs, then results, job fields, the details of each item's
+ * outcome, and list items. Pageable lists are never cut; the client must request a smaller page.
  */
 
 import { type JsonOut, writeJson } from '../json.ts';
@@ -23,6 +23,8 @@ interface Truncation {
 const OUTPUTS: Truncation = { warning: 'outputs are truncated', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
 const RESULTS: Truncation = { warning: 'function results are omitted', apply: leaveOutResults, shares: [0] };
 const JOBS: Truncation = { warning: 'some job fields are omitted', apply: cutJobs, shares: [0] };
+const PROBLEMS: Truncation = { warning: 'some problems have only a code', apply: cutProblems, shares: [0.2, 0] };
+const STATES: Truncation = { warning: 'run states are omitted', apply: leaveOutStates, shares: [0] };
 const LISTS: Truncation = { warning: 'lists are truncated', apply: cutLists, shares: [0.9, 0.5, 0] };
 
 export interface SerializedResponse {
@@ -30,7 +32,7 @@ export interface SerializedResponse {
   readonly text: string;
 }
 
-/** Returns a `too-large` problem if the response cannot be made to fit. */
+/** Returns a problem if the response cannot be made to fit: `too-large` only if the request has changed nothing. */
 export function truncateResponse(
   operation: OperationDefinition,
   answer: ApiResponse,
@@ -59,7 +61,11 @@ export function truncateResponse(
   const advice = hasPages(operation)
     ? 'request less with _start and _end, output_size_limit or limit'
     : 'ask by HTTP, or raise max_payload of the nats-server';
-  const refusal = problem('too-large', `the answer is larger than the ${bytesMax} bytes that NATS carries: ${advice}`);
+  const detail = `the answer is larger than the ${bytesMax} bytes that NATS carries: ${advice}`;
+  const refusal =
+    operation.changes === undefined || answer.isProblem === true
+      ? problem('too-large', detail)
+      : problem('outcome-unknown', `the request was applied, but ${detail}`);
   return { answer: refusal, text: writeJson(refusal.body) };
 }
 
@@ -71,7 +77,8 @@ function hasPages({ isRead, query = {} }: OperationDefinition): boolean {
 function cutsOf(operation: OperationDefinition): readonly Truncation[] {
   if (hasPages(operation)) return [OUTPUTS];
   // Never drop job fields from a read, since the client may save the job again.
-  return operation.isRead === true ? [OUTPUTS, LISTS] : [OUTPUTS, RESULTS, JOBS, LISTS];
+  if (operation.isRead === true) return [OUTPUTS, LISTS];
+  return [OUTPUTS, RESULTS, JOBS, ...(operation.changes === undefined ? [] : [PROBLEMS, STATES]), LISTS];
 }
 
 /** Response fields that contain executions. Other fields may hold user data. */
@@ -121,6 +128,35 @@ function cutJobs(body: JsonOut): JsonOut {
   if (isFields(body['problem'])) return { ...body, problem: { ...body['problem'], errors: undefined } };
   if (body['executor_config'] === undefined) return body;
   return Object.fromEntries(ESSENTIAL_JOB_FIELDS.map((key) => [key, body[key]]));
+}
+
+/** Response fields that list an outcome for each item of the request. A body that is a list does so too. */
+const OUTCOME_FIELDS = ['runs', 'items'] as const;
+
+function eachOutcome(body: JsonOut, change: (outcome: Fields) => Fields): JsonOut {
+  if (Array.isArray(body)) return body.map((item: JsonOut) => (isFields(item) ? change(item) : item));
+  if (!isFields(body)) return body;
+  const key = OUTCOME_FIELDS.find((field) => Array.isArray(body[field]));
+  return key === undefined ? body : { ...body, [key]: eachOutcome(body[key] ?? null, change) };
+}
+
+/** Keeps the first problems whole, and the first with each code. */
+function cutProblems(body: JsonOut, bytes: number): JsonOut {
+  const codes = new Set<unknown>();
+  let left = bytes;
+  return eachOutcome(body, (outcome) => {
+    const whole = outcome['problem'];
+    if (!isFields(whole)) return outcome;
+    const { status, code } = whole;
+    if (left > 0) left -= Buffer.byteLength(writeJson(whole));
+    if (left <= 0 && codes.has(code)) return { ...outcome, problem: { status, code } };
+    codes.add(code);
+    return outcome;
+  });
+}
+
+function leaveOutStates(body: JsonOut): JsonOut {
+  return eachOutcome(body, (outcome) => (outcome['id'] === undefined ? outcome : { ...outcome, state: undefined }));
 }
 
 function cutLists(body: JsonOut, bytes: number): JsonOut {

@@ -6,6 +6,7 @@ import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
 import type { Intent } from '../../scheduler/state/model/intent.ts';
 import { rejectUnknownFilters } from '../failures/replay-runs.ts';
 import type { JsonOut } from '../json.ts';
+import { readAfterWrite } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
 import type { ReadWorkflow, StepsWanted } from '../reads/workflow-runs.ts';
@@ -93,7 +94,7 @@ async function changeWorkflow(
   await context.backend.catchUp();
   const { id } = await readWorkflow(context, request.id, WITHOUT_STEPS);
   const { steps } = expectResult(await submit(context, request, intentFor(id), { body }), 'workflow');
-  const found = await readWorkflow(context, id, { stepsMax: CHANGE_STEPS_MAX });
+  const found = await readAfterWrite(readWorkflow(context, id, { stepsMax: CHANGE_STEPS_MAX }));
   return { status: 200, headers: {}, body: { ...writeWholeWorkflow(found), changed_steps: steps } as JsonOut };
 }
 

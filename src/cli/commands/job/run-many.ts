@@ -77,7 +77,8 @@ async function runMany(
   const refused: RunProblem[] = [];
   for (const [place, { id, problem }] of made.entries()) {
     if (id === undefined) refused.push(problem ?? {});
-    if (id === undefined) session.note(`${source}:${given[place]?.line}: ${problem?.detail ?? 'refused'}`);
+    if (id === undefined)
+      session.note(`${source}:${given[place]?.line}: ${problem?.detail ?? problem?.code ?? 'refused'}`);
     else if (!session.isJson) session.print(`${id}\n`);
   }
   if (followUp !== '' && next === undefined) throw new CodedError('conflict', ignoredFollowUp(batch));
