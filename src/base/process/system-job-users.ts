@@ -2,15 +2,12 @@
  * The users that jobs run as on a node with `job-user`, and the ways for the node and its hosts to act as one of them.
  * Like the credentials themselves, this is state of the whole process. See decision 0048.
  */
-import { spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { lstatSync, readFileSync } from 'node:fs';
 
-export interface Identity {
+export interface Credentials {
   readonly uid: number;
   readonly gid: number;
-}
-
-interface Credentials extends Identity {
   /** Includes `gid`. */
   readonly groups: readonly number[];
 }
@@ -75,21 +72,31 @@ export function withoutCapabilities(program: string, args: readonly string[]): S
 const RUN_TIMEOUT_MS = 5_000;
 const OUTPUT_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Runs a short command as a user, and returns its output. `failure` is empty if it succeeded. Blocks the thread. */
+/**
+ * Runs a short command as a user, and returns its output. `failure` is empty if it succeeded. That user's jobs can
+ * suspend or trace the command, so the timeout does not wait for its exit.
+ */
 export function runAs(
   users: JobUsers,
   user: UserInfo,
   words: readonly string[],
   { directory = '/', timeoutMs = RUN_TIMEOUT_MS } = {},
-): { readonly output: Buffer; readonly failure: string } {
+): Promise<{ readonly output: string; readonly failure: string }> {
   const { program, args, env } = commandAs(users, user, words, directory);
-  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: OUTPUT_BYTES_MAX } as const;
-  const { stdout, stderr, status, error } = spawnSync(program, args, { env, ...limits });
-  const failure = status === 0 ? '' : (error?.message ?? (stderr.toString().trim() || `exit status ${status}`));
-  return { output: stdout ?? Buffer.alloc(0), failure };
+  return new Promise((resolve) => {
+    const options = { env, killSignal: 'SIGKILL', maxBuffer: OUTPUT_BYTES_MAX } as const;
+    const child = execFile(program, args, options, (error, output, errors) => {
+      clearTimeout(timer);
+      resolve({ output, failure: error === null ? '' : errors.trim() || error.message });
+    });
+    const timer = setTimeout(() => {
+      child.kill('SIGKILL');
+      resolve({ output: '', failure: `${words[0]} timed out` });
+    }, timeoutMs);
+  });
 }
 
-/** Returns the job user or `su` user that owns a file, such as `/proc/PID`. */
+/** Returns the job user or `su` user that owns a file, such as `/proc/PID`, with the file's group. */
 export function jobOwnerOf(path: string): UserInfo | undefined {
   if (current === null) return undefined;
   try {
@@ -111,24 +118,28 @@ export function allowSwitching(): void {
 }
 
 /** Root is excluded, because the kernel clears all capabilities when a process switches back from it. */
-export function canActAs(user: Identity | undefined): boolean {
+export function canActAs(user: Credentials | undefined): boolean {
   return maySwitch && user !== undefined && user.uid !== 0;
 }
 
 /**
- * Calls a synchronous function with the effective user and group of a job, or with the process's own if that is not
+ * Calls a synchronous function with the effective user and groups of a job, or with the process's own if that is not
  * possible. The kernel shows the environment and descriptors of a process only to its own user. Calls must not nest.
  */
-export function asUser<Result>(user: Identity | undefined, action: () => Result): Result {
+export function asUser<Result>(user: Credentials | undefined, action: () => Result): Result {
   if (user === undefined || !canActAs(user)) return action();
   switches += 1;
-  process.setegid?.(user.gid);
+  const ownGroups = process.getgroups?.() ?? [];
   try {
+    // The node's groups may have access to its keys and data, as with `fsGroup` in Kubernetes.
+    process.setgroups?.([...user.groups]);
+    process.setegid?.(user.gid);
     process.seteuid?.(user.uid);
     return action();
   } finally {
     process.seteuid?.(process.getuid?.() ?? 0);
     process.setegid?.(process.getgid?.() ?? 0);
+    process.setgroups?.(ownGroups);
   }
 }
 

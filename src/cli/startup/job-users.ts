@@ -35,13 +35,13 @@ export async function prepareJobUsers(settings: NodeSettings, warn: (message: st
     else suUsers.push(user);
   }
   const users: JobUsers = { jobUser, suUsers, starter: STARTER_PROGRAM };
-  const { failure } = runAs(users, jobUser, ['true'], {
+  const { failure } = await runAs(users, jobUser, ['true'], {
     directory: resolve(settings.jobDir),
     timeoutMs: CHECK_TIMEOUT_MS,
   });
   if (failure !== '')
     throw refusal(`${failure}. Jobs start in job-dir, which ${settings.jobUser} must be able to enter`);
-  for (const user of [jobUser, ...suUsers]) if (!isTrusted(user)) checkPrivacy(settings, users, user);
+  for (const user of [jobUser, ...suUsers]) if (!isTrusted(user)) await checkPrivacy(settings, users, user);
   setJobUsers(users);
 }
 
@@ -57,15 +57,15 @@ function checkAbility(): void {
     throw refusal(`${STARTER_PROGRAM} is missing: install Carillon from a package, or build it with a C compiler`);
 }
 
-function checkPrivacy(settings: NodeSettings, users: JobUsers, user: UserInfo): void {
+async function checkPrivacy(settings: NodeSettings, users: JobUsers, user: UserInfo): Promise<void> {
   const paths = Object.entries(SETTINGS).flatMap(([name, { key }]) => {
     const path: unknown = settings[key];
     return PRIVATE_SETTING.test(name) && typeof path === 'string' && path !== '' ? [resolve(path)] : [];
   });
   const words = ['/bin/sh', '-c', EXPOSED_SCRIPT, 'sh', ...paths];
-  const { output, failure } = runAs(users, user, words, { timeoutMs: CHECK_TIMEOUT_MS });
+  const { output, failure } = await runAs(users, user, words, { timeoutMs: CHECK_TIMEOUT_MS });
   if (failure !== '') throw refusal(failure);
-  const exposed = output.toString().trim().replaceAll('\n', ', ');
+  const exposed = output.trim().replaceAll('\n', ', ');
   if (exposed !== '')
     throw refusal(`jobs of the user ${user.environment.USER} could access ${exposed}: restrict access with chmod go=`);
 }

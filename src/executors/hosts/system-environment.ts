@@ -180,6 +180,13 @@ export async function lookUpUser(text: string): Promise<UserInfo | string> {
   };
 }
 
+/** Returns only the group that `user` or `user:group` runs with, which is cheaper than `lookUpUser`. */
+export async function lookUpGid(text: string): Promise<number | undefined> {
+  const [user = '', group = ''] = text.split(':');
+  const gid = group === '' ? (await findRow('passwd', user))?.[3] : (await findRow('group', group))?.[2];
+  return gid === undefined ? undefined : Number(gid);
+}
+
 /**
  * Returns the command prefix that runs a command as a user with supplementary groups, which Node's `spawn` cannot set.
  * Returns an error message if no suitable `setpriv` is installed; BusyBox's version cannot do this.

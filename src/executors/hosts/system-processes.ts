@@ -66,7 +66,7 @@ export function membersOf(leader: number, processes: readonly ProcessInfo[]): re
   return [...members.values()].filter((process) => !process.isZombie);
 }
 
-export function isStartedBy(process: ProcessInfo, execution: string, nodePid: string): boolean {
+function isStartedBy(process: ProcessInfo, execution: string, nodePid: string): boolean {
   return executionOf(process, nodePid) === execution;
 }
 
@@ -85,9 +85,50 @@ export function executionOf(process: ProcessInfo, nodePid: string): string | und
  * switching to that user once for all its processes is much cheaper than for each.
  */
 export function withVariables(processes: readonly ProcessInfo[]): readonly ProcessInfo[] {
+  if (jobUsers() === null) return processes;
+  for (const { owner, owned } of unreadByOwner(processes)) {
+    if (!canActAs(owner)) continue;
+    asUser(owner, () => {
+      for (const one of owned) variablesOf.set(one, readCarillonVariables(one.pid));
+    });
+  }
+  return processes;
+}
+
+/** Kills the processes of runs whose host has died. For the node, which cannot switch users. Never rejects. */
+export async function killOrphans(
+  runs: readonly { readonly execution: string; readonly nodePid: string }[],
+): Promise<void> {
+  if (runs.length === 0) return;
+  const kill = (processes: readonly ProcessInfo[]): void => {
+    for (const one of processes)
+      if (runs.some(({ execution, nodePid }) => isStartedBy(one, execution, nodePid))) signal(one.pid, 'SIGKILL');
+  };
   const users = jobUsers();
-  if (users === null) return processes;
-  const groups = new Map<string, { readonly owner: UserInfo; readonly owned: ProcessInfo[] }>();
+  if (users === null) return kill(listProcesses());
+  const searches = unreadByOwner(listProcesses()).map(async ({ owner, owned }) => {
+    // Root's processes cannot be inspected.
+    if (owner.uid === 0) return;
+    const files = owned.map(({ pid }) => `/proc/${pid}/environ`);
+    const { output } = await runAs(users, owner, ['grep', '-azHsE', '^CARILLON_(NODE_PID|EXECUTION)=', ...files]);
+    const byPid = new Map<number, string[]>(owned.map(({ pid }) => [pid, []]));
+    for (const row of output.split('\0'))
+      byPid.get(Number(row.split('/', 3)[2]))?.push(row.slice(row.indexOf(':') + 1));
+    for (const one of owned) variablesOf.set(one, variablesIn(byPid.get(one.pid) ?? []));
+    // Another user's process may have been given one of the PIDs meanwhile.
+    kill(owned.filter(({ pid }) => jobOwnerOf(`/proc/${pid}`)?.uid === owner.uid));
+  });
+  await Promise.allSettled(searches);
+}
+
+interface OwnedProcesses {
+  readonly owner: UserInfo;
+  readonly owned: ProcessInfo[];
+}
+
+/** Groups the job users' processes whose variables are not cached. Until they are read, all count as having none. */
+function unreadByOwner(processes: readonly ProcessInfo[]): readonly OwnedProcesses[] {
+  const groups = new Map<string, OwnedProcesses>();
   for (const one of processes) {
     if (variablesOf.has(one)) continue;
     variablesOf.set(one, NO_VARIABLES);
@@ -97,27 +138,7 @@ export function withVariables(processes: readonly ProcessInfo[]): readonly Proce
     groups.set(key, groups.get(key) ?? { owner, owned: [] });
     groups.get(key)?.owned.push(one);
   }
-  for (const { owner, owned } of groups.values()) {
-    if (canActAs(owner)) {
-      asUser(owner, () => {
-        for (const one of owned) variablesOf.set(one, readCarillonVariables(one.pid));
-      });
-      continue;
-    }
-    // Root's processes cannot be inspected. Only the node gets further, and only after a host has died.
-    if (owner.uid === 0) continue;
-    const files = owned.map(({ pid }) => `/proc/${pid}/environ`);
-    const { output } = runAs(users, owner, ['grep', '-azHsE', '^CARILLON_(NODE_PID|EXECUTION)=', ...files]);
-    const rows = output.toString('latin1').split('\0');
-    for (const one of owned) {
-      const prefix = `/proc/${one.pid}/environ:`;
-      variablesOf.set(
-        one,
-        variablesIn(rows.flatMap((row) => (row.startsWith(prefix) ? [row.slice(prefix.length)] : []))),
-      );
-    }
-  }
-  return processes;
+  return [...groups.values()];
 }
 
 const NO_VARIABLES: ReadonlyMap<string, string> = new Map();

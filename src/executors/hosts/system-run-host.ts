@@ -13,7 +13,7 @@ import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executo
 import type { FromHost, KeptUntil, ToDetachableHost, ToHost } from './host-protocol.ts';
 import { replacementDirectory } from './system-directory.ts';
 import { toMachineMs } from './system-host-channel.ts';
-import { isStartedBy, listProcesses, readProcess, signal, withVariables } from './system-processes.ts';
+import { killOrphans, readProcess, signal } from './system-processes.ts';
 
 export interface UserWorkOptions {
   /** The node's environment. Jobs inherit PATH, HOME, LANG and TZ, or everything with `inheritEnvironment`. */
@@ -77,6 +77,8 @@ export class RunHost<Work extends object> implements Executor {
   #hasResponded = false;
   #deathReason = 'run host died';
   #isClosed = false;
+  /** Resolves once the attempts of all dead hosts have ended. */
+  #orphansEnded: Promise<void> = Promise.resolve();
 
   constructor(options: RunHostOptions<Work>) {
     this.#options = options;
@@ -143,7 +145,10 @@ export class RunHost<Work extends object> implements Executor {
     this.#isClosed = true;
     if (this.#backoffTimer !== null) clearTimeout(this.#backoffTimer);
     const child = this.#process;
-    if (child === null) return this.#endAll('run host closed');
+    if (child === null) {
+      this.#endAll('run host closed');
+      return this.#orphansEnded;
+    }
     this.#deathReason = 'run host closed';
     const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
     const timer = setTimeout(() => child.kill('SIGKILL'), CLOSE_GRACE_MS);
@@ -153,6 +158,7 @@ export class RunHost<Work extends object> implements Executor {
     else disconnect();
     await exited;
     clearTimeout(timer);
+    await this.#orphansEnded;
   }
 
   #refuse(ended: (ending: Ending) => void, reason: string, text = ''): void {
@@ -279,14 +285,14 @@ export class RunHost<Work extends object> implements Executor {
     for (const pid of this.#groups.values()) signal(-pid, 'SIGKILL');
     this.#groups.clear();
     // Also kill processes that have just started or have left their group.
-    const executions = [...this.#running.keys()];
-    const processes = executions.length === 0 ? [] : withVariables(listProcesses());
-    for (const one of processes) {
-      if (executions.some((execution) => isStartedBy(one, execution, String(process.pid)))) signal(one.pid, 'SIGKILL');
-    }
+    const nodePid = String(process.pid);
+    const killed = killOrphans([...this.#running.keys()].map((execution) => ({ execution, nodePid })));
     const all = [...this.#running.values()];
     this.#running.clear();
-    for (const ended of all) ended(failedEnding(reason));
+    // A retry must not start while processes of the attempt are alive.
+    this.#orphansEnded = Promise.all([killed, this.#orphansEnded]).then(() => {
+      for (const ended of all) ended(failedEnding(reason));
+    });
   }
 
   /** A last resort: hosts enforce their own memory limit earlier. */

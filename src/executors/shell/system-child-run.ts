@@ -2,12 +2,14 @@
 
 import type { Readable } from 'node:stream';
 import type { Timer } from '../../base/clock.ts';
+import { jobUsers } from '../../base/process/system-job-users.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { Mask } from '../../base/text/mask.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import { endingOf, failedEnding, MEMORY_STOP, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputHolder } from '../executor.ts';
 import type { ChildWork, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
+import { lookUpGid } from '../hosts/system-environment.ts';
 import type { OutputBudget } from '../hosts/system-output-budget.ts';
 import {
   holdsOutput,
@@ -69,8 +71,8 @@ export class ChildRun implements LaunchListener {
   readonly output: RunOutput;
   readonly #mask: Mask;
   readonly #messages: ProgramMessages | null;
-  /** Null for programs that report through messages on stdout. */
-  readonly #report: ReportFile | null;
+  /** Null before the launch, and for programs that report through messages on stdout. */
+  #report: ReportFile | null = null;
   #reportFromMs = 0;
   readonly #processes: RunProcesses;
   #openOutputs = new Set<Readable>();
@@ -105,7 +107,6 @@ export class ChildRun implements LaunchListener {
           (progress) => this.#setProgress(progress),
         )
       : null;
-    this.#report = options.hasMessages ? null : new ReportFile();
   }
 
   get pid(): number | null {
@@ -126,9 +127,16 @@ export class ChildRun implements LaunchListener {
   }
 
   launch(): void {
-    const { command, launcher } = this.#options;
-    const report = this.#report === null ? {} : { CARILLON_REPORT: this.#report.path };
-    launcher.launch({ ...command, environment: { ...command.environment, ...report } }, this);
+    const { command, launcher, hasMessages } = this.#options;
+    if (hasMessages) return launcher.launch(command, this);
+    const launchWith = (gid: number | undefined): void => {
+      this.#report = new ReportFile(gid);
+      const environment = { ...command.environment, CARILLON_REPORT: this.#report.path };
+      launcher.launch({ ...command, environment }, this);
+    };
+    if (command.user === '') return launchWith(jobUsers()?.jobUser.gid);
+    // The launcher reports a user that cannot be looked up.
+    void lookUpGid(command.user).then(launchWith, () => launchWith(undefined));
   }
 
   /** Sends TERM to all processes, then KILL after the grace period. The first reason and the earliest deadline win. */

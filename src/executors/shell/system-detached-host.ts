@@ -6,7 +6,7 @@ import type { Log } from '../../base/telemetry.ts';
 import { failedEnding } from '../endings.ts';
 import type { Ending, OutputPart, OutputRange, ResumedRun } from '../executor.ts';
 import { toMachineMs } from '../hosts/system-host-channel.ts';
-import { isStartedBy, listProcesses, signal, withVariables } from '../hosts/system-processes.ts';
+import { killOrphans } from '../hosts/system-processes.ts';
 import { type DetachedRun, encodeLine, type FromDetachedHost, type ToDetachedHost } from './detached-host-protocol.ts';
 import { connectTo, readMessages, socketsIn } from './system-host-sockets.ts';
 
@@ -44,7 +44,7 @@ export class DetachedHost {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    this.#closed = new Promise((resolve) => socket.once('close', () => resolve()));
+    this.#closed = new Promise((resolve) => socket.once('close', () => resolve(this.#onGone())));
     this.hasAnswered = new Promise((resolve) => {
       const timer = setTimeout(() => socket.destroy(), RESPONSE_TIMEOUT_MS);
       readMessages<FromDetachedHost>(socket, (message) => {
@@ -56,7 +56,6 @@ export class DetachedHost {
       socket.on('close', () => {
         clearTimeout(timer);
         resolve(false);
-        this.#onGone();
       });
     });
   }
@@ -125,14 +124,12 @@ export class DetachedHost {
   }
 
   /** The host has exited, so nothing supervises its children any more. */
-  #onGone(): void {
+  async #onGone(): Promise<void> {
     for (const answer of this.#pendingReads.values()) answer(null);
     this.#pendingReads.clear();
-    const processes = this.#open.size === 0 ? [] : withVariables(listProcesses());
-    for (const { run, ended } of this.#open.values()) {
-      for (const one of processes) if (isStartedBy(one, run.execution, run.nodePid)) signal(one.pid, 'SIGKILL');
-      ended(failedEnding('run host died'));
-    }
+    const open = [...this.#open.values()];
     this.#open.clear();
+    await killOrphans(open.map(({ run }) => run));
+    for (const { ended } of open) ended(failedEnding('run host died'));
   }
 }

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { closeSync, constants, fstatSync, lstatSync, openSync, readSync, unlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { asOwnerOf } from '../../base/process/system-job-users.ts';
+import { asUser, jobOwnerOf } from '../../base/process/system-job-users.ts';
 import { type Report, readReport } from '../report-text.ts';
+import { ensureReportDirectory } from './system-report-directory.ts';
 
 /** Only the end of a longer file is read. */
 const BYTES_MAX = 1024 * 1024;
@@ -13,11 +13,19 @@ const NOTHING: Report = {};
 
 /** The file in which a job reports its progress and result. The job creates it, so not reporting costs little. */
 export class ReportFile {
-  readonly path = join(tmpdir(), `carillon-${randomUUID()}`);
+  readonly path: string;
+  readonly #gid: number | undefined;
   #stamp = '';
+
+  /** `gid` is the job's primary group, unless it runs as the node's own user. */
+  constructor(gid: number | undefined) {
+    this.#gid = gid;
+    this.path = join(ensureReportDirectory(gid), randomUUID());
+  }
 
   /** Returns null if the file has not changed since the last call. */
   poll(): Report | null {
+    ensureReportDirectory(this.#gid);
     const stamp = this.#stampNow();
     if (stamp === this.#stamp) return null;
     this.#stamp = stamp;
@@ -29,9 +37,9 @@ export class ReportFile {
     if (this.#stampNow() === '') return NOTHING;
     const report = this.#read();
     try {
-      asOwnerOf(this.path, () => unlinkSync(this.path));
+      unlinkSync(this.path);
     } catch {
-      // It belongs to another user, in a sticky directory.
+      // The job has put a directory there.
     }
     return report;
   }
@@ -48,7 +56,9 @@ export class ReportFile {
 
   #read(): Report {
     try {
-      const file = asOwnerOf(this.path, () => openSync(this.path, FLAGS));
+      const owner = jobOwnerOf(this.path);
+      // Not the file's group: a file that was moved here from a setgid directory may have the node's.
+      const file = asUser(owner && { ...owner, gid: this.#gid ?? owner.gid }, () => openSync(this.path, FLAGS));
       try {
         const { size, nlink } = fstatSync(file);
         if (nlink !== 1) return NOTHING;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { chmodSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -244,6 +244,48 @@ echo result=7 >>"$CARILLON_REPORT"`;
     assert.deepEqual(files.split(' ').map(existsSync), [false, false]);
   });
 
+  test("a job cannot read the report of another user's job", async () => {
+    for (const [index, [writer, reader]] of [
+      [{}, LAUNCHES.su],
+      [LAUNCHES.su, {}],
+    ].entries()) {
+      const file = `report-${index}`;
+      const command = `umask 022; echo result=7 >"$CARILLON_REPORT"; echo "$CARILLON_REPORT" >${file}
+echo $$ >${file}.pid; while [ -e ${file} ]; do sleep 0.05; done`;
+      const name = await begin({ shell: true, command, ...writer });
+      await pidIn(`${file}.pid`);
+
+      const output = await sh(
+        `cat "$(cat ${file})"; ls "$(dirname "$CARILLON_REPORT")" >/dev/null; rm -f ${file}`,
+        reader,
+      );
+
+      assert.match(output, /^cat: .*Permission denied\nls: .*Permission denied\n$/);
+      assert.equal((await ended(name))['result'], 7);
+    }
+  });
+
+  test("a job cannot make the node read or delete files with the node's groups", async (t) => {
+    const command = `#!/usr/bin/env sh
+dirname "$0" >script-directory; echo $$ >script.pid; while [ -e script-directory ]; do sleep 0.05; done`;
+    const name = await begin({ shell: true, command });
+    await pidIn('script.pid');
+    const directory = readFileSync(join(world.jobs, 'script-directory'), 'utf8').trim();
+    assert.match(directory, /carillon-script-\w+$/);
+    t.after(() => rmSync(directory, { recursive: true, force: true }));
+    // A volume under `fsGroup`, where the cleanup would find it if the job swapped a directory for a link in time.
+    const volume = join(directory, 'volume');
+    execFileSync('install', ['--directory', '--owner=daemon', '--group=daemon', '--mode=2770', volume]);
+    writeFileSync(join(volume, 'data'), '#!/private-text\n');
+
+    const diagnosis = await sh(join(volume, 'data'));
+    rmSync(join(world.jobs, 'script-directory'));
+    await ended(name);
+
+    assert.equal(existsSync(join(volume, 'data')), true);
+    assert.doesNotMatch(diagnosis, /private-text/);
+  });
+
   test('the memory limit and cancellation terminate a job', async () => {
     const greedy = await run({
       shell: true,
@@ -285,6 +327,25 @@ echo result=7 >>"$CARILLON_REPORT"`;
 
     assert.equal((await ended(name))['reason'], 'run host died');
     await until('the daemon is gone', async () => (isRunning(pid) ? undefined : true));
+  });
+
+  test('a job cannot stall the node after a run host dies', async (t) => {
+    // The node searches for orphans with `grep`, as the job user, so a job can suspend that search.
+    const grep = join(world.code, 'grep');
+    const script = `#!/bin/sh
+cd ${world.jobs}; echo $$ >search.pid; while [ -e ${grep} ]; do sleep 0.05; done; exec grep "$@"`;
+    writeFileSync(grep, script, { mode: 0o755 });
+    t.after(() => rmSync(grep, { force: true }));
+    const name = await begin({ shell: true, command: 'echo $$ >stalling.pid; exec sleep 600' });
+    await pidIn('stalling.pid');
+
+    process.kill(childOfNode('shell-host'), 'SIGKILL');
+    const search = await pidIn('search.pid');
+    await call('GET', '/livez');
+
+    assert.equal(isRunning(search), true);
+    rmSync(grep);
+    assert.equal((await ended(name))['reason'], 'run host died');
   });
 
   test('a node that cannot isolate its jobs does not start', async () => {
