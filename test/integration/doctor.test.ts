@@ -57,7 +57,7 @@ test('doctor finds what is wrong on other nodes, and says what a token may not c
     /ok +versions/,
     /UNKNOWN +tokens +only the role admin/,
     /ok +encryption/,
-    /FAILED +isolation +jobs can read the node's keys and data on .*a1/,
+    /FAILED +isolation +jobs or their output processors can access the node's keys and data on (?=.*s1).*a1/,
     /FAILED +timeouts .*: report/,
   ])
     assert.match(found.out, expected);

@@ -248,11 +248,11 @@ function checkIsolation(facts: Facts): readonly Result[] {
     nodes.filter(({ reply }) => reply?.report.sharesUser === true),
     (names) =>
       failed(
-        `jobs can read the node's keys and data on ${names}`,
-        'Set job-user; docs/job-isolation.md has the steps. If only administrators can create jobs, use --skip isolation.',
+        `jobs or their output processors can access the node's keys and data on ${names}`,
+        'Set job-user, also on servers without slots; docs/job-isolation.md has the steps. If only administrators can create jobs, use --skip isolation.',
       ),
   );
-  return unlessAny([...shared, ...silentNodes(nodes)], 'every node that runs jobs runs them as a separate user');
+  return unlessAny([...shared, ...silentNodes(nodes)], 'jobs and output processors run as a separate user');
 }
 
 function checkTimeouts(facts: Facts): readonly Result[] {

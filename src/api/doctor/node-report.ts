@@ -9,7 +9,7 @@ export interface NodeReport {
   readonly natsUrls: number;
   /** The `encryption` setting of a node that has the cluster key and uses the built-in NATS without own certificates. */
   readonly encryption?: string;
-  /** Whether jobs can run here as the node's own user. */
+  /** Whether jobs or their output processors can run here as the node's own user. */
   readonly sharesUser?: boolean;
   /** Absent on agents. */
   readonly server?: ServerReport;

@@ -48,7 +48,8 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     const [syncMs, ageMs] = await Promise.all([probeDisk(), backupDir === '' ? null : probeBackups()]);
     const backups = ageMs === null ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ageMs };
     const server = { requiresToken, syncMs, backups, notifications: fingerprint(notifications()) };
-    return { ...basicReport(settings), server };
+    // Even a server without slots runs the output processors of jobs.
+    return { ...basicReport(settings), sharesUser: settings.jobUser === '', server };
   };
   const surveyOthers = member === undefined ? undefined : joinSurveys(member, true, report);
   return {
