@@ -116,6 +116,7 @@ export function authPolicyOf({ tokens, apiToken, natsRole, sso }: Access, transp
     apiToken,
     people: sso?.people,
     openTo: transport === 'nats' ? natsRole : apiToken === null ? 'admin' : null,
+    isDirect: transport === 'nats',
   };
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobChanges, writeDocument } from '../../src/api/jobs/job-diff.ts';
-import { type AuditFilter, listAudit, readVersions } from '../../src/api/reads/list-audit.ts';
+import { type AuditFilter, deletedJobAt, listAudit, readVersions } from '../../src/api/reads/list-audit.ts';
 import { writeInstant } from '../../src/jobs/schedule/time/instant.ts';
 import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL, NOON_MS } from '../scheduler/machine.ts';
 import { at, setup } from './http-transport.ts';
@@ -186,4 +186,20 @@ test('what a change was about has the names and the forms of the API, before and
     at(json, 'items.0.changes'),
     cases.map(([, , , field, before, after]) => ({ field, before, after })),
   );
+});
+
+test('a name that was reused and deleted again belongs to each team only for its own time', () => {
+  const machine = busy();
+  const times = ['web', 'db'].flatMap((team) => {
+    machine.put({ metadata: { team } });
+    const createdMs = machine.nowMs;
+    machine.submit({ type: 'delete-job', name: 'job' });
+    machine.nowMs += MINUTE_MS;
+    return [createdMs, createdMs + 1_000];
+  });
+
+  const versions = readVersions(diskOf(machine), 'job');
+
+  const teams = times.map((atMs) => deletedJobAt('job', versions, atMs).metadata?.['team']);
+  assert.deepEqual(teams, ['web', undefined, 'db', undefined]);
 });

@@ -107,6 +107,12 @@ for (const [what, change, status] of [
     { executor_config: { ...SHELL.executor_config, su: 'postgres:root' } },
     403,
   ],
+  [
+    'with processors that write to the default places',
+    { processors: { log: {}, files: {}, syslog: {}, fluent: {} } },
+    201,
+  ],
+  ['with a directory on the leader', { processors: { files: { log_dir: 'data' } } }, 403],
   ['with a secret of the token', { env: { PGPASSWORD: 'secret:db-app' } }, 201],
   ['with a secret of others', { env: { PGPASSWORD: 'secret:payroll' } }, 403],
   [
@@ -302,7 +308,10 @@ test("an id does not reveal the name of another team's job, even after the job w
   const replies = await Promise.all(urls.map((url) => ask('GET', url)));
   backend.stored.clear();
   replies.push(...(await Promise.all(urls.map((url) => ask('GET', url)))));
-  backend.versions = async () => versions;
+  backend.versions = async () => ({
+    ...versions,
+    versions: versions.versions.map((one) => ({ ...one, isCurrent: false })),
+  });
   const own = await ask('GET', '/v1/batches/web');
 
   for (const { status, text } of replies) assert.deepEqual([status, text.includes('backup-a')], [403, false], text);
@@ -324,4 +333,29 @@ test("a job's dependents of other teams are not named", async () => {
   const shown = [at(one.json, 'dependent_jobs'), at(list.json, '0.dependent_jobs'), at(run.json, 'dependent_jobs')];
   assert.deepEqual(shown, Array(3).fill(['backup-b']));
   assert.match(String(at(deleted.json, 'detail')), /is the parent of a job that this token cannot see/);
+});
+
+test('a token can keep a stored processor that it could not add, but cannot change it', async () => {
+  const { ask, backend } = limited(OF_DB);
+  const processors = { files: { log_dir: 'logs' } };
+  store(backend, { name: OWN.name, metadata: OWN.metadata, tags: OWN.tags, processors });
+
+  const kept = await ask('POST', '/v1/jobs', { ...OWN, retries: 3, processors });
+  const changed = await ask('POST', '/v1/jobs', { ...OWN, processors: { files: { log_dir: 'data' } } });
+
+  assert.deepEqual([kept.status, changed.status], [201, 403]);
+});
+
+test('the attempts and notifications of a deleted job are hidden from the next owner of its name', async () => {
+  const { ask, backend } = limited(OF_DB);
+  const { createdMs } = jobView(OWN.name);
+  const times = Object.entries({ earlier: createdMs - 1, later: createdMs });
+  const failed = { what: 'failed', job: OWN.name, triedMs: null, tries: 1, nextMs: null, undelivered: [] } as const;
+  backend.busyItems = times.map(([id, assignedMs]) => executionView(id, { job: OWN.name, assignedMs }));
+  backend.givenUp = times.map(([run, sinceMs]) => ({ ...failed, key: run, run, sinceMs }));
+
+  for (const url of ['/v1/busy', '/v1/messages']) {
+    const { text } = await ask('GET', url);
+    assert.deepEqual([text.includes('earlier'), text.includes('later')], [false, true], text);
+  }
 });

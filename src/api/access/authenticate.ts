@@ -6,7 +6,7 @@ import type { Role } from '../../jobs/role.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { type Credential, INVALID_SESSION, type Peer, type People, sessionEnded, sessionExpired } from './people.ts';
 import type { Token, TokenCache } from './token-cache.ts';
-import { bearerToken, hashOfToken, isSameToken, SESSION_PREFIX } from './token-format.ts';
+import { bearerToken, hashOfToken, isSameToken, mentionsToken, SESSION_PREFIX } from './token-format.ts';
 
 export interface CallerPermissions {
   readonly role: Role;
@@ -24,6 +24,8 @@ export interface AuthPolicy {
   readonly people?: Pick<People, 'authenticateSession' | 'authenticateProxied'> | undefined;
   /** The role of requests without a token; null denies them. */
   readonly openTo: Role | null;
+  /** No proxy adds an `Authorization` header of its own on this transport, so every such header must be valid. */
+  readonly isDirect?: boolean;
 }
 
 /** `reason` is for the log; `code` and `advice` are for the client. */
@@ -35,7 +37,7 @@ export interface AuthFailure {
 
 /** Throws if this server does not know the token and cannot check with a leader whether it was just created. */
 export async function authenticateCaller(
-  { apiToken, tokens, people, openTo }: AuthPolicy,
+  { apiToken, tokens, people, openTo, isDirect = false }: AuthPolicy,
   authorization: string | undefined,
   nowMs: number,
   peer?: Peer,
@@ -52,9 +54,10 @@ export async function authenticateCaller(
   // A proxy may pass on its own `Authorization` header.
   const proxied = peer && (await people?.authenticateProxied(peer, nowMs));
   if (proxied !== undefined) return proxied;
-  // If no token is required, a bearer token that is not in our format is ignored.
-  if (openTo !== null) return { role: openTo };
-  return given === undefined ? NONE : OTHER;
+  if (openTo === null) return given === undefined ? NONE : OTHER;
+  // A damaged token must not get the role of requests without one, which may be higher than its own.
+  const isMalformed = authorization !== undefined && (isDirect || (tokens !== null && mentionsToken(authorization)));
+  return isMalformed ? MALFORMED : { role: openTo };
 }
 
 export function hasExpired({ value: { expiresMs } }: Token, nowMs: number): boolean {
@@ -79,6 +82,11 @@ const OTHER: AuthFailure = {
   code: 'token-wrong',
   reason: 'its token is invalid',
   advice: `this node asks for its API token, and got another one: ${HOW}`,
+};
+const MALFORMED: AuthFailure = {
+  code: 'token-wrong',
+  reason: 'its token is malformed',
+  advice: `the Authorization header has no valid token: check that the token is complete, and ${HOW}`,
 };
 const ANOTHER = 'an admin can create a new one with: carillon token create';
 const UNKNOWN: AuthFailure = {

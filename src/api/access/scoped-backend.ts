@@ -10,6 +10,7 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import { type Changes, hasNoChanges, joinChanges, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
 import type { Backend, Failed, Submitted } from '../backend/backend.ts';
 import type { ChangeListener } from '../reads/change-feed.ts';
+import { deletedJobAt } from '../reads/list-audit.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
 import { coversJob, coversSecret, matchesGlob } from './scope.ts';
 import { withWaitingCap } from './scoped-cap.ts';
@@ -39,19 +40,20 @@ export function scopedBackend(
   const mustBelong = (mark: JobScopeFields, what: string): void => {
     if (!own.fits(mark)) throw refuse(`job *** (of ${what})`);
   };
-  const { view, submitted } = scopeDependents((names) => namesInScope(unscoped, own.fits, names));
+  const { view, submitted } = scopeDependents((names) => jobsInScope(unscoped, own.fits, names));
   const scopedRead =
     <Rest extends readonly unknown[], Answer>(read: (name: string, ...rest: Rest) => Promise<Answer>) =>
     async (name: string, ...rest: Rest): Promise<Answer> => {
       await job(name);
       return read(name, ...rest);
     };
-  const filterInScope = async <Item>(
+  /** Omits items from before their job was created: they belong to a deleted job of the same name. */
+  const filterInScope = async <Item extends { readonly job: string }>(
     items: readonly Item[],
-    jobOf: (item: Item) => string,
+    timeOf: (item: Item) => number,
   ): Promise<readonly Item[]> => {
-    const names = await namesInScope(unscoped, own.fits, [...new Set(items.map(jobOf))]);
-    return items.filter((item) => names.has(jobOf(item)));
+    const jobs = await jobsInScope(unscoped, own.fits, [...new Set(items.map((item) => item.job))]);
+    return items.filter((item) => timeOf(item) >= (jobs.get(item.job)?.createdMs ?? Number.POSITIVE_INFINITY));
   };
   const submitCapped: Backend['submit'] = async (submission, waitMs) =>
     unscoped.submit(await withWaitingCap(unscoped, limits, submission), waitMs);
@@ -77,7 +79,7 @@ export function scopedBackend(
     },
     async run(run) {
       const found = await unscoped.run(run);
-      if (found !== undefined) mustBelong(await lastVersion(unscoped, found.run.job), `run ${found.run.id}`);
+      if (found !== undefined) mustBelong(await jobAt(unscoped, found.run.job), `run ${found.run.id}`);
       return found;
     },
     async allRuns(filter) {
@@ -94,7 +96,7 @@ export function scopedBackend(
     keptFailures: scopedRead((name, query) => unscoped.keptFailures(name, query)),
     async jobOfExpiredRun(run) {
       const name = await unscoped.jobOfExpiredRun(run);
-      return name !== undefined && own.fits(await lastVersion(unscoped, name)) ? name : undefined;
+      return name !== undefined && own.fits(await jobAt(unscoped, name)) ? name : undefined;
     },
     executions: scopedRead((name, order) => unscoped.executions(name, order)),
     execution: scopedRead((name, execution) => unscoped.execution(name, execution)),
@@ -103,12 +105,12 @@ export function scopedBackend(
     nominalTime: scopedRead((name, atMs) => unscoped.nominalTime(name, atMs)),
     async busy() {
       const page = await unscoped.busy();
-      const items = await filterInScope(page.items, (item) => item.job);
+      const items = await filterInScope(page.items, (item) => item.assignedMs);
       return { ...page, items, total: items.length };
     },
     async messages(filter) {
       const page = await unscoped.messages({ ...filter, limit: MESSAGES_MAX });
-      const items = await filterInScope(page.items, (item) => item.job);
+      const items = await filterInScope(page.items, (item) => item.sinceMs);
       return { ...page, items: items.slice(0, filter.limit), total: items.length };
     },
     listen: (listener) => listenInScope(unscoped, limits, listener),
@@ -124,15 +126,7 @@ export function scopedBackend(
       if (request.type !== 'status') throw refuse('the servers');
       return unscoped.membership(request);
     },
-    async audit(filter) {
-      const page = await unscoped.audit(filter);
-      const items = await filterInScope(page.items, ({ about }) => about);
-      // An earlier version of the job may be outside the scope.
-      return {
-        ...page,
-        items: items.filter(({ versions = [] }) => versions.every((version) => own.fits(version.job))),
-      };
-    },
+    audit: (filter) => unscoped.audit({ ...filter, ...own }),
     async versions(name) {
       await job(name);
       const found = await unscoped.versions(name);
@@ -151,8 +145,9 @@ export function scopedBackend(
     subjects: async () => new Map(),
     async batch(id, range) {
       const found = await unscoped.batch(id, range);
-      if (found !== undefined) mustBelong(await lastVersion(unscoped, found.job), `batch ${id}`);
-      if (found?.followUp === undefined || own.fits(await lastVersion(unscoped, found.followUp.job))) return found;
+      if (found !== undefined) mustBelong(await jobAt(unscoped, found.job, found.createdMs), `batch ${id}`);
+      if (found?.followUp === undefined || own.fits(await jobAt(unscoped, found.followUp.job, found.createdMs)))
+        return found;
       const { refusal } = found.followUp;
       const hidden = refusal && { refusal: { ...refusal, message: 'job *** did not start' } };
       return { ...found, followUp: { ...found.followUp, job: '***', ...hidden } };
@@ -165,7 +160,7 @@ export function scopedBackend(
     async members() {
       const page = await unscoped.members();
       // A worker's executors include one per job, which would reveal job names.
-      const names = await namesInScope(unscoped, own.fits, [...new Set(page.items.flatMap(jobsOfWorker))]);
+      const names = await jobsInScope(unscoped, own.fits, [...new Set(page.items.flatMap(jobsOfWorker))]);
       const items = page.items.map((node) => {
         const jobs = jobsOfWorker(node).filter((name) => names.has(name));
         return { ...node, executors: [...selectableExecutors(node), ...jobs.map(workerExecutorName)] };
@@ -211,19 +206,20 @@ export function scopedBackend(
 
 const MESSAGES_MAX = 1_000;
 
-/** The current job, or its last version if it was deleted. Once the versions are pruned, only the name remains. */
-async function lastVersion(unscoped: Backend, name: string): Promise<JobScopeFields> {
-  const found = (await unscoped.job(name))?.job ?? (await unscoped.versions(name)).versions[0];
-  return found?.job ?? { name, metadata: null, tags: null };
+/** The job that had this name at `atMs`, by default now, even if it has been deleted since. */
+async function jobAt(unscoped: Backend, name: string, atMs = Number.POSITIVE_INFINITY): Promise<JobScopeFields> {
+  const current = (await unscoped.job(name))?.job;
+  if (current !== undefined && current.createdMs <= atMs) return current.job;
+  return deletedJobAt(name, (await unscoped.versions(name)).versions, atMs);
 }
 
-async function namesInScope(
+async function jobsInScope(
   unscoped: Backend,
   isOwn: (job: JobScopeFields) => boolean,
   names: readonly string[],
-): Promise<ReadonlySet<string>> {
-  const found = await Promise.all(names.map((name) => unscoped.job(name)));
-  return new Set(found.flatMap((one) => (one !== undefined && isOwn(one.job.job) ? [one.job.job.name] : [])));
+): Promise<ReadonlyMap<string, JobView>> {
+  const found = await Promise.all(names.map(async (name) => (await unscoped.job(name))?.job));
+  return new Map(found.flatMap((one) => (one !== undefined && isOwn(one.job) ? [[one.job.name, one] as const] : [])));
 }
 
 /** Filters one batch of changes at a time; changes that arrive meanwhile form the next batch. */
@@ -272,7 +268,9 @@ const CHILD = /(?<=is the parent of )'([^']*)'/;
  * Hides out-of-scope dependent jobs, since another team's job can depend on one of the token's jobs. `ownNames` filters
  * a list of job names down to those in scope.
  */
-function scopeDependents(ownNames: (names: readonly string[]) => Promise<ReadonlySet<string>>): DependentsFilter {
+function scopeDependents(
+  ownNames: (names: readonly string[]) => Promise<ReadonlyMap<string, JobView>>,
+): DependentsFilter {
   const view: DependentsFilter['view'] = async (job) => {
     if (job.dependentJobs.length === 0) return job;
     const own = await ownNames(job.dependentJobs);

@@ -4,6 +4,7 @@
  */
 import { type CodedError, unreachable } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
+import { isSameJson } from '../../base/json/same-json.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { type RunOverrides, type SuppliedOverrides, withRunOverrides } from '../../jobs/run.ts';
 import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/referenced-secrets.ts';
@@ -16,6 +17,7 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { Backend, JobToRun } from '../backend/backend.ts';
 import type { JobScopeFields } from '../reads/list-jobs.ts';
 import { coversJob, coversLabel, coversLimit, coversNode, coversSecret, foreignSubject, mayRunAs } from './scope.ts';
+import { processorRefusal } from './scoped-processors.ts';
 
 interface ScopeCheck {
   readonly backend: Backend;
@@ -177,6 +179,7 @@ async function authorizePut(
   requireSecretsInScope(check, job, secretsOfJob(job));
   requireSharedInScope(check, job);
   const stored = await ownJob(check, job.name);
+  requireProcessorsInScope(check, job, stored?.job);
   const storedSubjects = stored === undefined ? [] : triggersOf(stored.job).subjects;
   const subject = triggersOf(job).subjects.find((one) => !storedSubjects.includes(one));
   if (subject !== undefined && limits.subjects === undefined)
@@ -203,6 +206,15 @@ function requireSecretsInScope({ limits, refuse }: ScopeCheck, job: Job, named: 
   const { secrets = [] } = limits;
   const why = secrets.length === 0 ? 'its jobs may not use secrets' : `its jobs may name ${secrets.join(', ')}`;
   throw refuse(`secret ${foreign} in job ${job.name}`, why);
+}
+
+/** A processor that the stored job already has may stay as it is. */
+function requireProcessorsInScope({ limits, refuse }: ScopeCheck, job: Job, stored: Job | undefined): void {
+  for (const [name, options] of Object.entries(job.processors ?? {})) {
+    const why = processorRefusal(limits, name, options);
+    if (why !== undefined && !isSameJson(options, stored?.processors?.[name]))
+      throw refuse(`the ${name} processor in job ${job.name}`, why);
+  }
 }
 
 /** Checks the concurrency limits and NATS subjects of a job, which teams share. `prefix` starts the error's target. */

@@ -16,6 +16,11 @@ export function hashOfToken(text: string | undefined): string | null {
   return text !== undefined && FORM.test(text) ? sha256Hex(text) : null;
 }
 
+/** Whether a header was meant to carry a token, even if that is truncated, quoted or lacks its scheme. */
+export function mentionsToken(authorization: string): boolean {
+  return /carillon_/i.test(authorization);
+}
+
 export function bearerToken(authorization: string | undefined): string | undefined {
   return /^Bearer +(\S+) *$/i.exec(authorization ?? '')?.[1];
 }

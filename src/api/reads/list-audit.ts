@@ -1,6 +1,7 @@
 /** Reads the audit log, newest first, by merging its three lists: changes, manual runs and denied requests. */
 import { pause } from '../../base/system-clock.ts';
 import { formatCaller } from '../../jobs/caller.ts';
+import { parseUid } from '../../jobs/ids.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { lastChangeOf } from '../../scheduler/state/audit/audit.ts';
 import {
@@ -16,11 +17,12 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow, NameRow } from '../../scheduler/state/model/rows.ts';
 import { DEFAULT_KEEP_AUDIT_MS } from '../../scheduler/state/model/settings.ts';
 import type { DiskReader } from './disk-reader.ts';
+import type { JobScope, JobScopeFields } from './list-jobs.ts';
 
 /** For each list, the exclusive upper bound of the row numbers still to read. */
 export type AuditCursor = Readonly<Record<AuditList, number>>;
 
-export interface AuditFilter {
+export interface AuditFilter extends JobScope {
   readonly sinceMs: number | null;
   readonly untilMs: number | null;
   /** Filters by operation, job and list. */
@@ -80,12 +82,33 @@ export async function listAudit(reader: DiskReader, filter: AuditFilter): Promis
     position[list] = number;
     await advance(first);
     const isBy = by === '' || (row.by !== undefined && formatCaller(row.by).toLowerCase().includes(by));
-    if (isBy && filter.isWanted(row, list)) items.push(viewOf(list, number, row, versionsOf));
+    if (isBy && filter.isWanted(row, list) && isInScope(reader, filter, row, versionsOf)) {
+      const view = viewOf(list, number, row, versionsOf);
+      // An earlier version of the job may be outside the scope.
+      if ((view.versions ?? []).every(({ job }) => filter.fits?.(job) !== false)) items.push(view);
+    }
     if (items.length === filter.limit || rows === ROWS_MAX)
       return { items, next: heads.size === 0 ? null : position, newest };
     if (rows % ROWS_PER_TURN === 0) await pause();
   }
   return { items, next: null, newest };
+}
+
+/** Entries refer to jobs by name, and a deleted job of the same name may have belonged to another team. */
+function isInScope(
+  reader: DiskReader,
+  { fits }: JobScope,
+  { about: name, index }: AuditRow,
+  versionsOf: (job: string) => readonly VersionView[],
+): boolean {
+  if (fits === undefined) return true;
+  const uid = reader.get<NameRow>(keys.name(name))?.uid;
+  const current = uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));
+  if (current === undefined || !fits(current.job)) return false;
+  if (index >= (parseUid(current.uid)?.index ?? Number.POSITIVE_INFINITY)) return true;
+  // An ephemeral job leaves no version, so only a deletion proves for how long a version was in effect.
+  const version = versionsOf(name).find((one) => one.index <= index && index <= (one.deleted ?? one).index);
+  return fits(version?.job ?? { name, metadata: null, tags: null });
 }
 
 function cursorOf(numberOf: (list: AuditList) => number): Record<AuditList, number> {
@@ -172,4 +195,11 @@ export function readVersions(reader: Pick<DiskReader, 'get'>, name: string): rea
     return [{ ...made, job: fullJob(job), isCurrent: false }];
   });
   return [...current, ...earlier];
+}
+
+/** A deleted job as it was at `atMs`, whoever has used its name since. Once that version is pruned, only the name remains. */
+export function deletedJobAt(name: string, versions: readonly VersionView[], atMs: number): JobScopeFields {
+  const version = versions.find((one) => !one.isCurrent && one.atMs <= atMs);
+  const existed = version !== undefined && atMs <= (version.deleted?.atMs ?? atMs);
+  return existed ? version.job : { name, metadata: null, tags: null };
 }

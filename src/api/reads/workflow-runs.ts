@@ -11,7 +11,7 @@ import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, type WorkflowView, workflowView } from '../../scheduler/state/model/workflow-views.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { readVersions } from './list-audit.ts';
+import { deletedJobAt, readVersions } from './list-audit.ts';
 import type { JobScope, JobScopeFields } from './list-jobs.ts';
 import { type RecentStep, readRecentSteps } from './recent-steps.ts';
 import { type ExplainedStep, explainStep, jobNamed, stepRows } from './workflow-steps.ts';
@@ -196,7 +196,7 @@ export class WorkflowReader implements WorkflowReads {
     let nextStep: string | null = null;
     if (stepsMax > 0)
       for await (const step of stepRows(this.#reader, row.id, afterStep)) {
-        if (fits?.(this.#scopeFieldsOf(step)) === false) continue;
+        if (fits?.(this.#scopeFieldsOf(step, row.createdMs)) === false) continue;
         if (steps.length === stepsMax) {
           nextStep = steps.at(-1)?.job ?? null;
           break;
@@ -206,20 +206,18 @@ export class WorkflowReader implements WorkflowReads {
     if (fits === undefined) return { ...view, steps, nextStep };
     const counts = { ...NO_STEPS };
     for await (const step of stepRows(this.#reader, row.id))
-      if (fits(this.#scopeFieldsOf(step))) counts[stepKindOf(step)] += 1;
+      if (fits(this.#scopeFieldsOf(step, row.createdMs))) counts[stepKindOf(step)] += 1;
     return { ...view, counts, steps, nextStep };
   }
 
-  #rootOf({ id, job }: WorkflowRow): JobScopeFields {
-    return this.#scopeFieldsOf({ uid: partsOfRun(id)[0], job });
+  #rootOf({ id, job, createdMs }: WorkflowRow): JobScopeFields {
+    return this.#scopeFieldsOf({ uid: partsOfRun(id)[0], job }, createdMs);
   }
 
-  /** For a deleted job, its last version, unless another job has taken its name. */
-  #scopeFieldsOf({ uid, job: name }: { readonly uid: string; readonly job: string }): JobScopeFields {
+  /** For a deleted job, its version at `atMs`. */
+  #scopeFieldsOf({ uid, job: name }: { readonly uid: string; readonly job: string }, atMs: number): JobScopeFields {
     const job = this.#reader.get<JobRow>(keys.job(uid))?.job;
-    if (job !== undefined) return job;
-    const [last] = readVersions(this.#reader, name);
-    return last === undefined || last.isCurrent ? { name, metadata: null, tags: null } : last.job;
+    return job ?? deletedJobAt(name, readVersions(this.#reader, name), atMs);
   }
 }
 

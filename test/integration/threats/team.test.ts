@@ -1,4 +1,4 @@
-/** What a team's scoped operator token cannot do to the limits, NATS subjects and queue capacity that teams share. */
+/** What a team's scoped operator token cannot do to the servers, limits, NATS subjects and queues that teams share. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type AnswerOf, connect } from 'carillon';
@@ -6,6 +6,7 @@ import { Cluster } from '../../helpers/cluster.ts';
 import { carillon, type Reply } from '../../helpers/dev-node.ts';
 
 const SHELL = { schedule: '@manually', command: 'true' };
+const ON_DB = { role: 'db' };
 const MAX_WAITING = 40;
 
 let cluster: Cluster;
@@ -38,23 +39,24 @@ function publisher(subject: string): object {
 }
 
 /** Tries every route that saves a job, on a job that had the fields in an earlier version. */
-async function assertCannotSave(name: string, fields: object, message: RegExp): Promise<void> {
+async function assertCannotSave(name: string, fields: object, message: RegExp, bearer = token): Promise<void> {
+  const ask = (method: string, path: string, body?: unknown) => send(method, path, body, bearer);
   const job = { name, ...fields };
   const earlier = await cluster.call('PUT', `/v1/jobs/${name}`, { body: job, status: 201 });
-  const current = await send('PUT', `/v1/jobs/${name}`, { name, ...SHELL });
+  const current = await send('PUT', `/v1/jobs/${name}`, { name, ...SHELL, tags: ON_DB });
   const { modified_index: version } = current.body;
   assert.ok(current.status < 300, current.text);
 
   const replies = [
-    await send('POST', '/v1/jobs', job),
-    await send('POST', '/v1/jobs?runoncreate', { ...job, name: `${name}-once`, ephemeral: true }),
-    await send('PUT', `/v1/jobs/${name}`, job),
-    await send('PATCH', '/v1/jobs', job),
-    await send('PUT', `/v1/queues/${name}-queue`, fields),
-    await send('PUT', '/v1/jobs', [job]),
-    await send('POST', '/v1/plan', [job]),
-    await send('POST', '/v1/apply', [{ ...job, modified_index: version }]),
-    await send('POST', `/v1/jobs/${name}/versions/${earlier.body['modified_index']}/restore`),
+    await ask('POST', '/v1/jobs', job),
+    await ask('POST', '/v1/jobs?runoncreate', { ...job, name: `${name}-once`, ephemeral: true }),
+    await ask('PUT', `/v1/jobs/${name}`, job),
+    await ask('PATCH', '/v1/jobs', job),
+    await ask('PUT', `/v1/queues/${name}-queue`, fields),
+    await ask('PUT', '/v1/jobs', [job]),
+    await ask('POST', '/v1/plan', [job]),
+    await ask('POST', '/v1/apply', [{ ...job, modified_index: version }]),
+    await ask('POST', `/v1/jobs/${name}/versions/${earlier.body['modified_index']}/restore`),
   ];
 
   for (const { text } of replies) assert.match(text, message);
@@ -127,6 +129,87 @@ test('none allows no limit or subject, and a token without the options is restri
   assert.deepEqual(await statuses(none), [403, 403, 403]);
   assert.deepEqual(await statuses(String(plain.body['token'])), [201, 201, 403]);
   assert.match(JSON.stringify(plain.headers), /may use any concurrency limit/);
+});
+
+test('a team cannot have the leader sign a body of its choice', async () => {
+  const { url } = cluster.anyServer;
+
+  await assertCannotSave('db-signs', { ...SHELL, processors: { http: { url, payload: '{}' } } }, /may not set payload/);
+
+  const standard = await send('POST', '/v1/jobs', { name: 'db-signs', ...SHELL, processors: { http: { url } } });
+  assert.equal(standard.status, 201, standard.text);
+});
+
+test('a team with --nodes cannot choose where the leader writes or connects', async () => {
+  const bearer = await tokenWith('nodes', { nodes: ON_DB });
+  const chosen = { http: { url: cluster.anyServer.url }, files: { log_dir: 'logs' }, syslog: { socket: 'socket' } };
+
+  for (const [name, options] of Object.entries(chosen)) {
+    const fields = { ...SHELL, tags: ON_DB, processors: { [name]: options } };
+    await assertCannotSave(`db-${name}`, fields, /would take effect on the leader/, bearer);
+  }
+});
+
+test("a team cannot use another team's job or secret as a trigger", async () => {
+  await cluster.call('POST', '/v1/jobs', { body: { name: 'web-parent', ...SHELL }, status: 201 });
+
+  for (const trigger of [{ after: ['web-parent'] }, { parent_job: 'web-parent' }, { webhook_secret: 'secret:web' }]) {
+    const { text } = await send('POST', '/v1/jobs', { name: 'db-triggered', ...SHELL, ...trigger });
+    assert.match(text, /may not access (job web-parent|secret web)/);
+  }
+});
+
+test('a team cannot send a notification to a URL of its choice', async () => {
+  const job = { name: 'db-notifies', ...SHELL, notify: { to: [cluster.anyServer.url] } };
+  await send('POST', '/v1/jobs', job);
+
+  const { out, error } = await carillon(['notification', 'test', '--job', job.name, '--url', cluster.anyServer.url], {
+    CARILLON_TOKEN: token,
+  });
+
+  assert.match(out + error, /no receiver of this name/);
+});
+
+test("a team cannot read another team's history by reusing a name", async () => {
+  const bearer = await tokenWith('labelled', { labels: { team: 'db' } });
+  const path = '/v1/jobs/db-reused';
+  const create = (team: string) =>
+    cluster.call('PUT', path, { body: { name: 'db-reused', ...SHELL, metadata: { team } }, status: 201 });
+  const batches: unknown[] = [];
+  for (const team of ['db', 'web']) {
+    await create(team);
+    const { body } = await cluster.call('POST', `${path}/runs`, { body: { runs: [{}] }, status: 202 });
+    batches.push(body['batch']);
+    await cluster.call('DELETE', path);
+  }
+  await create('db');
+  await cluster.call('PUT', '/v1/limits/db-reused?units=1');
+
+  const audit = await send('GET', '/v1/audit?job=db-reused&consistent=true', undefined, bearer);
+  const found = await Promise.all(batches.map((id) => send('GET', `/v1/batches/${id}`, undefined, bearer)));
+
+  assert.deepEqual(
+    (audit.body as AnswerOf<'audit'>).items.map(({ operation }) => operation),
+    ['put', 'delete', 'run-many', 'put'],
+  );
+  assert.deepEqual(
+    found.map(({ status }) => status),
+    [200, 403],
+  );
+});
+
+test('a damaged token cannot get the role of requests without a token', async () => {
+  await cluster.untilAllAnswerByNats();
+  const overNats = async (damaged: string): Promise<void> => {
+    const client = await connect(cluster.nats.url, { cluster: cluster.name, token: damaged });
+    await client.start('db-missing').finally(() => client.close());
+  };
+
+  for (const damaged of [token.slice(0, -1), `${token}0`, `"${token}"`, `Bearer ${token}`, token.toUpperCase()]) {
+    await assert.rejects(overNats(damaged), { code: 'unauthorized' });
+    assert.equal((await send('GET', '/v1/jobs', undefined, damaged)).status, 401);
+  }
+  await assert.rejects(overNats(token.slice(1)), { code: 'unauthorized' });
 });
 
 test('a team cannot enqueue more than its cap, through any number of servers or over NATS', async () => {
