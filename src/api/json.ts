@@ -33,7 +33,7 @@ export type JsonOut =
   | readonly JsonOut[]
   | { readonly [key: string]: JsonOut | undefined };
 
-/** Throws `invalid` or `too-large`. The result has bounded depth and no `__proto__` keys. */
+/** Throws `invalid` or `too-large`. The result has bounded depth and no `__proto__` keys outside payloads. */
 export function parseJson(bytes: Uint8Array): Json {
   return checkJson(parseBody(bytes));
 }
@@ -57,8 +57,11 @@ export function isJsonObject(bytes: Uint8Array): boolean {
   }
 }
 
-export function checkJson(value: Json): Json {
-  const fault = findUnsafe(value);
+/** Where a `__proto__` key is allowed. A run's payload is only passed on, never copied key by key. */
+type ProtoKeys = 'nowhere' | 'in-payloads' | 'anywhere';
+
+export function checkJson(value: Json, protoKeys: ProtoKeys = 'in-payloads'): Json {
+  const fault = findUnsafe(value, protoKeys);
   if (fault !== undefined)
     throw new CodedError('invalid', `${fault.field || 'body'}: ${fault.message}`, { faults: [fault] });
   return value;
@@ -126,6 +129,7 @@ export function shortenValue(value: unknown): JsonOut {
 
 /** This key is rejected, because code that copies keys one by one would overwrite an object's prototype. */
 const UNSAFE_KEY = '__proto__';
+const PAYLOAD_PATH = /^(?:runs\[\d+\]\.|then\.)?payload(?:$|[.[])/;
 
 /** Caches `"key":` for the few keys that responses use. Client-supplied keys are cached while there is room. */
 const KEY_TEXTS = new Map<string, string>();
@@ -153,7 +157,9 @@ function isArray(value: JsonOut): value is readonly JsonOut[] {
   return Array.isArray(value);
 }
 
-function findUnsafe(root: Json): ValidationError | undefined {
+function findUnsafe(root: Json, protoKeys: ProtoKeys): ValidationError | undefined {
+  const isData = (path: string): boolean =>
+    protoKeys === 'in-payloads' ? PAYLOAD_PATH.test(path) : protoKeys === 'anywhere';
   let count = 0;
   const visit = (value: object, path: string, depth: number): ValidationError | undefined => {
     if (depth > JSON_DEPTH_MAX) {
@@ -163,7 +169,7 @@ function findUnsafe(root: Json): ValidationError | undefined {
       count += 1;
       if (count > VALUES_MAX) return fault('', null, `at most ${VALUES_MAX} values`, 'contains too many values');
       const isList = Array.isArray(value);
-      if (!isList && key === UNSAFE_KEY) {
+      if (!isList && key === UNSAFE_KEY && !isData(path)) {
         return fault(path === '' ? key : `${path}.${key}`, null, 'any other name', 'this name is not allowed');
       }
       const item = (value as Readonly<Record<string, Json>>)[key] as Json;

@@ -67,6 +67,8 @@ export interface ApiContext {
   readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
   /** Absent if this server has no encryption key. */
   readonly secrets?: SecretKey;
+  /** The setting `literal-payloads`, and the jobs for which a secret reference in a payload has been logged. */
+  readonly payloads: { readonly isLiteral: boolean; readonly loggedJobs: Set<string> };
   /** Absent on a single-node cluster. */
   readonly discovered?: DiscoveredFacts;
   /** Absent if agents cannot join this node. */

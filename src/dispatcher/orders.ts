@@ -8,9 +8,10 @@ import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, partsOfRun, uidOfExecution } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
+import { withLiteralKeys } from '../jobs/runs/literal-overrides.ts';
 import { isRetriedAfterStop, isRetriedWhenLost, isSuspect } from '../jobs/runs/retry.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
-import { mentionsSecrets, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
+import { mentionsSecrets, resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
 import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
@@ -148,9 +149,9 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const change = run.change && currentOverrides(state, job.job, run.change);
   const wanted = change === undefined ? job.job : withRunOverrides(job.job, change);
   const stored = change && orderedPayload(wanted, change);
-  const config = configWithLimits(stored?.job ?? wanted);
+  const config = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
   const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
-  // A converted payload may contain escapes, which the node removes when it resolves secrets.
+  // A converted payload may contain escapes.
   const isEscaped = change !== run.change && mentionsSecrets(change?.executorConfig);
   const readsSecrets = job.readsSecrets === true || run.readsSecrets === true || isEscaped;
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
@@ -168,10 +169,11 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
       : named.length > 0 && knownLevelOf(state, row.node) < 8
         ? `${wanted.executor} with secrets`
         : wanted.executor,
-    config,
+    // Without secrets to decrypt, escapes are removed here, so that nodes of every version get the same text.
+    config: readsSecrets && named.length === 0 ? resolveOptions(wanted.executor, config, () => '') : config,
     ...(stored === undefined || isTooOld ? {} : { payload: stored.payload }),
     ...(change?.event === undefined ? {} : { event: change.event }),
-    ...(readsSecrets ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
+    ...(named.length > 0 ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
     graceMs: job.job.graceMs,
     ...(run.parents === undefined ? {} : { parents: parentRuns(state, run.parents) }),
     ...(run.workflow === undefined ? {} : { workflow: taskWorkflow(run.workflow) }),

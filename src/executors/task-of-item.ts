@@ -3,7 +3,7 @@
 import type { SecretBox } from '../cluster/secret-box.ts';
 import { traceparentOf } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
-import { secretNames, withSecrets } from '../jobs/secrets/references.ts';
+import { resolveOptions, secretNames } from '../jobs/secrets/references.ts';
 import type { Task } from './executor.ts';
 import { withPayload } from './ordered-payload.ts';
 import type { ExecuteItem } from './protocol.ts';
@@ -49,7 +49,7 @@ export function openSecrets(
     values.set(name, value);
   }
   const masked = values.size === 0 ? {} : { masked: [...values.values()] };
-  return { config: withSecrets(executor, config, (name) => values.get(name) as string), ...masked };
+  return { config: resolveOptions(executor, config, (name) => values.get(name) as string), ...masked };
 }
 
 /**

@@ -129,7 +129,7 @@ test('a webhook body stays text, however it is decoded', async () => {
     // Each of two decoders drops one byte order mark.
     ['\uFEFF\uFEFF["secret:other"]', ['secret:other']],
     [ESCAPED, ['secret:other']],
-    [nested, ['["secret:other"]']],
+    [nested, [ESCAPED]],
     [`a ${inside('other')}`, `a ${inside('other')}`],
     ['{"secret:other": "$secret:other"}', { note: 'none', 'secret:other': '$secret:other' }],
   ] as const;

@@ -489,6 +489,7 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
     access: { tokens: new TokenCache(backend), apiToken: null, natsRole: 'admin' },
     refused: () => {},
     deliveries: { add: () => {} },
+    payloads: { isLiteral: false, loggedJobs: new Set() },
     leave: () => {},
     makeRequestId: () => `made-${++requests}`,
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },

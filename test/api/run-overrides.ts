@@ -1,6 +1,7 @@
 /** The HTTP API in front of a real state machine, for tests that follow a caller's overrides to the executor. */
 import assert from 'node:assert/strict';
 import { hashOfToken } from '../../src/api/access/token-format.ts';
+import type { ApiContext } from '../../src/api/request.ts';
 import { executeItem } from '../../src/dispatcher/orders.ts';
 import { openSecrets } from '../../src/executors/task-of-item.ts';
 import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
@@ -36,13 +37,13 @@ export interface Overrides {
   configOf(reply: Reply): ExecutorConfig;
 }
 
-export function overrides(level: number = KNOWN_LEVEL): Overrides {
+export function overrides(level: number = KNOWN_LEVEL, changes: Partial<ApiContext> = {}): Overrides {
   const machine = new Machine();
   machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   const node = machine.node('n1', { knownLevel: level });
   for (const name of ['own', 'other'])
     machine.submit({ type: 'set-record', kind: 'secret', name, value: { sealed: `value-of-${name}` } });
-  const { call, backend } = setup({ executors: Object.keys(EXECUTORS) });
+  const { call, backend } = setup({ executors: Object.keys(EXECUTORS), ...changes });
   backend.level = level;
   backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
   const textOf = (name: string): string => `carillon_${String(Object.keys(TOKENS).indexOf(name)).repeat(64)}`;

@@ -74,6 +74,14 @@ test('with encryption required, a server shows its pin, and the next machine get
   assert.match(describeSearch(settings, '0.1.0', '/data'), /key --encryption required\n/);
 });
 
+test('the next server is told to use literal payloads too, but an agent is not', () => {
+  const flags = { join: 's1', 'cluster-key-file': 'key', 'node-name': 's1', 'literal-payloads': 'true' };
+  const settings = readSettings('server', { flags, environment: {}, file: undefined }, ZONES);
+
+  assert.match(describeSearch(settings, '0.1.0', '/data'), /key --literal-payloads\n/);
+  assert.match(linesWith(flags).up, /carillon agent .* key\n/);
+});
+
 test('the journal is not told to press Ctrl-C', () => {
   assert.match(linesWith({}).up, /Ctrl-C/);
   assert.doesNotMatch(linesWith({}, true).up, /Ctrl-C/);

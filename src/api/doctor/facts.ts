@@ -18,6 +18,7 @@ export interface Facts {
   /** The number of jobs beyond the limit, which were not read. */
   readonly unreadJobs: number;
   readonly hasJobs: boolean;
+  readonly hasSecrets: boolean;
   /** Notifications that were abandoned in the last week. */
   readonly undelivered: number;
   /** The number of valid tokens; null if the caller may not list them. */
@@ -45,6 +46,7 @@ export interface Reply {
 }
 
 export interface JobFacts extends Pick<Job, 'name' | 'tags' | 'executor'> {
+  readonly isQueue: boolean;
   readonly hasTimeLimit: boolean;
   /** Whether a failure causes a notification. `chosen`: the job's `notify` opts out. */
   readonly onFailure: 'notified' | 'chosen' | 'nobody' | 'unknown-channel';

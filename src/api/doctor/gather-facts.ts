@@ -10,6 +10,7 @@ import { MEMBERSHIP_HANDLERS } from '../cluster/membership-handlers.ts';
 import type { Cluster } from '../cluster/schemas.ts';
 import { channelWarnings } from '../notifications/handlers.ts';
 import { OPERATIONS } from '../operation-table.ts';
+import { isQueue } from '../reads/job-entry.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import type { Facts, JobFacts, NodeFacts } from './facts.ts';
 import { readNodeReport } from './node-report.ts';
@@ -32,6 +33,7 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
     knownLevel: KNOWN_LEVEL,
     nodes,
     ...(await gatherJobs(context)),
+    hasSecrets: (await backend.secrets()).length > 0,
     undelivered: (await backend.messages({ isGivenUp: true, limit: 1 })).total,
     hasSso: context.access.sso !== undefined,
     tokens: tokens?.filter((token) => !hasExpired(token, clock.now())).length ?? null,
@@ -80,7 +82,7 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
       const { name, tags, executor } = job;
       const onFailure =
         channelWarnings(job, context.messages).length > 0 ? 'unknown-channel' : whoHears(job, subscriptions);
-      jobs.push({ name, tags, executor, hasTimeLimit: hasTimeLimit(job), onFailure });
+      jobs.push({ name, tags, executor, isQueue: isQueue(job), hasTimeLimit: hasTimeLimit(job), onFailure });
     }
   }
   return { jobs, unreadJobs: Math.max(0, total - JOBS_MAX), hasJobs: total > 0 };

@@ -20,6 +20,8 @@ export type Protection = 'local' | 'tls' | 'plain';
 
 export interface ServerReport {
   readonly requiresToken: boolean;
+  /** Absent on a version without the setting. */
+  readonly literalPayloads?: boolean;
   /** The median duration of a synced write to the data directory. Null if the write failed. */
   readonly syncMs: number | null;
   /** A hash of the notification rules and channel names. Null if the server has no channel and sends no email. */

@@ -20,6 +20,7 @@ export const CHECKS = {
   tokens: 'go-live',
   encryption: 'go-live',
   isolation: 'go-live',
+  payloads: 'go-live',
   timeouts: 'go-live',
 } as const satisfies Record<string, (typeof GROUPS)[number]>;
 

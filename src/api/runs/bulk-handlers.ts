@@ -23,8 +23,8 @@ import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { readFollowUp, type WantedFollowUp } from './follow-up.ts';
 import { mayBeOutdated, withJobToRun } from './job-to-run.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
+import { admitOverrides } from './payload-policy.ts';
 import { countRefusedRuns, listResponse } from './refused-runs.ts';
-import { forbidSecretReferences } from './start-handlers.ts';
 
 export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue };
 
@@ -228,8 +228,8 @@ function readRun(
   const written = rawEnqueueOptions(given);
   const { payload, inputs = null } = withSuppliedTexts(job.inputs, given, () => text);
   const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
-  const change = parseOverrides(job, wanted, membersOf(text).get('payload'));
-  forbidSecretReferences(request, change);
+  const parsed = parseOverrides(job, wanted, membersOf(text).get('payload'));
+  const change = admitOverrides(context, request, { job: job.name, requested: wanted }, parsed);
   return {
     ...(Object.keys(change).length === 0 ? {} : { change }),
     ...(Object.keys(written).length === 0

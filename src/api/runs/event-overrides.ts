@@ -7,10 +7,10 @@ import { decodeText, JSON_DEPTH_MAX } from '../../base/text/decode.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
+import { literalOverrides } from '../../jobs/runs/literal-overrides.ts';
 import { EVENT_BYTES_MAX, packPayload } from '../../jobs/runs/stored-payload.ts';
-import { withoutReferences } from '../../jobs/secrets/references.ts';
 import { defaultInputs } from '../../jobs/values/inputs.ts';
-import { parseJson } from '../json.ts';
+import { checkJson, parseBody } from '../json.ts';
 import { parseOverrides, type RequestFields } from './overrides.ts';
 
 const ID_LENGTH = 24;
@@ -58,19 +58,13 @@ function isListed(job: Job): boolean {
 function inlineOverrides(job: Job, text: string | undefined, inputs: RequestFields): RunOverrides {
   const hasInputs = Object.keys(inputs).length > 0;
   if (text === undefined && !hasInputs) return {};
-  // The node resolves references in each variable separately, so escape the values rather than the option `env`.
-  const given = hasInputs ? { inputs: takesJson(job.executor) ? inputs : withoutReferences(inputs) } : {};
+  const given = hasInputs ? { inputs } : {};
   const read = text === undefined ? undefined : jsonIn(text);
   const change =
     read === undefined
       ? parseOverrides(job, text === undefined ? given : { payload: text, ...given })
       : parseOverrides(job, { payload: read, ...given }, text);
-  const { env, ...options } = change.executorConfig ?? {};
-  const { supplied } = change;
-  // A later merge copies the supplied inputs into the options again.
-  const literal = supplied?.inputs && { supplied: { ...supplied, inputs: withoutReferences(supplied.inputs) } };
-  const executorConfig = { ...withoutReferences(options), ...(env === undefined ? {} : { env }) };
-  return { ...change, executorConfig, ...literal };
+  return literalOverrides(change, Object.keys(inputs));
 }
 
 function storedOverrides(job: Job, json: string, inputs: RequestFields, requestId: string): EventOverrides {
@@ -102,7 +96,7 @@ const STRUCTURED = /^\s*[[{]/;
 function jsonIn(text: string): Json | undefined {
   if (!STRUCTURED.test(text)) return undefined;
   try {
-    return parseJson(Buffer.from(text));
+    return checkJson(parseBody(Buffer.from(text)), 'anywhere');
   } catch {
     return undefined;
   }

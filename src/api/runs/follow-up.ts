@@ -10,7 +10,7 @@ import { invalid, quotedName } from '../problem.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, requireFeatureLevel, wallClockIn } from '../request.ts';
 import { parseOverrides } from './overrides.ts';
-import { forbidSecretReferences } from './start-handlers.ts';
+import { admitOverrides } from './payload-policy.ts';
 
 export type WantedFollowUp = Omit<FollowUpRequest, 'invalidRuns'>;
 
@@ -36,8 +36,8 @@ export async function readFollowUp(
   const job = fullJob(found.job);
   const { payload, inputs = null } = withSuppliedTexts(job.inputs, fields, () => text);
   const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
-  const change = parseOverrides(job, wanted, payload === undefined ? undefined : membersOf(text).get('payload'));
-  forbidSecretReferences(request, change);
+  const parsed = parseOverrides(job, wanted, payload === undefined ? undefined : membersOf(text).get('payload'));
+  const change = admitOverrides(context, request, { job: name, requested: wanted }, parsed);
   const { zone, nowMs } = wallClockIn(context, found.zone);
   return { name, offsetMs: offsetAt(zone, nowMs), ...(Object.keys(change).length === 0 ? {} : { change }) };
 }

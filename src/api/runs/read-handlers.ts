@@ -25,6 +25,7 @@ import {
   whileWaiting,
 } from '../request.ts';
 import { writeExecution, writeInstantOrNull, writeListedRun, writeOverrides, writeRun } from '../view-json.ts';
+import { runAsSupplied } from './payload-policy.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import { RunExplainer } from './run-explainer.ts';
 import { unknownRun } from './unknown-run.ts';
@@ -56,7 +57,7 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
     body: {
       ...writeRun(found.run),
       ...explanation,
-      ...writeOverrides(found.run),
+      ...writeOverrides(runAsSupplied(context, found.run)),
       next_try_at,
       executions,
     },
@@ -76,7 +77,9 @@ async function listAllRuns(context: ApiContext, request: ApiRequest): Promise<Ap
   const words = new RunExplainer(context);
   const redact = (payload: string): string => redactPayload(request.rights, payload);
   const items = await Promise.all(
-    page.items.map(async (item) => writeListedRun(item, await words.fields(item), redact)),
+    page.items.map(async (item) =>
+      writeListedRun({ ...item, run: runAsSupplied(context, item.run) }, await words.fields(item), redact),
+    ),
   );
   return { status: 200, headers, body: { items, next } };
 }

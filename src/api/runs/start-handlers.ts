@@ -4,12 +4,9 @@ import { sha256Hex } from '../../base/hash.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
-import { isAtLeast } from '../../jobs/role.ts';
 import { type RunOverrides, withoutSupplied } from '../../jobs/run.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import { secretsOfCaller } from '../../jobs/secrets/referenced-secrets.ts';
 import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
-import { insufficientRole } from '../access/authorize.ts';
 import type { JobToRun, Submitted } from '../backend/backend.ts';
 import { jobPath, writeJob } from '../job-json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
@@ -37,6 +34,7 @@ import {
   readRequestedOverrides,
   requireOverrideSupport,
 } from './overrides.ts';
+import { admitOverrides } from './payload-policy.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 
 export const RUN_START_HANDLERS = {
@@ -77,15 +75,15 @@ async function runWithOverrides(
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job) } : {};
   const job = fullJob(view.job);
   const exact = withSuppliedTexts(job.inputs, given, () => decodeText(request.body, 'the body'));
-  const change = parseOverrides(job, exact, payloadText(request));
-  forbidSecretReferences(request, change);
+  const parsed = parseOverrides(job, exact, payloadText(request));
+  const change = admitOverrides(context, request, { job: name, requested: exact }, parsed);
   await requireOverrideSupport(context, change);
   const isChanged = Object.keys(change).length > 0;
   return awaitRun(
     context,
     request,
     { type: 'run-job', name, ...(isChanged ? { change } : {}), ...time, ...terms, ...version },
-    written,
+    { written, parsed },
   );
 }
 
@@ -102,15 +100,6 @@ async function runWithoutOverrides(context: ApiContext, request: ApiRequest): Pr
   }
 }
 
-/** Only operators may refer to secrets in overrides. Others could put a secret in a payload to reveal it. */
-export function forbidSecretReferences({ rights }: ApiRequest, change: RunOverrides): void {
-  if (rights === undefined || isAtLeast(rights.role, 'operator')) return;
-  const [name] = secretsOfCaller(change);
-  if (name === undefined) return;
-  const hint = `. To pass it as literal text, write $secret:${name}`;
-  throw insufficientRole(rights, `'run' with secret:${name}`, 'operator', hint);
-}
-
 /** If the run has already finished, returns its outcome. */
 function stopRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   return awaitRun(context, request, { type: 'stop-run', run: request.id });
@@ -118,13 +107,14 @@ function stopRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse>
 
 /**
  * Submits the intent and, by default, waits for the run unless it is delayed. A client disconnect does not cancel the
- * run. For `written`, see `rawEnqueueOptions`.
+ * run. For `written`, see `rawEnqueueOptions`. `parsed` are the overrides before `admitOverrides`, so that servers
+ * with and without `--literal-payloads` recognise the same retries.
  */
 async function awaitRun(
   context: ApiContext,
   request: ApiRequest,
   intent: Intent,
-  written: object = {},
+  { written = {}, parsed }: { readonly written?: object; readonly parsed?: RunOverrides } = {},
 ): Promise<ApiResponse> {
   const { wait, timeoutMs, again } = readRunQuery(request.query);
   const isWaiting = wait === undefined ? !(await isDelayed(context, intent)) : wait === 'true';
@@ -134,7 +124,7 @@ async function awaitRun(
   const { change, scheduledAtMs } = intent.type === 'run-job' ? intent : {};
   const terms = Object.keys(written).length === 0 ? [] : [written];
   const isPlain = change === undefined && scheduledAtMs === undefined && terms.length === 0;
-  const body = isPlain ? '' : JSON.stringify([change && withoutSupplied(change), scheduledAtMs, ...terms]);
+  const body = isPlain ? '' : JSON.stringify([change && withoutSupplied(parsed ?? change), scheduledAtMs, ...terms]);
   if (!isWaiting)
     return runResponse(context, expectResult(await submit(context, request, intent, { body, again }), 'run'));
   return whileWaiting(context, async () => {
@@ -199,7 +189,8 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
     const fault = { field: 'command', value: null, allowed: 'the command to run', message: 'is missing' };
     throw invalid('exec', [fault]);
   }
-  const change = parseOverrides(EXEC_JOB, { command, ...rest }, payloadText(request));
+  const parsed = parseOverrides(EXEC_JOB, { command, ...rest }, payloadText(request));
+  const change = admitOverrides(context, request, { job: EXEC_JOB.name, requested: rest }, parsed);
   await requireOverrideSupport(context, change);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobToRun(EXEC_JOB.name, true)) === undefined) {

@@ -315,6 +315,11 @@ export const SETTINGS = {
       'with `survive-restarts`: how long shell jobs keep running without their node. They are then terminated, and marked `lost` after at least a minute',
     read: duration(1_000, 86_400_000),
   },
+  'literal-payloads': flag('literalPayloads', forServers('false'), {
+    help: 'pass payloads and inputs unchanged, without resolving secret references (recommended)',
+    meaning:
+      'pass the payloads and inputs that this server accepts unchanged, without resolving secret references. Recommended; use the same value on all servers. See [literal payloads](../secrets.md#literal-payloads)',
+  }),
   'insecure-no-auth': flag('insecureNoAuth', forAllNodes('false'), {
     help: 'allow non-loopback HTTP and NATS addresses without a token, credentials or cluster key',
     meaning:

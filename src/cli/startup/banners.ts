@@ -21,6 +21,7 @@ type Shown = Pick<
   | 'bootstrapExpect'
   | 'insecureNoAuth'
   | 'encryption'
+  | 'literalPayloads'
 >;
 
 export function describeUp(
@@ -100,6 +101,7 @@ function commandFor(kind: 'server' | 'agent', settings: Shown): string {
   const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
   const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];
   if (encryption !== 'off') words.push('--encryption', encryption);
+  if (kind === 'server' && settings.literalPayloads) words.push('--literal-payloads');
   if (cluster !== 'carillon') words.push('--cluster', cluster);
   if (kind === 'server' && bootstrapExpect !== 3) words.push('--bootstrap-expect', String(bootstrapExpect));
   return words.join(' ');

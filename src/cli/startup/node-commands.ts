@@ -43,7 +43,7 @@ export function serverCommand(version: string): Command {
     'server',
     'start a server, which takes part in consensus, stores the state, serves clients and can run jobs',
     '$ carillon cluster key carillon.key     # once; copy it to the servers\n' +
-      '  $ carillon server --join s1 --cluster-key-file carillon.key --encryption required     # on s1, s2 and s3',
+      '  $ carillon server --join s1 --cluster-key-file carillon.key --encryption required --literal-payloads   # on each',
     async (loaded, load) => {
       const { startServerNode } = await import('./server-node.ts');
       const { settings } = loaded;

@@ -29,7 +29,7 @@ const PROBE_MS = 2_000;
 
 export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
   const { settings, nodeId, directory, member, requiresToken, notifications, log } = options;
-  const { backupDir, backupEveryMs: everyMs } = settings;
+  const { backupDir, backupEveryMs: everyMs, literalPayloads } = settings;
   const logged =
     <const Value>(what: string, value: Value) =>
     (error: unknown): Value => {
@@ -47,7 +47,7 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
   const report = async (): Promise<NodeReport> => {
     const [syncMs, ageMs] = await Promise.all([probeDisk(), backupDir === '' ? null : probeBackups()]);
     const backups = ageMs === null ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ageMs };
-    const server = { requiresToken, syncMs, backups, notifications: fingerprint(notifications()) };
+    const server = { requiresToken, literalPayloads, syncMs, backups, notifications: fingerprint(notifications()) };
     // Even a server without slots runs the output processors of jobs.
     return { ...basicReport(settings), sharesUser: settings.jobUser === '', server };
   };

@@ -185,6 +185,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     ...(secretKey === undefined ? {} : { secrets: secretKey }),
     ...(options.discovered === undefined ? {} : { discovered: options.discovered }),
     ...(options.joinTerms === undefined ? {} : { joinTerms: options.joinTerms }),
+    payloads: { isLiteral: settings.literalPayloads, loggedJobs: new Set() },
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },

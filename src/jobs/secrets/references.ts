@@ -18,6 +18,29 @@ export const SECRETS_MAX = 32;
 
 export type SecretResolver = (name: string) => string;
 
+/** Writes the changed `value` of the JSON string `token`. */
+type Spelling = (token: string, value: string) => string;
+
+/** The state machine stores what it makes of references, so its spelling is part of the feature level. */
+const canonical: Spelling = (_token, value) => JSON.stringify(value);
+
+/** Keeps the token's own JSON escapes, such as `\u00e9`, if only `$` signs were added or removed. */
+const asWritten: Spelling = (token, value) => {
+  if (!/\\[u/]/.test(token)) return JSON.stringify(value);
+  // Compare from the end, because an escape's extra `$` signs come first.
+  let text = '';
+  let end = value.length;
+  for (const unit of (token.slice(1, -1).match(/\\u.{4}|\\?./gs) ?? []).toReversed()) {
+    const char = unit.length === 1 ? unit : (JSON.parse(`"${unit}"`) as string);
+    for (; char !== '$' && value[end - 1] === '$'; end -= 1) text = `$${text}`;
+    if (char === value[end - 1]) {
+      text = unit + text;
+      end -= 1;
+    } else if (char !== '$') return JSON.stringify(value);
+  }
+  return `${JSON.stringify(value.slice(0, end)).slice(0, -1)}${text}"`;
+};
+
 /** A quick pre-check: without the text `secret:`, there are no references to resolve and no escapes to remove. */
 export function mentionsSecrets(...parts: readonly unknown[]): boolean {
   return JSON.stringify(parts).includes('secret:');
@@ -42,12 +65,22 @@ export function secretNamesIn(text: string): readonly string[] {
   return [...names];
 }
 
+/** Returns the options that an executor gets. Text from `escapeExactly` is restored character for character. */
+export function resolveOptions(executor: string, config: ExecutorConfig, fill: SecretResolver): ExecutorConfig {
+  return withSecrets(executor, config, fill, asWritten);
+}
+
 /** Substitutes secrets, except in options that become a command line, which every user on the machine can read. */
-export function withSecrets(executor: string, config: ExecutorConfig, fill: SecretResolver): ExecutorConfig {
+export function withSecrets(
+  executor: string,
+  config: ExecutorConfig,
+  fill: SecretResolver,
+  spell: Spelling = canonical,
+): ExecutorConfig {
   const filled = Object.entries(config).map(([name, value]) => {
     // Check the decoded variables too, because merging them with others re-encodes them.
     const decoded = name === 'env' && typeof value === 'string' ? readVariables(value) : null;
-    return [name, mentionsSecrets(value, decoded) ? fillOption(executor, name, value, fill) : value] as const;
+    return [name, mentionsSecrets(value, decoded) ? fillOption(executor, name, value, fill, spell) : value] as const;
   });
   return Object.fromEntries(filled);
 }
@@ -56,17 +89,17 @@ export function isCommandLine(executor: string, option: string): boolean {
   return optionOf(executor, option)?.isCommandLine === true;
 }
 
-function fillOption(executor: string, name: string, value: Json, fill: SecretResolver): Json {
+function fillOption(executor: string, name: string, value: Json, fill: SecretResolver, spell: Spelling): Json {
   const option = optionOf(executor, name);
   if (option?.isCommandLine === true) return value;
-  if (typeof value !== 'string') return mapTexts(value, (text) => fillText(text, fill));
+  if (typeof value !== 'string') return mapTexts(value, (text) => fillText(text, fill, spell));
   if (option?.type === 'base64') {
     const only = WHOLE.exec(value.trim())?.[2];
     return only === undefined ? value : Buffer.from(fill(only)).toString('base64');
   }
   return (
-    (name === 'env' ? fillVariables(value, fill) : name === 'headers' ? fillHeaders(value, fill) : undefined) ??
-    fillText(value, fill)
+    (name === 'env' ? fillVariables(value, fill, spell) : name === 'headers' ? fillHeaders(value, fill) : undefined) ??
+    fillText(value, fill, spell)
   );
 }
 
@@ -83,16 +116,16 @@ function mapTexts(value: Json, change: (text: string) => string): Json {
 }
 
 /** Resolves each variable separately, since a secret may contain a comma. Returns undefined for invalid JSON. */
-function fillVariables(text: string, fill: SecretResolver): string | undefined {
+function fillVariables(text: string, fill: SecretResolver, spell: Spelling): string | undefined {
   const variables = readVariables(text);
   if (typeof variables === 'string') {
     if (isObjectText(text)) return undefined;
     // The text does not parse as pairs, as when a secret holds whole pairs (`${secret:variables},A=1`). Resolve each
     // part.
-    return text.replace(PAIR, (_all, name: string = '', value: string) => name + fillText(value, fill));
+    return text.replace(PAIR, (_all, name: string = '', value: string) => name + fillText(value, fill, spell));
   }
   return writeVariables(
-    Object.fromEntries(Object.entries(variables).map(([name, own]) => [name, fillText(own, fill)])),
+    Object.fromEntries(Object.entries(variables).map(([name, own]) => [name, fillText(own, fill, spell)])),
   );
 }
 
@@ -102,18 +135,10 @@ function fillHeaders(text: string, fill: SecretResolver): string | undefined {
 }
 
 /** Substitutes secrets in a string. If the string is JSON, the values are escaped accordingly. */
-export function fillText(text: string, fill: SecretResolver): string {
+export function fillText(text: string, fill: SecretResolver, spell: Spelling = canonical): string {
   const [, dollars = '', only] = WHOLE.exec(text.trim()) ?? [];
   if (only !== undefined) return dollars === '' ? fill(only) : text.replace('$', '');
-  if (isJsonText(text)) {
-    return text.replace(JSON_STRING, (token) => {
-      // Test the raw text, as `mentionsSecrets` does, so that the escaped `\u0073ecret:NAME` is never a reference.
-      if (!token.includes('secret:')) return token;
-      const own = JSON.parse(token) as string;
-      const filled = fillText(own, fill);
-      return filled === own ? token : JSON.stringify(filled);
-    });
-  }
+  if (isJsonText(text)) return mapJsonStrings(text, (own) => fillText(own, fill, spell), spell);
   return text.replace(INSIDE, (all: string, signs: string, name: string, at: number) => {
     const kept = '$'.repeat(Math.floor(signs.length / 2));
     if (signs.length % 2 === 0) return `${kept}{secret:${name}}`;
@@ -122,7 +147,22 @@ export function fillText(text: string, fill: SecretResolver): string {
   });
 }
 
-/** Escapes a string so that `fillText` returns it unchanged. */
+function mapJsonStrings(json: string, change: (text: string) => string, spell: Spelling): string {
+  return json.replace(JSON_STRING, (token) => {
+    // Test the raw text, as `mentionsSecrets` does, so that the escaped `\u0073ecret:NAME` is never a reference.
+    if (!token.includes('secret:')) return token;
+    const own = JSON.parse(token) as string;
+    const changed = change(own);
+    return changed === own ? token : spell(token, changed);
+  });
+}
+
+/** Escapes a string by adding only `$` signs, so that `resolveOptions` returns it unchanged. */
+export function escapeExactly(text: string): string {
+  return isJsonText(text) ? mapJsonStrings(text, escapeExactly, asWritten) : escapeReferences(text);
+}
+
+/** Escapes a string so that `fillText` returns it, or equivalent JSON if it is JSON. */
 export function escapeReferences(text: string): string {
   if (WHOLE.test(text.trim())) return text.replace('secret:', () => '$secret:');
   if (isJsonText(text)) {
@@ -135,7 +175,7 @@ export function escapeReferences(text: string): string {
   return text.replace(INSIDE, (_all, signs: string, name: string) => `${signs}${signs}{secret:${name}}`);
 }
 
-/** Escapes every reference in a run's payload options. Call it last: decoding the options afterwards could create a reference. */
+/** Escapes every reference in converted payload options. Call it last: decoding the options afterwards could create a reference. */
 export function withoutReferences(config: ExecutorConfig): ExecutorConfig {
   return mapTexts(config, escapeReferences) as ExecutorConfig;
 }

@@ -40,6 +40,7 @@ export function factsOf(
     jobs: [jobOf('report')],
     unreadJobs: 0,
     hasJobs: true,
+    hasSecrets: false,
     undelivered: 0,
     tokens: 2,
     ...others,
@@ -66,7 +67,7 @@ function nodeOf(name: string, { report, server, clock, isSilent, voter: _, ...ow
 }
 
 export function jobOf(name: string, change: Partial<JobFacts> = {}): JobFacts {
-  return { name, tags: null, executor: 'shell', hasTimeLimit: true, onFailure: 'notified', ...change };
+  return { name, tags: null, executor: 'shell', isQueue: false, hasTimeLimit: true, onFailure: 'notified', ...change };
 }
 
 export function linesOf(results: readonly Result[]): string {

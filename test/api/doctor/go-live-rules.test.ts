@@ -9,6 +9,8 @@ const HOUR_MS = 3_600_000;
 const ahead = (aheadMs: number, errorMs = 1) => ({ clock: { aheadMs, errorMs } });
 const backups = (change: Partial<BackupReport>) => ({ server: { backups: { ...BACKUPS, ...change } } });
 const everywhere = (change: { readonly server: Partial<ServerReport> }) => ({ s1: change, s2: change, s3: change });
+const LITERAL = { server: { literalPayloads: true } };
+const QUEUES = { jobs: [jobOf('report'), jobOf('mail', { isQueue: true })] };
 
 const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegExp])[] = [
   ['clocks', 'small differences pass', factsOf({ s2: ahead(400), a1: ahead(-900) }), /^ok/],
@@ -142,6 +144,17 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
   ['isolation', 'isolated jobs pass', factsOf({}), /^ok/],
   ['isolation', 'a shared user fails', factsOf({ a2: { report: { sharesUser: true } } }), /^failed: .* on a2$/],
   ['timeouts', 'unread jobs are unknown', factsOf({}, { unreadJobs: 1 }), /^unknown/],
+  ['payloads', 'queues alone pass', factsOf({}, QUEUES), /^ok/],
+  ['payloads', 'secrets alone pass', factsOf({}, { hasSecrets: true }), /^ok/],
+  ['payloads', 'secrets and queues fail', factsOf({}, { ...QUEUES, hasSecrets: true }), /^failed: .*: mail$/],
+  ['payloads', 'literal payloads pass', factsOf(everywhere(LITERAL), { ...QUEUES, hasSecrets: true }), /^ok/],
+  [
+    'payloads',
+    'servers that disagree fail, also if one lacks the setting',
+    factsOf({ s1: LITERAL, s2: { server: { literalPayloads: false } } }),
+    /^failed: literal-payloads is set on s1, but not on s2, s3$/,
+  ],
+  ['payloads', 'a silent server is unknown', factsOf({ ...everywhere(LITERAL), s2: { isSilent: true } }), /^unknown/],
 ];
 
 for (const [check, name, facts, expected] of CASES)
