@@ -47,6 +47,8 @@ x-server-environment: &server-environment
   <<: *environment
   # Servers schedule, agents work.
   CARILLON_SLOTS: "0"
+  # make-secrets.sh turns it on in .env for a new cluster.
+  CARILLON_LITERAL_PAYLOADS: ${CARILLON_LITERAL_PAYLOADS:-false}
 
 services:
   s1:

@@ -24,6 +24,10 @@ nats:
 # Null: true for a new installation without kubernetesJobs, and unchanged by an upgrade.
 isolateJobs: null
 
+# Whether payloads arrive unchanged, without resolving secret references: see docs/secrets.md.
+# Null: true for a new installation, and unchanged by an upgrade. With `helm template` or Argo CD, set it yourself.
+literalPayloads: null
+
 # Lets jobs use the executor `kubernetes`: the pods get a service account that may run Jobs.
 kubernetesJobs:
   # All jobs can use the account then, and thereby any secret in these namespaces.

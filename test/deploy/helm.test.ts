@@ -112,6 +112,17 @@ describe('the Helm chart', { skip }, () => {
     await assert.rejects(render({ isolateJobs: true, 'kubernetesJobs.enabled': true }), /cannot be combined/);
   });
 
+  test('makes payloads literal in a new installation, but not by an upgrade', async () => {
+    const isLiteral = async (values: Readonly<Record<string, unknown>>, ...flags: readonly string[]) =>
+      JSON.stringify(await render(values, flags)).includes('{"name":"CARILLON_LITERAL_PAYLOADS","value":"true"}');
+
+    assert.equal(await isLiteral({}), true);
+    assert.equal(await isLiteral({ literalPayloads: true }, '--is-upgrade'), true);
+    assert.equal(await isLiteral({}, '--is-upgrade'), false);
+    assert.equal(await isLiteral({ existingSecret: 'keys' }), false);
+    assert.equal(await isLiteral({ literalPayloads: false }), false);
+  });
+
   test('obeys the number of agents, and leaves it to the load where that decides', async () => {
     const replicas = async (agents: object) =>
       (await render({ agents })).find(({ kind }) => kind === 'Deployment')?.spec?.['replicas'];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -46,4 +46,31 @@ test('the systemd service keeps the mode of the directory that the package has m
   const [, set = '755'] = /^StateDirectoryMode=0(\d+)$/m.exec(await read('deploy/package/carillon@.service')) ?? [];
 
   assert.equal(set, made);
+});
+
+test('a first installation of the package makes payloads literal, and an upgrade keeps the setting as it is', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'carillon-install-'));
+  after(() => rm(directory, { recursive: true }));
+  /** Runs the script below another root directory, without users and services. */
+  const isLiteralAfter = async (machine: string, ...args: readonly string[]) => {
+    const root = join(directory, machine);
+    const files = join(root, 'usr/lib/carillon/package/deploy/package');
+    await mkdir(files, { recursive: true });
+    await writeFile(join(files, 'environment'), await read('deploy/package/environment'));
+    await writeFile(join(files, 'isolate-jobs.sh'), '', { mode: 0o700 });
+    const script = (await read('deploy/package/after-install.sh'))
+      .replace(/ (?=\/(?:etc|var|usr|run|proc)\/)/g, ' "$ROOT"')
+      .replaceAll('-o carillon -g carillon', '');
+    const env = { PATH: process.env['PATH'], ROOT: root };
+    await promisify(execFile)('/bin/sh', ['-c', `getent() { :; }\n${script}`, 'sh', ...args], { env });
+    return /^CARILLON_LITERAL_PAYLOADS=true$/m.test(await readFile(join(root, 'etc/default/carillon'), 'utf8'));
+  };
+  await mkdir(join(directory, 'with-data/var/lib/carillon/state'), { recursive: true });
+
+  assert.equal(await isLiteralAfter('new-deb', 'configure', ''), true);
+  assert.equal(await isLiteralAfter('new-deb', 'configure', '0.10.0'), true);
+  assert.equal(await isLiteralAfter('new-rpm', '1'), true);
+  assert.equal(await isLiteralAfter('old-deb', 'configure', '0.10.0'), false);
+  assert.equal(await isLiteralAfter('old-rpm', '2'), false);
+  assert.equal(await isLiteralAfter('with-data', 'configure', ''), false);
 });

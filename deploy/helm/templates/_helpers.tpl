@@ -25,9 +25,28 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
 {{- /*
-"true" or empty. Existing jobs may depend on their user, so an upgrade keeps what is deployed. `helm template` and Argo CD
-always report an installation; they are recognised by an existingSecret that cannot be looked up.
+"true" or empty. `helm template` and Argo CD always report an installation; they are recognised by an existingSecret that
+cannot be looked up.
 */ -}}
+{{- define "carillon.isRealInstall" -}}
+{{- if not .Values.existingSecret }}true{{ else if lookup "v1" "Secret" .Release.Namespace .Values.existingSecret }}true{{ end }}
+{{- end }}
+
+{{- /* "true" or empty. Existing producers may depend on secret references, so an upgrade keeps what is deployed. */ -}}
+{{- define "carillon.hasLiteralPayloads" -}}
+{{- if kindIs "bool" .Values.literalPayloads }}
+{{- if .Values.literalPayloads }}true{{ end }}
+{{- else if .Release.IsInstall }}
+{{- include "carillon.isRealInstall" . }}
+{{- else }}
+{{- $servers := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "carillon.name" .) }}
+{{- range dig "spec" "template" "spec" "containers" list $servers }}
+{{- if has (dict "name" "CARILLON_LITERAL_PAYLOADS" "value" "true") (.env | default list) }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* "true" or empty. Existing jobs may depend on their user, so an upgrade keeps what is deployed. */ -}}
 {{- define "carillon.isolatesJobs" -}}
 {{- if kindIs "bool" .Values.isolateJobs }}
 {{- if and .Values.isolateJobs .Values.kubernetesJobs.enabled }}
@@ -36,7 +55,7 @@ always report an installation; they are recognised by an existingSecret that can
 {{- if .Values.isolateJobs }}true{{ end }}
 {{- else if .Values.kubernetesJobs.enabled }}
 {{- else if .Release.IsInstall }}
-{{- if not .Values.existingSecret }}true{{ else if lookup "v1" "Secret" .Release.Namespace .Values.existingSecret }}true{{ end }}
+{{- include "carillon.isRealInstall" . }}
 {{- else }}
 {{- $servers := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "carillon.name" .) }}
 {{- if eq (dig "spec" "template" "spec" "securityContext" "runAsUser" 1000 $servers | toString) "0" }}true{{ end }}
@@ -80,6 +99,10 @@ always report an installation; they are recognised by an existingSecret that can
   value: {{ int64 .Values.servers.slots | quote }}
 - name: CARILLON_ADVERTISE_ADDR
   value: $(POD_NAME).{{ include "carillon.name" . }}-peers:8080
+{{- if include "carillon.hasLiteralPayloads" . }}
+- name: CARILLON_LITERAL_PAYLOADS
+  value: "true"
+{{- end }}
 {{- end }}
 
 {{- define "carillon.agentEnv" -}}
