@@ -7,6 +7,11 @@ export function ok(detail: string): Result {
   return { status: 'ok', detail, advice: null };
 }
 
+/** Passes with advice, so that a new check does not change the exit status for a cluster that passed before an upgrade. */
+export function warning(detail: string, advice: string): Result {
+  return { status: 'ok', detail, advice };
+}
+
 export function failed(detail: string, advice: string): Result {
   return { status: 'failed', detail, advice };
 }

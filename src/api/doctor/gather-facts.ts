@@ -1,7 +1,6 @@
 /** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
 import { CodedError } from '../../base/errors.ts';
 import type { Job } from '../../jobs/job.ts';
-import { jobsOfWorker } from '../../jobs/placement/node-executors.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { matchingSubscriptions, type NotificationSubscription } from '../../messages/subscriptions.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
@@ -47,7 +46,7 @@ async function gatherNodes({ backend, doctor }: ApiContext, { servers }: Cluster
     // A server that has never had a session is missing from the members.
     ...servers.map(({ node, name }) => byId.get(node) ?? { ...UNSEEN_SERVER, node, name: name || node.slice(0, 8) }),
     ...items.filter(({ isServer, isAlive }) => !isServer && isAlive),
-  ].map((view) => ({ ...view, isWorker: jobsOfWorker(view).length > 0 }));
+  ].map((view) => ({ ...view, isWorker: 'credential' in view && view.credential === 'api' }));
   const down = new Set(servers.filter(({ alive }) => alive === false).map(({ node }) => node));
   const asked = known.filter(({ isWorker, node }) => !isWorker && !down.has(node)).map(({ node }) => node);
   const replies = await doctor?.survey(asked);

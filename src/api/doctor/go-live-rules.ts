@@ -2,7 +2,7 @@
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { type Facts, reportingNodes, serverReports, silentNodes, silentServers, unreadJobs } from './facts.ts';
-import { about, failed, namesOf, type Result, unknown, unlessAny } from './findings.ts';
+import { about, failed, namesOf, type Result, unknown, unlessAny, warning } from './findings.ts';
 
 export const GO_LIVE_RULES = {
   clocks: checkClocks,
@@ -265,7 +265,7 @@ function checkPayloads(facts: Facts): readonly Result[] {
     'Set literal-payloads on all servers; docs/secrets.md has the steps. If no payload contains untrusted text, use --skip payloads.';
   const exposed = about(
     facts.jobs.filter(({ isQueue }) => isQueue),
-    (names) => failed(`without literal-payloads, text in a payload can read secrets in the queues: ${names}`, advice),
+    (names) => warning(`without literal-payloads, text in a payload can read secrets in the queues: ${names}`, advice),
   );
   const problems = [
     ...about(literal, (names) =>

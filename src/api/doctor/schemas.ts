@@ -33,7 +33,7 @@ const FINDING = object(
     group: word(GROUPS, '`survival` if the check concerns the loss of a machine'),
     status: word(['ok', 'failed', 'unknown', 'skipped'], '`unknown` if it could not be checked'),
     detail: text('what was found'),
-    advice: orNull(text('what to do; null if the status is `ok` or `skipped`')),
+    advice: orNull(text('what to do; null if nothing. A finding with the status `ok` and advice is a warning')),
   },
   'Finding',
 );

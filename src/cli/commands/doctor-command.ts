@@ -49,25 +49,31 @@ async function fetchDiagnosis({ ask }: Session, skip: readonly CheckName[]): Pro
   }
 }
 
-const LABELS: Readonly<Record<Finding['status'], string>> = {
+type Severity = Finding['status'] | 'warning';
+
+const SUMMARY = [
+  ['failed', 'Failed'],
+  ['unknown', 'Unknown'],
+  ['warning', 'Warnings'],
+] as const;
+const LABELS: Readonly<Record<Severity, string>> = {
   ok: 'ok',
+  warning: 'WARNING',
   failed: 'FAILED',
   unknown: 'UNKNOWN',
   skipped: 'skipped',
 };
 
 export function diagnosisText({ survives, findings }: Diagnosis): string {
-  const checksWith = (status: Finding['status'], among = findings): readonly string[] => [
-    ...new Set(among.filter((finding) => finding.status === status).map(({ check }) => check)),
+  const checksWith = (severity: Severity, among = findings): readonly string[] => [
+    ...new Set(among.filter((finding) => severityOf(finding) === severity).map(({ check }) => check)),
   ];
   const survival = findings.filter(({ group }) => group === 'survival');
   const skipped = checksWith('skipped', survival);
   const caveat =
     survives === 'yes' && skipped.length > 0 ? `, apart from the skipped checks (${skipped.join(', ')})` : '';
-  const summary = (['failed', 'unknown'] as const).flatMap((status) =>
-    checksWith(status).length === 0
-      ? []
-      : [`${status === 'failed' ? 'Failed' : 'Unknown'}: ${checksWith(status).join(', ')}.`],
+  const summary = SUMMARY.flatMap(([severity, title]) =>
+    checksWith(severity).length === 0 ? [] : [`${title}: ${checksWith(severity).join(', ')}.`],
   );
   const advised = new Set<string>();
   const nothingWrong = checksWith('ok').length === 0 ? 'Nothing was checked.' : 'No problems found.';
@@ -88,9 +94,13 @@ export function diagnosisText({ survives, findings }: Diagnosis): string {
 /** Advice is printed once, below the first consecutive findings that share it. `advised` has what was printed. */
 function linesOf(findings: readonly Finding[], advised: Set<string>): readonly string[] {
   return findings.flatMap(({ status, check, detail, advice }, at) => {
-    const head = `  ${LABELS[status].padEnd(8)} ${check.padEnd(14)} `;
+    const head = `  ${LABELS[severityOf({ status, advice })].padEnd(8)} ${check.padEnd(14)} `;
     const isAdvised = advice !== null && advice !== findings[at + 1]?.advice && !advised.has(advice);
     if (isAdvised) advised.add(advice);
     return [`${head}${detail}`, ...(isAdvised ? [`${' '.repeat(head.length)}-> ${advice}`] : [])];
   });
+}
+
+function severityOf({ status, advice }: Pick<Finding, 'status' | 'advice'>): Severity {
+  return status === 'ok' && advice !== null ? 'warning' : status;
 }

@@ -8,7 +8,7 @@ import { GO_LIVE_RULES } from '../../../src/api/doctor/go-live-rules.ts';
 import { readNodeReport } from '../../../src/api/doctor/node-report.ts';
 import { SURVIVAL_RULES } from '../../../src/api/doctor/survival-rules.ts';
 import { diagnosisText } from '../../../src/cli/commands/doctor-command.ts';
-import { factsOf } from './cluster-facts.ts';
+import { factsOf, jobOf } from './cluster-facts.ts';
 
 function diagnose(facts: Facts, skip?: string) {
   const rules = { ...SURVIVAL_RULES, ...GO_LIVE_RULES };
@@ -89,4 +89,12 @@ test('a failure is heard through a matching rule or an owner, unless the job opt
   assert.equal(whoHears({ ...job, notify: { on: ['failed'] } }, rules), 'nobody');
   assert.equal(whoHears({ ...job, ownerEmail: 'ann@example.com', notify: { on: ['failed'] } }, rules), 'notified');
   assert.equal(whoHears({ ...job, notify: { on: [] } }, rules), 'chosen');
+});
+
+test('a warning is shown with its advice, and does not fail the diagnosis', () => {
+  const diagnosis = diagnose(factsOf({}, { hasSecrets: true, jobs: [jobOf('mail', { isQueue: true })] }));
+
+  assert.equal(diagnosis.status, 'ok');
+  assert.match(diagnosisText(diagnosis), /\n {2}WARNING +payloads .*: mail\n +-> Set literal-payloads /);
+  assert.match(diagnosisText(diagnosis), /\nWarnings: payloads\.\n$/);
 });

@@ -146,7 +146,12 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
   ['timeouts', 'unread jobs are unknown', factsOf({}, { unreadJobs: 1 }), /^unknown/],
   ['payloads', 'queues alone pass', factsOf({}, QUEUES), /^ok/],
   ['payloads', 'secrets alone pass', factsOf({}, { hasSecrets: true }), /^ok/],
-  ['payloads', 'secrets and queues fail', factsOf({}, { ...QUEUES, hasSecrets: true }), /^failed: .*: mail$/],
+  [
+    'payloads',
+    'secrets and queues get a warning',
+    factsOf({}, { ...QUEUES, hasSecrets: true }),
+    /^ok: without literal-payloads.*: mail$/,
+  ],
   ['payloads', 'literal payloads pass', factsOf(everywhere(LITERAL), { ...QUEUES, hasSecrets: true }), /^ok/],
   [
     'payloads',
