@@ -166,7 +166,6 @@ class TypedPayloadTest(unittest.TestCase):
             (Charge | Void, Void(7), "payload: this Void would arrive as Charge; .* Literal"),
             (list[Charge], [Void(7)], r"payload\[0\]: this Void would arrive as Charge"),
             (Charge, Refund(7), "Refund would arrive as Charge"),
-            (Charge, Charge("7"), "payload.order: expected int, got str"),
             (bytes | str, "abcd", "str would arrive as bytes"),
             (Envelope[str | date], Envelope(NOON.date()), "payload.body: this date would arrive as str"),
             (dict[str | int, int], {1: 1}, "a key of payload: this int would arrive as str"),
@@ -181,6 +180,13 @@ class TypedPayloadTest(unittest.TestCase):
                 self.assertRaisesRegex(TypeError, message, queue.enqueue, value)
                 self.assertRaisesRegex(TypeError, message, queue.enqueue_many, [value])
                 self.assertEqual(cluster.enqueued(), [])
+
+    def test_a_payload_that_does_not_fit_is_left_to_the_worker(self):
+        cluster = FakeCluster()
+
+        cluster.client().queue("q", Charge).enqueue(Charge("7"))
+
+        self.assertEqual(len(cluster.enqueued()), 1)
 
     def test_conversions_that_the_declared_type_asks_for_are_allowed(self):
         for kind, value, expected in (

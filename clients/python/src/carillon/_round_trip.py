@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime
 from typing import Any, get_args
 
@@ -13,14 +14,17 @@ from ._types import field_types, is_model, is_typed_dict, is_untyped, item_type,
 
 
 def check_round_trip(value: object, data: bytes, kind: Any, path: str) -> None:
-    """`data` is the JSON of `value`. Raises TypeError, with the path of the first part that would not arrive."""
+    """`data` is the JSON of `value`. Raises TypeError, with the path of the first part that would change."""
     if kind is Any:
         return
     try:
-        _compare(value, convert(loads(data), kind, path), [kind], path)
-    except NameError:
-        # An annotation is imported only for type checking. The receiver has a type of its own, or reports the error.
+        received = convert(loads(data), kind, path)
+    except Exception:
+        # Nothing arrives changed: the receiver reports this error, unless it has a type of its own that fits.
         return
+    # An annotation may be imported only for type checking.
+    with suppress(NameError):
+        _compare(value, received, [kind], path)
 
 
 def _compare(sent: Any, received: Any, kinds: list[Any], path: str) -> None:
