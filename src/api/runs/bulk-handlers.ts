@@ -29,8 +29,10 @@ import { countRefusedRuns, listResponse } from './refused-runs.ts';
 export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue };
 
 const RUNS_MAX = 10_000;
-/** Maximum size of a part: the runs of a request that go into one Raft log entry. It leaves some headroom. */
-const PART_BYTES_MAX = 300_000;
+/** Maximum size of a part: the runs of a request that go into one Raft log entry. It leaves room for their placement. */
+const PART_BYTES_MAX = 400_000;
+/** Released servers split by this alone. A request that is repeated on another server must be split in the same way. */
+const PART_CHARACTERS_MAX = 300_000;
 /** Runs parsed before yielding to other requests. */
 const RUNS_PER_YIELD = 200;
 
@@ -75,6 +77,7 @@ export interface Part {
   /** The position of each run in the request. */
   readonly places: number[];
   bytes: number;
+  characters: number;
 }
 
 async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -133,6 +136,7 @@ async function submitLaterParts(
   } catch (error) {
     const left = unsent(list);
     if (!isRefusal(error) && !(kind.isUnbatched === true && mayBeOutdated(error))) {
+      if (error instanceof CodedError) countRefusedRuns(context.metrics, error.code, left.length);
       const stored = `the first ${left[0]} of ${answers.length} runs were processed`;
       throw afterWrite(error, `${stored}: repeat the request with the request ID ${requestId} to complete it`);
     }
@@ -154,7 +158,7 @@ async function readList(
 ): Promise<Pick<RunList, 'answers' | 'parts'>> {
   const view = { zone: found.zone, job: fullJob(found.job) };
   const answers: JsonOut[] = given.map(() => null);
-  const parts: Part[] = [{ runs: [], places: [], bytes: Buffer.byteLength(JSON.stringify(followUp?.wanted ?? '')) }];
+  const parts: Part[] = [{ runs: [], places: [], ...sizeOf(followUp?.wanted ?? '') }];
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
@@ -239,19 +243,31 @@ function readRun(
 }
 
 export function addToParts(parts: Part[], index: number, run: Run): void {
-  const bytes = Buffer.byteLength(JSON.stringify(run));
+  const size = sizeOf(run);
   let part = parts.at(-1);
-  if (part === undefined || (part.runs.length > 0 && !hasRoom(part, bytes))) {
-    part = { runs: [], places: [], bytes: 0 };
+  if (part === undefined || (part.runs.length > 0 && !hasRoom(part, size))) {
+    part = { runs: [], places: [], bytes: 0, characters: 0 };
     parts.push(part);
   }
   part.runs.push(run);
   part.places.push(index);
-  part.bytes += bytes;
+  part.bytes += size.bytes;
+  part.characters += size.characters;
 }
 
-function hasRoom(part: Part, bytes: number): boolean {
-  return part.runs.length < COMMAND_ITEMS_MAX && part.bytes + bytes <= PART_BYTES_MAX;
+type Size = Pick<Part, 'bytes' | 'characters'>;
+
+function sizeOf(value: unknown): Size {
+  const text = JSON.stringify(value);
+  return { bytes: Buffer.byteLength(text), characters: text.length };
+}
+
+function hasRoom(part: Part, { bytes, characters }: Size): boolean {
+  return (
+    part.runs.length < COMMAND_ITEMS_MAX &&
+    part.bytes + bytes <= PART_BYTES_MAX &&
+    part.characters + characters <= PART_CHARACTERS_MAX
+  );
 }
 
 export function writeOutcome(outcome: RunOutcome) {
