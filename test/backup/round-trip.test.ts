@@ -188,13 +188,6 @@ test('history that has outgrown a log entry is shortened by a restore, and stays
   );
 });
 
-test('the label of a pause is limited, since all such pauses share one row', async () => {
-  const { call } = await startCluster();
-  const pause = async (length: number) => (await call('POST', `pause?metadata[a]=${'x'.repeat(length)}`, '')).status;
-
-  assert.deepEqual([await pause(1_016), await pause(1_017)], [200, 400]);
-});
-
 test('a stored payload with a __proto__ key survives as data', async () => {
   const { cluster, ok } = await startCluster();
   const input = '{"__proto__":{"isAdmin":true}}';

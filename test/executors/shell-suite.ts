@@ -282,12 +282,12 @@ export function testShell(launcher: LauncherName): void {
     assert.deepEqual(await outputOf('result=a=1', 'b=2', '', 'progress=40'), ['', '"a=1\\nb=2"']);
   });
 
-  test('reports are in a private directory, which is recreated if it was removed', async () => {
+  test('reports are in a directory that other users cannot list, which is recreated if it was removed', async () => {
     await world.run('case $CARILLON_REPORT in */carillon-reports-*) rmdir "$(dirname "$CARILLON_REPORT")"; esac');
 
     const { result } = await world.run('stat -c result=%a "$(dirname "$CARILLON_REPORT")" >"$CARILLON_REPORT"');
 
-    assert.equal(result, '700');
+    assert.equal(result, process.getuid?.() === 0 ? '1733' : '700');
   });
 
   test('a report that is a link to another file says nothing', async () => {

@@ -24,7 +24,7 @@ export interface AuthPolicy {
   readonly people?: Pick<People, 'authenticateSession' | 'authenticateProxied'> | undefined;
   /** The role of requests without a token; null denies them. */
   readonly openTo: Role | null;
-  /** No proxy adds an `Authorization` header of its own on this transport, so every such header must be valid. */
+  /** No proxy adds an `Authorization` header of its own on this transport: with an API token, each must be valid. */
   readonly isDirect?: boolean;
 }
 
@@ -56,7 +56,9 @@ export async function authenticateCaller(
   if (proxied !== undefined) return proxied;
   if (openTo === null) return given === undefined ? NONE : OTHER;
   // A damaged token must not get the role of requests without one, which may be higher than its own.
-  const isMalformed = authorization !== undefined && (isDirect || (tokens !== null && mentionsToken(authorization)));
+  const isMalformed =
+    authorization !== undefined &&
+    ((isDirect && apiToken !== null) || (tokens !== null && mentionsToken(authorization)));
   return isMalformed ? MALFORMED : { role: openTo };
 }
 

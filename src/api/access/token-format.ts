@@ -18,7 +18,7 @@ export function hashOfToken(text: string | undefined): string | null {
 
 /** Whether a header was meant to carry a token, even if that is truncated, quoted or lacks its scheme. */
 export function mentionsToken(authorization: string): boolean {
-  return /carillon_/i.test(authorization);
+  return /carillon_|_[0-9a-f]{64}\b/i.test(authorization);
 }
 
 export function bearerToken(authorization: string | undefined): string | undefined {

@@ -95,8 +95,6 @@ function changed(context: ApiContext, request: ApiRequest, job: JobView): ApiRes
 async function pauseJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   rejectMisplacedUntil(request);
   const { of, reason, until } = readPauseQuery(request);
-  if (of.type === 'label' && Buffer.byteLength(JSON.stringify(of.label)) > LABEL_BYTES_MAX)
-    throw invalidField('metadata', of.label.join('='), `at most ${LABEL_BYTES_MAX} bytes as JSON`, 'is too long');
   const untilMs = until === '' ? null : readFutureTime('until', until, await jobWallClock(context, request.name));
   const answer = await setPause(context, request, { of, pause: { untilMs, reason } });
   const isShared = of.type !== 'job' && untilMs !== null;
@@ -171,8 +169,6 @@ function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
 }
 
 const REASON_MAX = 500;
-/** All pauses by label share one row, which must fit in one step of a restore. */
-const LABEL_BYTES_MAX = 1_024;
 
 const KNOWN = Object.keys({ ...OPERATIONS.pause.query, ...COMMON_QUERY });
 

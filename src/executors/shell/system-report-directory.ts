@@ -9,6 +9,8 @@ import { join } from 'node:path';
 import { asUser } from '../../base/process/system-job-users.ts';
 
 const GROUP_MODE = 0o1730;
+/** Root's jobs may switch to any user, as with `runuser`. Only the random name protects their reports. */
+const ROOT_MODE = 0o1733;
 /** Cleaners of the temporary directory remove what has not changed for days. */
 const TOUCH_MS = 3_600_000;
 const paths = new Map<number | undefined, string>();
@@ -38,7 +40,10 @@ function prepare(path: string, gid: number | undefined): boolean {
       return true;
     }
     mkdirSync(path, 0o700);
-    if (gid === undefined) return true;
+    if (gid === undefined) {
+      if (uid === 0) chmodSync(path, ROOT_MODE);
+      return true;
+    }
     // Without CAP_CHOWN, only a member of the group can give it a file.
     asUser({ uid, gid, groups: [gid] }, () => chownSync(path, uid, gid));
     chmodSync(path, GROUP_MODE);

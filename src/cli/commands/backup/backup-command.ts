@@ -151,11 +151,11 @@ function showCommand(): Command {
       contents.add(items);
       check.add(items);
     }
-    check.assertRestorable(file);
     const { head } = contents;
     if (head !== undefined && !canCheckRows(head))
       createReporter(flags.json === true).warn(`only the checksum was verified: use carillon ${head.version} or newer`);
-    return { json: contentsJson(contents), text: `${contentsText(contents)}${jobsText(contents)}` };
+    const text = `${contentsText(contents)}${jobsText(contents)}`;
+    return { json: contentsJson(contents), text, check };
   });
 }
 
@@ -179,14 +179,19 @@ function listCommand(): Command {
 /** Sets an action that needs no server. It also reads the options of the parent command, which consumes `--json`. */
 function offlineAction<Flags extends object>(
   command: Command,
-  read: (from: string, flags: Flags) => Promise<{ readonly json: object; readonly text: string }>,
+  read: (
+    from: string,
+    flags: Flags,
+  ) => Promise<{ readonly json: object; readonly text: string; readonly check?: RestoreCheck }>,
 ): Command {
   command.option('--json', 'print the result as JSON').exitOverride(exitOnUsageError);
   return command.action(async (from: string) => {
     const flags = command.optsWithGlobals<Flags & { readonly json?: boolean }>();
     try {
-      const { json, text } = await read(from, flags);
+      const { json, text, check } = await read(from, flags);
       process.stdout.write(flags.json === true ? `${JSON.stringify(json)}\n` : text);
+      // After the contents, which show what can still be restored with `--jobs-only`.
+      check?.assertRestorable(from);
     } catch (error) {
       fail(error, flags);
     }
