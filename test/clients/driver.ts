@@ -1,9 +1,9 @@
 /** A running driver: sends it commands and collects its events. README.md specifies the protocol. */
 import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import { until } from '../helpers/dev-node.ts';
 import type { DriverProgram } from './driver-programs.ts';
+import { onLines } from './lines.ts';
 
 export interface DriverError {
   readonly code: string;
@@ -48,7 +48,7 @@ export class Driver {
     });
     this.#child.stdin.on('error', (error) => this.#note(`${error.message}\n`));
     this.#child.stderr.setEncoding('utf8').on('data', (text: string) => this.#note(text));
-    createInterface({ input: this.#child.stdout }).on('line', (line) => this.#read(line));
+    onLines(this.#child.stdout, (line) => this.#read(line));
   }
 
   /** Sends a command, and resolves to its value or its error. */

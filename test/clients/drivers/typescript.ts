@@ -1,8 +1,8 @@
 /** The conformance driver for the TypeScript library; see `../README.md`. */
 import { once } from 'node:events';
 import { writeSync } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { connect, type JobOptions, type WorkContext, type Worker } from '../../../src/client/connect.ts';
+import { onLines } from '../lines.ts';
 
 interface Run {
   readonly payload: unknown;
@@ -43,10 +43,11 @@ const released = new Promise<void>((resolve) => {
   release = resolve;
 });
 
-for await (const line of createInterface({ input: process.stdin })) {
+onLines(process.stdin, (line) => {
   const command = JSON.parse(line) as Command;
   void outcomeOf(execute(command)).then((outcome) => emit({ id: command.id, ...outcome }));
-}
+});
+await once(process.stdin, 'end');
 await carillon.close({ timeout: 0 });
 
 async function execute(command: Command): Promise<unknown> {
