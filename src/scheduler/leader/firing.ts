@@ -26,7 +26,7 @@ export interface FiringOptions {
   readonly cache: LeaderCache;
   readonly quarantine: LeaderQuarantine;
   readonly random: Random;
-  /** Whether this leader has had time to learn which nodes are alive. No backcluster time is missed before then. */
+  /** Whether this leader has had time to learn which nodes are alive. No backlogged time is missed before then. */
   readonly isSettled: () => boolean;
 }
 
