@@ -170,8 +170,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a refused call is taken for a job that was to fire',
     file: 'scheduler/leader/proposals.js',
-    find: "this.#propose(encodeCommand(command), { class: 'client', isQuiet }, settled);",
-    replace: `this.#propose(encodeCommand(command), { class: 'client', isQuiet }, (outcome) => {
+    find: "this.#propose(encodeCommand(command), { class: 'client', isQuiet, usesHeadroom }, settled);",
+    replace: `this.#propose(encodeCommand(command), { class: 'client', isQuiet, usesHeadroom }, (outcome) => {
             if (!isAppended(outcome)) this.#leader.cache.releaseFires([command.request.scope]);
             settled(outcome);
         });`,
