@@ -224,6 +224,25 @@ test('stopping answers what is open, then closes', async () => {
   assert.deepEqual([gauges.includes(1), gauges.at(-1)], [true, 0]);
 });
 
+test('a stopping server tells a polling worker to retry', async () => {
+  let onPoll = (): void => {};
+  const isPolling = new Promise<void>((resolve) => {
+    onPoll = resolve;
+  });
+  const workers = { call: () => new Promise<never>(() => onPoll()), abandon() {} };
+  const { request, service, backend } = await setup({ workers });
+  const view = jobView('a');
+  backend.stored.set('a', { ...view, job: { ...view.job, executor: 'worker' } });
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 10 } };
+  const poll = request('job.work', { worker: '0'.repeat(32), jobs: ['a'], wait: '10s' });
+  await Promise.race([isPolling, poll]);
+
+  await service.stop(0);
+
+  assert.match((await poll).string(), /shutting down; retry/);
+  assert.equal(codeOf(await poll), '503');
+});
+
 test('the command line works over NATS as over HTTP', async () => {
   const { backend, cluster } = await setup();
   const env = { CARILLON_URL: world.server.url, CARILLON_CLUSTER: cluster };

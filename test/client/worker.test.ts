@@ -6,6 +6,7 @@ import { BODY_BYTES_MAX } from '../../src/api/json.ts';
 import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../src/api/workers/definitions.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import { type Work, Worker } from '../../src/client/worker.ts';
+import { WORKER_TIMEOUT_MS } from '../../src/jobs/execution.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 type Told = NonNullable<WrittenWorkerCall['runs']>[number];
@@ -82,6 +83,22 @@ test('a worker with work that begins anew elsewhere gives a silent server up whi
   await worker.ended;
 
   assert.ok(patience.length > 0 && patience.every((ms) => ms <= validMs / 2), patience.join());
+});
+
+test('a long poll times out early enough for the next one to renew the default lease', async () => {
+  const timeoutsMs: number[] = [];
+  const call = async ({ wait }: WrittenWorkerCall, timeoutMs: number): Promise<WrittenWorkerAnswer> => {
+    await turn();
+    if (wait === '10s') timeoutsMs.push(timeoutMs);
+    void worker.close();
+    return { place: 's.1', start: [], stop: [], done: [], valid_ms: 10_000 };
+  };
+  const worker = new Worker({ call, note: () => {} }, 'a', () => {}, {});
+
+  await worker.ended;
+
+  const [timeoutMs = 0] = timeoutsMs;
+  assert.ok(timeoutMs > 10_000 && timeoutMs <= WORKER_TIMEOUT_MS - 2_000, String(timeoutMs));
 });
 
 test('work that is done is not told to stop by an answer that does not know its end yet', async () => {

@@ -62,6 +62,8 @@ export class QueuedRuns {
         schedule: '@manually',
         executor: 'worker',
         targets: 1,
+        // As the upgrade notes advise: a released server that stops leaves NATS polls unanswered for the default lease.
+        lease: '1m',
         ...(name === 'later' ? retries : {}),
       };
       await this.#cluster.call('POST', '/v1/jobs', { status: 201, body });

@@ -27,6 +27,7 @@ export class NatsRequests {
   readonly #log: Log;
   readonly #connection: () => NatsConnection | undefined;
   readonly #events: NatsEvents;
+  readonly #workerPolls = new Set<ServiceMsg>();
   #inFlight = 0;
   #idle: (() => void) | undefined;
 
@@ -43,6 +44,7 @@ export class NatsRequests {
     if (this.#inFlight >= IN_FLIGHT_MAX)
       return this.#refuse(message, problem('overloaded', `${IN_FLIGHT_MAX} requests are already in flight`));
     this.#inFlight += 1;
+    if (operation.name === 'work') this.#workerPolls.add(message);
     try {
       const answer = await this.#perform(operation, message);
       const connection = this.#connection();
@@ -58,6 +60,7 @@ export class NatsRequests {
       return this.#refuse(message, this.#errorResponse('a response could not be written', message, error));
     } finally {
       this.#inFlight -= 1;
+      this.#workerPolls.delete(message);
       if (this.#inFlight === 0) this.#idle?.();
     }
   }
@@ -75,6 +78,12 @@ export class NatsRequests {
         resolve();
       };
     });
+  }
+
+  /** Over NATS a worker cannot see this server disconnect, and its leases could expire while it waits for a response. */
+  endWorkerPolls(): void {
+    for (const message of this.#workerPolls)
+      this.#refuse(message, problem('no-leader', 'this server is shutting down; retry the request'));
   }
 
   get #responseBytesMax(): number {

@@ -123,6 +123,7 @@ class NatsApiService implements NatsService {
   async #leave(graceMs: number): Promise<void> {
     await this.#changes;
     await this.#requests.untilIdle(graceMs);
+    this.#requests.endWorkerPolls();
     // Flush responses before closing. If the connection is already gone, they cannot be delivered anyway.
     await this.#connection?.flush().catch(() => {});
   }

@@ -26,6 +26,8 @@ const RETRY_MS = 500;
 const MISSING_JOB_RETRY_MS_MAX = 4_000;
 const BATCH_MS = 500;
 const REQUEST_TIMEOUT_MS = 15_000;
+/** If the server of a long poll dies, the next poll must arrive within the default lease of 15 s. */
+const POLL_TIMEOUT_MS = 12_500;
 /** For a request that neither waits nor reports, as after a stream has failed. */
 const PROBE_TIMEOUT_MS = 5_000;
 /** Shorter timeout while an attempt needs its lease renewed (`isRetriedIfLost`), to leave time to try another server. */
@@ -144,7 +146,7 @@ export class Polling {
     const runs: WrittenWorkerCall['runs'] & {} =
       reports === null ? attempts.executions().map((execution) => ({ execution })) : JSON.parse(reports.json);
     const body = { ...attempts.identity, place: attempts.place, runs, leaving: attempts.isLeaving, wait };
-    const timeoutMs = wait === '0s' && reports === null ? PROBE_TIMEOUT_MS : REQUEST_TIMEOUT_MS;
+    const timeoutMs = reports !== null ? REQUEST_TIMEOUT_MS : wait === '0s' ? PROBE_TIMEOUT_MS : POLL_TIMEOUT_MS;
     try {
       const answer = await call(
         body,
