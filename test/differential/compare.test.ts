@@ -10,6 +10,8 @@ const CASES: readonly (readonly [title: string, released: unknown, current: unkn
   ['allows reworded prose', { why: 'a', reason: 'it died' }, { why: 'b', reason: 'node lost' }, 0],
   ['allows other IDs', [id('a'), `${id('a')}-0-1`], [id('b'), `${id('b')}-0-1`], 0],
   ['allows a slower clock reading', inMinutes(60), inMinutes(61), 0],
+  ['allows a worker that leaves later', { warnings: ['no worker is connected for this job'] }, {}, 0],
+  ['reports another missing warning', { warnings: ['retry has no effect'] }, {}, 1],
   ['reports a removed field', { why: 'a', key: null }, {}, 2],
   ['reports a field added to a payload', { input: { n: 1 } }, { input: { n: 1, headers: {} } }, 1],
   ['reports another reason code', { reason: 'overlap' }, { reason: 'paused' }, 1],

@@ -54,6 +54,7 @@ export class Comparer {
     const unless = (isSame: boolean): readonly string[] =>
       isSame ? [] : [`${location}: released ${show(released)}, current ${show(current)}`];
     if (EXACT.has(field)) return unless(isDeepStrictEqual(released, current));
+    if (field === 'warnings' && warnsOnlyOfNoWorker(released)) return [];
     if (typeOf(released) !== typeOf(current)) return unless(false);
     if (PROSE.has(field) || MEASURED.has(field)) return [];
     if (Array.isArray(released) && Array.isArray(current)) {
@@ -100,6 +101,11 @@ function isSameTime(released: string, current: string, toleranceMs: number): boo
 /** In Tokyo, the jobs' time zone. The two builds may then have received the same request on different days. */
 function isJustAfterMidnight(): boolean {
   return (Date.now() + TOKYO_OFFSET_MS) % DAY_MS < CLOCK_TOLERANCE_MS;
+}
+
+/** That warning depends on timing: a worker's session closes a moment after its last attempt has ended. */
+function warnsOnlyOfNoWorker(warnings: unknown): boolean {
+  return Array.isArray(warnings) && warnings.length === 1 && String(warnings[0]).startsWith('no worker is connected');
 }
 
 function typeOf(value: unknown): string {
