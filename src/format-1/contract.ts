@@ -1,0 +1,102 @@
+/**
+ * The interface of the frozen server, which runs every directory and cluster in data format 1. It is loaded into the
+ * node's process, and shares no modules with it (docs/internals/data-formats.md).
+ *
+ *   start ──► frozen server ──switch entry──► halted ──convert──► handOver ──► current server
+ *
+ * These types describe code that cannot change. If an imported type changes, adapt the values in this folder.
+ */
+import type { Server } from 'node:http';
+import type { Log } from '../base/telemetry.ts';
+import type { Executor } from '../executors/executor.ts';
+
+/** Its functions reject with a `CodedError` of the frozen server's own class. */
+export interface FrozenServer {
+  /** Runs `carillon dev` or `carillon server`. Resolves to null after a shutdown. */
+  run(host: Host): Promise<HandOver | null>;
+  /** Runs `carillon cluster recover`. If the log contains the switch entry, only converts, and resolves to null. */
+  recover(options: RecoverOptions): Promise<Recovered | null>;
+}
+
+/** The process in which the frozen server runs. */
+export interface Host {
+  readonly command: 'dev' | 'server';
+  readonly version: string;
+  readonly hasSample: boolean;
+  /** Already validated. The frozen server warns of settings that it does not know. */
+  readonly sources: SettingSources;
+  /** The names of the settings that were set. */
+  readonly given: ReadonlySet<string>;
+  /** The content of secret files that can be read only once, by path. */
+  readonly pipedFiles: ReadonlyMap<string, Uint8Array>;
+  /** Called on SIGHUP. Rejects if the settings are invalid. */
+  reload(): Promise<SettingSources>;
+  /** Null without `job-user`. */
+  readonly jobUsers: { readonly jobUser: User; readonly suUsers: readonly User[]; readonly starter: string } | null;
+  /** Called once, with the locked data directory. The executors are the host's, so attempts outlive the frozen server. */
+  openExecutors(directory: string): HostExecutors;
+  /** If null, the cluster stays in format 1. */
+  readonly converter: Converter | null;
+}
+
+export interface SettingSources {
+  readonly flags: Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** The parsed settings file. */
+  readonly file: unknown;
+}
+
+interface User {
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups: readonly number[];
+  readonly environment: Readonly<Record<'HOME' | 'USER' | 'LOGNAME', string>>;
+}
+
+export interface HostExecutors {
+  readonly executors: ReadonlyMap<string, Executor>;
+  readonly executorsHere: () => readonly string[];
+  /** Called when the hand-over starts. From then on, the executors report no result and ignore `close`. */
+  detach(): void;
+}
+
+export interface Converter {
+  /** Returns why this server cannot convert now, or null if it can. Polled every second. */
+  whyNotReady(): Promise<string | null>;
+  /** Writes the new state beside the old one. A rejection stops the process. */
+  convert(state: HaltedState, log: Log): Promise<void>;
+}
+
+/** The state after the switch entry, which no later entry changes. */
+export interface HaltedState {
+  readonly index: number;
+  /** Yields all rows in key order, except the row hash. Throws at the end if they do not match that hash. */
+  pages(): AsyncIterable<readonly { readonly key: string; readonly value: Uint8Array }[]>;
+  get(key: string): Uint8Array | undefined;
+}
+
+/** The frozen server has closed its directory and its NATS connections, and has stopped its `nats-server`. */
+export interface HandOver {
+  /** False if the server missed the switch entry, and needs the new state from the leader. */
+  readonly isConverted: boolean;
+  /** The node's first session in this process. An attempt of this or a later session started only if it left a record. */
+  readonly firstSession: number | null;
+  /** Still listening. It answers liveness probes, and holds other requests for up to 4.5 s. */
+  readonly server: Server;
+  readonly url: string;
+  /** Call after replacing the `request` listener of `server`. Emits the held requests and any missed signal again. */
+  release(): void;
+}
+
+export interface RecoverOptions {
+  readonly directory: string;
+  readonly version: string;
+  readonly converter: Pick<Converter, 'convert'> | null;
+}
+
+export interface Recovered {
+  readonly identity: { readonly clusterName: string; readonly nodeName: string };
+  readonly jobs: number;
+  readonly loggedMs: number;
+  readonly woundText: string | null;
+}
