@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { ARCHIVE, MANIFEST, UNPACKED, unpackFrozenServer } from './frozen-server.mjs';
 
 /** Of the web page the files that tests import; `build-web.mjs` builds the page itself. */
 const SOURCES = ['src', 'test', 'bench', 'examples', 'web'];
@@ -16,6 +17,7 @@ const TYPES = 'src/client/tsconfig.json';
 const STARTER = 'src/executors/shell/starter.c';
 /** They decide what comes out as well. */
 const SETTINGS = [PROJECT, TYPES, STARTER, 'tsconfig.json', 'package.json', 'package-lock.json', 'scripts/build.mjs'];
+const FROZEN = [ARCHIVE, MANIFEST];
 /** Which sources were compiled, and what came of them. Written last: a build that broke off leaves none that fits. */
 const STAMP = 'dist/built';
 /** What the compiler knows of the last build, so that it compiles only what has changed since. */
@@ -32,6 +34,7 @@ if (isOurs && compiled === sources) process.exit((await page)[0] ?? 1);
 process.stderr.write('compiling Carillon …\n');
 // Somebody else has written into it, as `npm run dev` does: the compiler's memory does not fit.
 if (!isOurs) rmSync('dist', { recursive: true, force: true });
+if (FROZEN.some((file) => existsSync(file))) unpackFrozenServer();
 const tsc = fileURLToPath(new URL('../node_modules/typescript/bin/tsc', import.meta.url));
 const flags = ['--project', PROJECT, '--noCheck', '--incremental', '--tsBuildInfoFile', MEMORY];
 const types = existsSync(TYPES) ? run(tsc, '--project', TYPES) : [0];
@@ -64,6 +67,7 @@ function compileStarter() {
 /** The compiler leaves what came of sources that are no more. */
 function removeOrphans() {
   for (const file of filesIn('dist')) {
+    if (file.startsWith(`${UNPACKED}/`)) continue;
     const source = /^dist\/(.+)\.(?:js|js\.map|d\.ts)$/.exec(file)?.[1];
     if (source !== undefined && !existsSync(`${source}.ts`)) rmSync(file);
   }
@@ -71,7 +75,7 @@ function removeOrphans() {
 
 function digestSources() {
   const files = SOURCES.flatMap(filesIn).filter((file) => file.endsWith('.ts'));
-  return digest([...files, ...SETTINGS.filter((file) => existsSync(file))]);
+  return digest([...files, ...[...SETTINGS, ...FROZEN].filter((file) => existsSync(file))]);
 }
 
 function digestOutput() {

@@ -1,9 +1,11 @@
 // `npm run dev [-- flags of carillon dev]`: compiles on every change, and starts the node anew when it compiled well.
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { unpackFrozenServer } from './frozen-server.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const flags = process.argv.slice(2);
+unpackFrozenServer();
 
 const compiler = spawn(process.execPath, ['node_modules/typescript/bin/tsc', '--watch', '--preserveWatchOutput'], {
   stdio: ['ignore', 'pipe', 'inherit'],

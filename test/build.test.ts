@@ -20,8 +20,8 @@ import { projectRoot } from './helpers/project-root.ts';
 test('a build compiles where sources or what they gave have changed, and only there', () => {
   const folder = mkdtempSync(join(tmpdir(), 'carillon-build-'));
   after(() => rmSync(folder, { recursive: true }));
-  for (const file of ['tsconfig.json', 'test/tsconfig.json', 'package.json', 'scripts/build.mjs'])
-    cpSync(join(projectRoot(), file), join(folder, file));
+  for (const file of ['tsconfig.json', 'test/tsconfig.json', 'package.json', 'scripts'])
+    cpSync(join(projectRoot(), file), join(folder, file), { recursive: true });
   symlinkSync(join(projectRoot(), 'node_modules'), join(folder, 'node_modules'));
   mkdirSync(join(folder, 'src'));
   const write = (file: string, value: string) =>
