@@ -16,7 +16,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['scheduler', 'executors'],
   ['dispatcher', 'calls', 'backup'],
   ['api'],
-  ['client', 'node'],
+  ['client', 'node', 'format-1'],
   ['cli'],
 ];
 

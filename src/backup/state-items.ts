@@ -11,7 +11,7 @@ import { type Clock, pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import { HASH_KEY, hashRow } from '../scheduler/state/core/state.ts';
 import { isPartial } from '../scheduler/state/model/meta-fields.ts';
-import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
+import { decodeRow, metaForBackup } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
@@ -52,7 +52,10 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
       for await (const rows of pagesOf(snapshot, prefix)) {
         const kept = rows.filter(({ key }) => key !== HASH_KEY);
         for (const { key, value } of kept) if (key !== keys.meta) sum = (sum + hashRow(key, value)) >>> 0;
-        yield kept.map(({ key, value }) => ({ type: 'row', row: { key, value: textOf(value) } }));
+        yield kept.map(({ key, value }) => ({
+          type: 'row',
+          row: { key, value: key === keys.meta ? metaForBackup(value) : textOf(value) },
+        }));
         await throttle.rest(rows.reduce((bytes, { value }) => bytes + value.length, 0));
       }
     }

@@ -27,9 +27,9 @@ export type ForwardMessage = LeaderRequest | LeaderResponse;
 
 type WriteMessage = Extract<ForwardMessage, { readonly type: 'forward' | 'forward-answer' }>;
 
-/** Membership messages are not batched. */
+/** Membership messages are not batched. Format-1 servers use another type for writes, so neither side executes the other's. */
 export type ForwardFrame =
-  | { readonly type: 'forwards'; readonly messages: readonly WriteMessage[] }
+  | { readonly type: 'writes'; readonly messages: readonly WriteMessage[] }
   | Exclude<ForwardMessage, WriteMessage>;
 
 export interface ForwardedMessage {
@@ -62,7 +62,7 @@ export class Forwarder {
   }
 
   receive(from: string, frame: ForwardFrame): void {
-    if (frame.type !== 'forwards') return this.#options.calls().send({ type: 'forwarded', from, message: frame });
+    if (frame.type !== 'writes') return this.#options.calls().send({ type: 'forwarded', from, message: frame });
     for (const message of frame.messages) {
       if (message.type === 'forward') this.#complete(from, message.call);
       else this.#options.calls().send({ type: 'forwarded', from, message });
@@ -96,7 +96,7 @@ export class Forwarder {
   }
 
   #sendFrame(server: string, messages: readonly WriteMessage[]): void {
-    const content: ForwardFrame = { type: 'forwards', messages };
+    const content: ForwardFrame = { type: 'writes', messages };
     const frame = encodeFrame(content);
     if (messages.length === 1 || frame.byteLength <= FRAME_BYTES_MAX) return this.#options.send(server, frame);
     const half = messages.length >> 1;

@@ -111,7 +111,7 @@ export class Attempts {
 
   /** Handles a new session from the leader. Waiting attempts of older sessions are refused. */
   welcomed(session: number): void {
-    this.#firstSession ??= session;
+    this.#firstSession ??= this.#options.firstSession ?? session;
     const deferred = this.#deferred;
     this.#deferred = [];
     for (const take of deferred) take();

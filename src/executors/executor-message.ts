@@ -72,6 +72,8 @@ export interface ExecutorActorOptions
   readonly stored: NodeStoreState;
   /** Runs that survived the node's restart. Default: none. */
   readonly resumed?: readonly Resumed[];
+  /** Set if `resumed` and `stored` list every unacknowledged attempt that was started in this or a later session. */
+  readonly firstSession?: number | undefined;
   /** For workers only: whether `resumed` is known to list every attempt that was started in earlier sessions. */
   readonly isResumedWhole?: () => boolean;
   /** For workers only: whether the worker should get no new work for now. */

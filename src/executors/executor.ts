@@ -138,6 +138,7 @@ export interface ResumedRun {
   readonly job: string;
   readonly startedAtMs: number;
   readonly graceMs: number;
+  readonly isTriedAgain?: true;
   readonly ending: Promise<Ending>;
 }
 

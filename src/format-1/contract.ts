@@ -6,8 +6,9 @@
  *
  * These types describe code that cannot change. If an imported type changes, adapt the values in this folder.
  */
-import type { JobMessage } from '../api/transports/nats-buffer.ts';
+
 import type { Server } from 'node:http';
+import type { ReceivedMessage } from '../api/transports/nats-buffer.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { Executor } from '../executors/executor.ts';
 
@@ -30,6 +31,8 @@ export interface Host {
   readonly given: ReadonlySet<string>;
   /** The content of secret files that can be read only once, by path. */
   readonly pipedFiles: ReadonlyMap<string, Uint8Array>;
+  /** Whether a SIGHUP has arrived since `sources` were read. */
+  hadSighup(): boolean;
   /** Called on SIGHUP. Rejects if the settings are invalid. */
   reload(): Promise<SettingSources>;
   /** Null without `job-user`. */
@@ -76,14 +79,15 @@ export interface HaltedState {
   get(key: string): Uint8Array | undefined;
 }
 
-/** The frozen server has closed its directory and its NATS connections, and has stopped its `nats-server`. */
+/**
+ * The frozen server has closed its directory and its NATS connections, and has stopped its `nats-server`. If it missed the
+ * switch entry, it has not called `convert`, and the leader must send the new state.
+ */
 export interface HandOver {
-  /** False if the server missed the switch entry, and needs the new state from the leader. */
-  readonly isConverted: boolean;
   /** The node's first session in this process. An attempt of this or a later session started only if it left a record. */
   readonly firstSession: number | null;
   /** Messages on job subjects that were received and have started no run yet, in order. */
-  readonly messages: readonly { readonly job: string; readonly message: JobMessage }[];
+  readonly messages: readonly ReceivedMessage[];
   /** Still listening. It answers liveness probes, and holds other requests for up to 4.5 s. */
   readonly server: Server;
   readonly url: string;

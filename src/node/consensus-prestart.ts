@@ -8,7 +8,7 @@ export const ENTRY = new URL('./consensus.worker.js', import.meta.url);
 let early: ThreadWorker | undefined;
 
 export function startWorkerEarly(): void {
-  early = startThreadWorker({ name: THREAD, entry: ENTRY, peer: 'main' });
+  early ??= startThreadWorker({ name: THREAD, entry: ENTRY, peer: 'main' });
 }
 
 /** Returns the prestarted thread to the first caller only. */

@@ -2,6 +2,7 @@
  * Assembles the consensus side of a server: the Raft log, the replicated state, and the actors for Raft, scheduling and
  * client writes (`calls`). It can run on any thread. Production and the simulator differ only in their options.
  */
+
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
 import { CodedError } from '../base/errors.ts';
@@ -46,6 +47,7 @@ import {
   type Progress,
   type StateMessage,
 } from '../scheduler/storage/state-actor.ts';
+import { revertToFormat1 } from '../scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Journal } from '../store/storage.ts';
@@ -163,6 +165,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
         configuration = update;
         time.follow(update.configuration.voters);
       },
+      revertToFormat1: (done) => void revertToFormat1(disk).catch(done),
       onNoted: (note) => comparison.send({ type: 'noted', note, storage: storageName }),
       onApplied(entry, events) {
         outcomes.countEntry(events, clock.now() - state.meta.loggedMs);

@@ -94,7 +94,7 @@ const REPORTS: Handlers<FromNode> = {
 };
 
 const FORWARDS: Handlers<ForwardFrame | StateNotesFrame> = {
-  forwards: toForwards,
+  writes: toForwards,
   'membership-request': toForwards,
   'membership-answer': toForwards,
   'state-notes': ({ consensus }, { notes }, from) => consensus?.comparison.send({ type: 'told', from, notes }),

@@ -42,6 +42,8 @@ export interface NodeConfig {
   readonly version: string;
   /** The highest supported feature level. Only the simulator overrides it. */
   readonly knownLevel?: number;
+  /** The first session of the frozen server that ran in this process before. */
+  readonly firstSession?: number | undefined;
   /** The API address, shown in the member list. */
   readonly address: string;
   /** Whether attempts receive their trace context. Default: false. */

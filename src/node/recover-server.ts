@@ -17,9 +17,10 @@ import type { LogStore } from '../raft/log/log-store.ts';
 import { apply } from '../scheduler/state/apply.ts';
 import { beginRecovery, isRestoring } from '../scheduler/state/cluster/restore.ts';
 import { State } from '../scheduler/state/core/state.ts';
-import { decodeCommand } from '../scheduler/state/model/command.ts';
+import { commandOf } from '../scheduler/storage/entry-command.ts';
 import { openVerifiedState } from '../scheduler/storage/open-state.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
+import { revertToFormat1 } from '../scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 
@@ -70,7 +71,7 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   const store = isStateOld
     ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(storage) })
     : undefined;
-  if (store !== undefined) await applyAll(state, store);
+  if (store !== undefined) await applyAll(state, store, disk);
   if (isRestoring(state) && state.meta.restoring?.isComplete !== true)
     throw new CodedError('directory-unusable', 'a backup was being restored here: restore it into a new cluster');
 
@@ -119,7 +120,7 @@ const BATCH_BYTES = 1024 * 1024;
 const UNFLUSHED_ROWS_MAX = 10_000;
 
 /** Applies all entries, including uncommitted ones: no quorum is left to decide which were committed. */
-async function applyAll(state: State, store: LogStore): Promise<void> {
+async function applyAll(state: State, store: LogStore, disk: Disk): Promise<void> {
   while (state.meta.appliedIndex < store.lastIndex) {
     const from = state.meta.appliedIndex + 1;
     const entries =
@@ -134,7 +135,11 @@ async function applyAll(state: State, store: LogStore): Promise<void> {
         'directory-unusable',
         `the state ends at entry ${from - 1}, and the next entry is missing from the log`,
       );
-    for (const entry of entries) apply(state, entry, entry.kind === 'command' ? decodeCommand(entry.data) : null);
+    for (const entry of entries) {
+      const command = commandOf(state, entry);
+      if (command === 'format-1') return revertToFormat1(disk);
+      apply(state, entry, command);
+    }
     if (state.unflushed >= UNFLUSHED_ROWS_MAX) await flush(state);
   }
 }

@@ -23,7 +23,7 @@ import type { Self, Timing } from './self.ts';
 import { WorkerRegistry, type WorkerRegistryOptions } from './worker-registry.ts';
 
 export interface WorkOptions
-  extends Pick<NodeConfig, 'isServer' | 'tags' | 'slots' | 'version' | 'address'>,
+  extends Pick<NodeConfig, 'isServer' | 'tags' | 'slots' | 'version' | 'address' | 'firstSession'>,
     Pick<Platform, 'disk' | 'executors' | 'executorsHere' | 'secretBox'> {
   readonly self: Self;
   readonly timing: Timing;
@@ -148,10 +148,13 @@ async function resumeWork(
   stored: NodeStoreState,
   options: Pick<WorkOptions, 'executors' | 'secretBox' | 'isTraced'>,
 ): Promise<{ readonly stored: NodeStoreState; readonly resumed: readonly Resumed[] }> {
-  const found = stored.marks.flatMap((mark) => resumeRemote(mark, options) ?? []);
+  const found: Resumed[] = [];
   for (const executor of new Set(options.executors.values())) {
     for (const run of (await executor.resume?.()) ?? []) found.push({ ...run, executor });
   }
+  const attached = new Set(found.map(({ execution }) => execution));
+  const others = stored.marks.filter(({ execution }) => !attached.has(execution));
+  found.push(...others.flatMap((mark) => resumeRemote(mark, options) ?? []));
   // A process that outlived the node may report attempts whose results the node had already stored.
   const finished = new Set(stored.finishes.map(({ execution }) => execution));
   const resumed = found.filter(({ execution }) => !finished.has(execution));

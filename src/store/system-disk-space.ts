@@ -69,13 +69,13 @@ export class DataSize {
     for (const [part, name] of PARTS) {
       let bytes = 0;
       const own = folders.filter((folder) => name.test(folder));
-      for (const folder of own) bytes += await sizeOf(join(this.#directory, folder));
+      for (const folder of own) bytes += await sizeOfFolder(join(this.#directory, folder));
       if (own.length > 0) this.#metrics.gauge('carillon_data_bytes', bytes, { part });
     }
   }
 }
 
-async function sizeOf(folder: string): Promise<number> {
+export async function sizeOfFolder(folder: string): Promise<number> {
   let bytes = 0;
   // LevelDB and the log may delete files during the scan.
   for (const file of await readdir(folder)) bytes += (await stat(join(folder, file)).catch(() => null))?.size ?? 0;

@@ -23,7 +23,7 @@ test('what clients ask while another door takes over the address is answered', a
   const before = await (await ask()).answer;
   // The system has accepted them, and no door has seen them yet.
   const between = await Promise.all(Array.from({ length: 20 }, ask));
-  await door.takeOver(waiting, '127.0.0.1');
+  await door.takeOver(waiting.instance.server, '127.0.0.1');
   const later = await (await ask()).answer;
 
   assert.match(before, /^HTTP\/1\.1 503 [\s\S]*it waits for s2/);

@@ -99,7 +99,7 @@ test('a door with a certificate takes over the address of a waiting one', async 
 
   const before = await ask(url);
   const between = Array.from({ length: 10 }, () => ask(url));
-  await door.takeOver(waiting, '127.0.0.1');
+  await door.takeOver(waiting.instance.server, '127.0.0.1');
   renew();
 
   assert.equal(before, '503 server');

@@ -12,7 +12,7 @@ function setup() {
     calls: () => nobody,
     send: (server, frame) => {
       const content = decodeFrame(frame) as ForwardFrame;
-      const messages = content.type === 'forwards' ? content.messages : [];
+      const messages = content.type === 'writes' ? content.messages : [];
       sent.push({
         server,
         scopes: messages.map((message) => (message.type === 'forward-answer' ? message.scope : '')),

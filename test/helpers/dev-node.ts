@@ -74,6 +74,9 @@ export const MAIN_COMMAND: readonly [string, ...string[]] = [process.execPath, M
 /** Runs it from the modules, as `npm start` does. */
 export const MODULES_COMMAND: readonly [string, ...string[]] = [process.execPath, MODULES_MAIN];
 
+/** Test nodes use data format 2, and so run the server in `src/`. With `CARILLON_TEST_FORMAT_2=0` they run the frozen one. */
+export const FORMAT = { CARILLON_TEST_FORMAT_2: process.env['CARILLON_TEST_FORMAT_2'] ?? '1' };
+
 /** Only what hangs takes longer: a cluster starts on a machine that is busy with other tests, too. */
 const START_MS_MAX = 90_000;
 const POLL_MS = 20;
@@ -216,7 +219,7 @@ function run(
   input = '',
 ): Running {
   const child = spawn(program, args, {
-    env: { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '', DOCKER_HOST: NO_ENGINE, ...environment },
+    env: { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '', DOCKER_HOST: NO_ENGINE, ...FORMAT, ...environment },
     stdio: 'pipe',
     ...(workingDirectory === undefined ? {} : { cwd: workingDirectory }),
   });

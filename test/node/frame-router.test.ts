@@ -33,8 +33,8 @@ test('a message goes to the actor of its type', () => {
   const cancel = { type: 'cancel', executions: [], graceMs: 0 };
   assert.deepEqual(arrive('exec', cancel), { received: [cancel], warnings: [] });
 
-  const { received } = arrive('forward', { type: 'forwards' });
-  assert.deepEqual(received, [{ type: 'forwards' }]);
+  const { received } = arrive('forward', { type: 'writes' });
+  assert.deepEqual(received, [{ type: 'writes' }]);
 });
 
 test('a message whose type this build does not know reaches no actor, and the log names it', () => {

@@ -4,12 +4,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { apply } from '../../src/scheduler/state/apply.ts';
-import { State } from '../../src/scheduler/state/core/state.ts';
-import { decodeCommand } from '../../src/scheduler/state/model/command.ts';
+import { packageFile } from '../../src/base/process/system-package.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { MemoryDatabase } from '../store/memory-storage.ts';
+
+const { loadStateMachine } = await import(packageFile('dist/format-1/server.js'));
+const { apply, State, decodeCommand } = await loadStateMachine();
 
 interface Story {
   /** Where the log was recorded. From 9c52d5a6 on. */
@@ -23,7 +24,7 @@ interface Story {
 }
 
 for (const build of ['a339be8', 'b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa']) {
-  test(`servers make the same rows as ${build} while a cluster is upgraded from it`, () => {
+  test(`the frozen server makes the same rows as ${build} while a cluster is upgraded from it`, () => {
     const file = join(projectRoot(), `test/released/log-${build}.json.gz`);
     const stories = JSON.parse(gunzipSync(readFileSync(file)).toString('utf8')) as Story[];
     for (const { source = build, entries, terms, hashes } of stories) {

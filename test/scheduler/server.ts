@@ -158,6 +158,7 @@ export class Server {
         backend: () => backend,
         calls: () => this.calls,
         onConfiguration: () => {},
+        revertToFormat1: (done) => done(new Error('format 1')),
         onNoted: () => {},
         onApplied: (_, events) => {
           machine.checkFailures(events);
@@ -218,7 +219,7 @@ export class Server {
       calls: () => this.calls,
       send: (server, bytes) => {
         const frame = decodeFrame(bytes) as ForwardFrame;
-        const messages = frame.type === 'forwards' ? frame.messages : [frame];
+        const messages = frame.type === 'writes' ? frame.messages : [frame];
         for (const message of messages) this.toServers.push({ server, message });
       },
       atTurnEnd: (run) => this.system.atTurnEnd(run),
@@ -371,7 +372,7 @@ export class Server {
 
   /** A call that another server has taken comes to this one. */
   forward(call: WriteCall): void {
-    this.forwards.receive('s2', { type: 'forwards', messages: [{ type: 'forward', call }] });
+    this.forwards.receive('s2', { type: 'writes', messages: [{ type: 'forward', call }] });
     this.settle();
   }
 

@@ -1,5 +1,7 @@
 /** The base of every HTTP server: limits, authentication, error handling, and the socket handover at start-up. */
+
 import { once } from 'node:events';
+import type { Server } from 'node:http';
 import type { Server as HttpsServer } from 'node:https';
 import { Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -50,7 +52,7 @@ export interface HttpTransport {
   /** Returns the actual URL. Throws `address-in-use`, or `settings` for an address that is not local. */
   listen(address: { readonly host: string; readonly port: number }): Promise<string>;
   /** Takes over the socket of `previous` without refusing or resetting a connection. Do not close `previous` later. */
-  takeOver(previous: HttpTransport, host: string): Promise<void>;
+  takeOver(previous: Server, host: string): Promise<void>;
   /** Stops accepting requests, waits up to `graceMs` for those in flight, then closes their connections. */
   close(graceMs: number): Promise<void>;
 }
@@ -158,7 +160,7 @@ export function createBaseServer(
       isLoopback = options.isLoopback ?? isLoopbackHost(address.host);
       return listen(instance, address);
     },
-    async takeOver({ instance: { server } }, host) {
+    async takeOver(server, host) {
       isLoopback = options.isLoopback ?? isLoopbackHost(host);
       await instance.ready();
       const isListening = once(instance.server, 'listening');

@@ -4,6 +4,7 @@
  * ID. The NATS library stops the whole service if any subscription is denied. NATS does not announce permission
  * changes, so a stopped service is restarted periodically.
  */
+
 import { type Service, type ServiceMsg, type ServiceStats, Svcm } from '@nats-io/services';
 import { type NatsConnection, PermissionViolationError, type Status } from 'nats';
 import type { Timer } from '../../base/clock.ts';
@@ -16,11 +17,14 @@ import { BusyServers } from '../../cluster/nats/reconnect-backoff.ts';
 import { dispatchRequest } from '../dispatch.ts';
 import { notReadyYet } from '../problem.ts';
 import type { ApiContext, ApiResponse, Operation } from '../request.ts';
+import type { ReceivedMessage } from './nats-buffer.ts';
 import { type Dispatch, NatsRequests, type TransportContext } from './nats-requests.ts';
 import { JobSubjects } from './nats-subjects.ts';
 
 interface NatsServiceOptions extends TransportOptions {
   readonly context: ApiContext;
+  /** Messages on job subjects that an earlier service has left. */
+  readonly received?: readonly ReceivedMessage[] | undefined;
 }
 
 interface TransportOptions {
@@ -42,7 +46,7 @@ export interface NatsService {
 
 export function startNatsService(options: NatsServiceOptions): NatsService {
   const { context, cluster } = options;
-  const subjects = new JobSubjects(context, queueOf(cluster));
+  const subjects = new JobSubjects(context, queueOf(cluster), options.received);
   return new NatsApiService(options, (operation, call) => dispatchRequest(context, 'nats', operation, call), subjects);
 }
 

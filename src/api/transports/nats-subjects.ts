@@ -10,7 +10,7 @@ import type { Log } from '../../base/telemetry.ts';
 import { shorten, writeJson } from '../json.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
 import { limitHeader } from './header-limit.ts';
-import { type JobMessage, MessageBuffer } from './nats-buffer.ts';
+import { type JobMessage, MessageBuffer, type ReceivedMessage } from './nats-buffer.ts';
 import { errorLineOf } from './nats-requests.ts';
 import { readNatsCaller } from './read-caller.ts';
 
@@ -39,12 +39,13 @@ export class JobSubjects {
   #responding: NatsConnection | null = null;
   #drained: Promise<unknown> = Promise.resolve();
 
-  constructor(context: ApiContext, queue: string) {
+  constructor(context: ApiContext, queue: string, received: readonly ReceivedMessage[] = []) {
     this.#context = context;
     this.#queue = queue;
     this.#log = rateLimited(context.log, context.clock, LINES_PER_MINUTE);
     this.#buffer = new MessageBuffer(context, (reply, answer) => this.#respond(reply, answer));
     context.metrics.count(DISCONNECTS, {}, 0);
+    for (const { job, message } of received) this.#buffer.add(job, message);
   }
 
   /** Null stops consuming messages. */

@@ -16,7 +16,7 @@ import { openNatsDiscovery } from '../../cluster/nats/nats-discovery.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
 import { PeerBoots } from '../../cluster/transport/replay-guard.ts';
 import { authenticationOf, type NatsAccess, openWorkConnection } from '../../node/nats-connections.ts';
-import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
+import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
 import type { NodeSettings } from '../settings/table.ts';
@@ -198,6 +198,12 @@ function whileIsolated(clock: SystemClock, search: () => void): () => void {
 }
 
 const ISOLATION_POLL_MS = 1_000;
+
+/** Whether a server without a log has founded or joined a cluster in which another server runs data format 1. */
+export function isNewInFormat1({ identity, formation, presence }: Member): boolean {
+  const levels = formation.voters.map((voter) => presence.peers.get(voter)?.here.knownLevel ?? KNOWN_LEVEL);
+  return !identity.hasLog && Math.min(...levels) < FORMAT_2_LEVEL;
+}
 
 export function waitingServers({ presence }: Pick<Member, 'presence'>, nowMs: number): readonly KnownServer[] {
   return presence.peers

@@ -3,6 +3,7 @@
  * at run time. On error, logs it and changes nothing. NATS credentials need no reload, because they are read on every
  * connection.
  */
+
 import { isatty } from 'node:tty';
 import type { SsoConfig } from '../../api/access/sso-config.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -10,12 +11,14 @@ import { type LogLevel, setLogLevel } from '../../base/log/pino-log.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { NotificationConfig } from '../../messages/sender.ts';
+import type { SettingSources } from '../settings/read-settings.ts';
 import { type NodeSettings, SETTINGS, type SettingRow } from '../settings/table.ts';
 import { HttpCertificate } from './http-certificate.ts';
 import type { Secrets } from './secrets.ts';
 
 export interface LoadedConfig<Read extends NodeSettings = NodeSettings> {
   readonly settings: Read;
+  readonly sources: SettingSources;
   readonly secrets: Secrets;
   readonly post: NotificationConfig;
   readonly sso?: SsoConfig;
@@ -33,6 +36,10 @@ export function deferEarlySighup(): void {
   process.on('SIGHUP', () => {
     hasEarlySighup = true;
   });
+}
+
+export function hadSighup(): boolean {
+  return hasEarlySighup;
 }
 
 export class ConfigReloader {
@@ -59,11 +66,17 @@ export class ConfigReloader {
     this.#apiToken = secrets.apiToken;
     this.#post = post;
     this.#sso = sso;
-    process.on('SIGHUP', () => {
-      if (this.#hadTerminal && !isatty(STDERR)) endWithTerminal();
-      else void this.#reload();
-    });
+    process.on('SIGHUP', this.#onSighup);
     if (hasEarlySighup) void this.#reload();
+  }
+
+  readonly #onSighup = (): void => {
+    if (this.#hadTerminal && !isatty(STDERR)) endWithTerminal();
+    else void this.#reload();
+  };
+
+  close(): void {
+    process.off('SIGHUP', this.#onSighup);
   }
 
   /** Returns a getter for the current API token, or null if the node was started without one. */

@@ -1,4 +1,5 @@
 /** Starts `carillon dev`: a single-node cluster for development, with NATS if it is available. */
+
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
@@ -19,19 +20,15 @@ import type { NodeView } from '../../scheduler/state/model/views.ts';
 import type { Disk } from '../../store/disk.ts';
 import { openSystemDisk } from '../../store/system-disk.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
+import type { HttpAddress } from '../settings/table.ts';
 import { ConfigReloader, type LoadedConfig } from './config-reload.ts';
 import type { DevNode, LocalRequest } from './dev-banner.ts';
+import type { Predecessor } from './frozen-node.ts';
 import { type DevNats, startDevNats, temporaryDirectory } from './nats/dev-nats.ts';
-import {
-  advertisedAddress,
-  devSecretKey,
-  nodeConfig,
-  type ReservedAddress,
-  reserveAddress,
-  stopProcessWith,
-} from './node-parts.ts';
+import { advertisedAddress, devSecretKey, nodeConfig, reserveAddress, stopProcessWith } from './node-parts.ts';
 import type { Secrets } from './secrets.ts';
 import { startServing } from './serving-node.ts';
+import { inheritedServer, type StartupServer } from './startup-server.ts';
 import { StopSignals } from './stop-signals.ts';
 
 /** During shutdown, how long clients have to receive their responses after the running jobs have finished. */
@@ -43,13 +40,15 @@ export async function startDevNode(
   version: string,
   load: () => Promise<LoadedConfig>,
   afterHttp: (ask: LocalRequest) => Promise<void>,
+  predecessor?: Predecessor,
 ): Promise<DevNode> {
   const sinceMs = performance.now();
   const { settings, secrets } = loaded;
   const log = createPinoLog({ level: settings.logLevel });
   for (const warning of secrets.warnings) log.warn(warning);
   logProxy(log);
-  const address = await reserveAddress(settings.http);
+  const socket =
+    predecessor === undefined ? await reserveSocket(settings.http) : inheritedServer(settings.http, predecessor);
   const stop = new StopSignals(settings.drainMs, log);
   const renewal = new ConfigReloader(load, loaded, log);
   const temporary = settings.dataDir === '' ? temporaryDirectory('carillon-dev-') : null;
@@ -64,7 +63,7 @@ export async function startDevNode(
     temporary.forget();
   };
   try {
-    const options = { settings, version, log, stop, renewal, secrets, address, directory, afterHttp };
+    const options = { settings, version, log, stop, renewal, secrets, socket, directory, afterHttp, predecessor };
     const { close, ...urls } = await startOn(disk, startingNats, options);
     const startMs = Math.round(performance.now() - sinceMs);
     const ended = stop.asked.then(close).then(removeTemporary);
@@ -77,6 +76,19 @@ export async function startDevNode(
   }
 }
 
+type Socket = Pick<StartupServer, 'address' | 'handOver'>;
+
+async function reserveSocket(wanted: HttpAddress): Promise<Socket> {
+  const address = await reserveAddress(wanted);
+  return {
+    address,
+    handOver(http) {
+      address.release();
+      return http.listen(address);
+    },
+  };
+}
+
 interface StartOptions {
   readonly settings: ServerSettings;
   readonly version: string;
@@ -84,7 +96,8 @@ interface StartOptions {
   readonly stop: StopSignals;
   readonly renewal: ConfigReloader;
   readonly secrets: Secrets;
-  readonly address: ReservedAddress;
+  readonly socket: Socket;
+  readonly predecessor: Predecessor | undefined;
   readonly directory: string;
   readonly afterHttp: (ask: LocalRequest) => Promise<void>;
 }
@@ -92,7 +105,7 @@ interface StartOptions {
 type Started = Pick<DevNode, 'url' | 'natsUrl'> & { readonly close: () => Promise<void> };
 
 async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, options: StartOptions): Promise<Started> {
-  const { settings, version, log, renewal, address } = options;
+  const { settings, version, log, renewal, socket } = options;
   const metrics = createPromMetrics({ process: true });
   const slow = { clock: new SystemClock({ unref: true }), log };
   const { apiToken, certificate } = renewal;
@@ -105,14 +118,13 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
     secretKey: await devSecretKey(disk),
     nats: null,
     findNats: async () => natsEndpointOf(options, (await startingNats)?.url),
-    config: { ...nodeConfig(settings, version), formation: null, address: advertisedAddress(settings, address) },
+    config: { ...nodeConfig(settings, version), formation: null, address: advertisedAddress(settings, socket.address) },
     platform: { connect: null },
   });
   const http = createHttpTransport({ context, nodeName: settings.nodeName, version, apiToken, certificate });
   let url: string;
   try {
-    address.release();
-    url = await http.listen(address);
+    url = await socket.handOver(http);
     await warnIfSlow(slow, 'the leadership of its cluster of one', waitUntilRunnable(backend, node));
   } catch (error) {
     await http.close(1_000);
@@ -146,11 +158,11 @@ function natsEndpointOf({ secrets }: StartOptions, url: string | undefined): Nat
   return url === undefined ? null : parseNatsAddress(url);
 }
 
-async function startNatsApi({ settings, version }: StartOptions, context: ApiContext, door: NatsEndpoint) {
+async function startNatsApi({ settings, version, predecessor }: StartOptions, context: ApiContext, door: NatsEndpoint) {
   // Loaded late, so that it does not delay HTTP or the first run.
   const { startNatsService } = await import('../../api/transports/nats-service.ts');
   const { cluster, nodeName } = settings;
-  const service = startNatsService({ context, cluster, nodeName, version, door });
+  const service = startNatsService({ context, cluster, nodeName, version, door, received: predecessor?.messages });
   // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
   return service;

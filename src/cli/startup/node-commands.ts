@@ -7,6 +7,7 @@ import { isJournal, withPriority } from '../../base/log/system-journald.ts';
 import { readProxyConfig, setProxy } from '../../base/net/system-proxy-settings.ts';
 import { exitWithCode } from '../../base/process/system-native-work.ts';
 import type { Log } from '../../base/telemetry.ts';
+import { needsFrozenServer } from '../../format-1/system-frozen-server.ts';
 import { NODE_EXIT_CODES } from '../exit-codes.ts';
 import type { NodeCommand } from '../settings/definition.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
@@ -14,7 +15,9 @@ import type { NodeSettings } from '../settings/table.ts';
 import { describeSearch, describeUp } from './banners.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { deferEarlySighup, type LoadedConfig } from './config-reload.ts';
+import type { LocalRequest } from './dev-banner.ts';
 import { asDirectoryError, checkJobDirectory, ownershipWarning } from './directories.ts';
+import type { FrozenNodeOptions, Predecessor } from './frozen-node.ts';
 import { prepareJobUsers } from './job-users.ts';
 import { addSettingOptions, loadSettings, type NodeOptions } from './setting-options.ts';
 
@@ -23,17 +26,22 @@ export function devCommand(version: string): Command {
     'dev',
     'start a single-node cluster; NATS is optional, and nats-server is started if installed',
     '$ carillon dev --data-dir ./data --tag my_role=web',
-    async (loaded, load, options) => {
-      const [{ startDevNode }, { describeStart, ownCommand, putSampleJob }] = await Promise.all([
-        import('./dev-node.ts'),
-        import('./dev-banner.ts'),
-      ]);
+    (first, load, options) => {
       const hasSample = options['sample'] === true;
-      const node = await startDevNode(loaded, version, load, async (ask) => {
-        if (hasSample) await putSampleJob(ask, loaded.secrets.apiToken);
-      });
-      printBanner(describeStart(loaded.settings, node, hasSample, ownCommand()));
-      await node.ended;
+      const preload = () => Promise.all([import('./dev-node.ts'), import('./dev-banner.ts')]);
+      return runServer(
+        { command: 'dev', version, hasSample, loaded: first, load, preload },
+        async (loaded, predecessor) => {
+          const [{ startDevNode }, { describeStart, ownCommand, putSampleJob }] = await preload();
+          const afterHttp = async (ask: LocalRequest): Promise<void> => {
+            if (hasSample) await putSampleJob(ask, loaded.secrets.apiToken);
+          };
+          const node = await startDevNode(loaded, version, load, afterHttp, predecessor);
+          printBanner(describeStart(loaded.settings, node, hasSample, ownCommand()));
+          await node.ended;
+          return 'stopped';
+        },
+      );
     },
   ).option('--sample', 'create a sample job that runs every second');
 }
@@ -44,13 +52,21 @@ export function serverCommand(version: string): Command {
     'start a server, which takes part in consensus, stores the state, serves clients and can run jobs',
     '$ carillon cluster key carillon.key     # once; copy it to the servers\n' +
       '  $ carillon server --join s1 --cluster-key-file carillon.key --encryption required --literal-payloads   # on each',
-    async (loaded, load) => {
-      const { startServerNode } = await import('./server-node.ts');
-      const { settings } = loaded;
-      const onFresh = (directory: string) => {
+    (first, load) => {
+      const { settings } = first;
+      const preload = () => import('./server-node.ts');
+      const onFresh = (directory: string): void => {
         if (settings.join.length > 0) printBanner(describeSearch(settings, version, directory));
       };
-      await runUntilStopped('server', settings, version, startServerNode(loaded, version, load, onFresh));
+      return runServer(
+        { command: 'server', version, hasSample: false, loaded: first, load, preload },
+        async (loaded, predecessor) => {
+          const node = await (await preload()).startServerNode(loaded, version, load, onFresh, predecessor);
+          if (node === 'format-1') return node;
+          await runUntilStopped('server', settings, version, node);
+          return 'stopped';
+        },
+      );
     },
   );
 }
@@ -63,9 +79,28 @@ export function agentCommand(version: string): Command {
       '  $ carillon agent --join s1 --join-token TOKEN        # on the new machine',
     async (loaded, load) => {
       const { startAgentNode } = await import('./agent-node.ts');
-      await runUntilStopped('agent', loaded.settings, version, startAgentNode(loaded, version, load));
+      await runUntilStopped('agent', loaded.settings, version, await startAgentNode(loaded, version, load));
     },
   );
+}
+
+/** Runs the frozen server for as long as the directory or the cluster is in data format 1, and otherwise the current one. */
+async function runServer(
+  options: Omit<FrozenNodeOptions, 'log'>,
+  runCurrent: (loaded: LoadedConfig<ServerSettings>, predecessor?: Predecessor) => Promise<'stopped' | 'format-1'>,
+): Promise<void> {
+  const { dataDir, threads, logLevel } = options.loaded.settings;
+  const preload = async (): Promise<void> => {
+    if (threads > 1) (await import('../../node/consensus-prestart.ts')).startWorkerEarly();
+    await options.preload();
+  };
+  if (!needsFrozenServer(dataDir)) {
+    await preload();
+    if ((await runCurrent(options.loaded)) === 'stopped') return;
+  }
+  const { runFrozenNode } = await import('./frozen-node.ts');
+  const switched = await runFrozenNode({ ...options, preload, log: createPinoLog({ level: logLevel }) });
+  if (switched !== null) await runCurrent(switched.loaded, switched.predecessor);
 }
 
 function nodeCommand(
@@ -96,8 +131,6 @@ function nodeCommand(
         dataDir = loaded.settings.dataDir;
         const warning = ownershipWarning(dataDir);
         if (warning !== undefined) startupLog(loaded.settings.logLevel).warn(warning);
-        if (kind !== 'agent' && loaded.settings.threads > 1)
-          (await import('../../node/consensus-prestart.ts')).startWorkerEarly();
         await start(loaded, load, options);
       } catch (thrown) {
         const error = asDirectoryError(thrown, dataDir);
@@ -134,9 +167,8 @@ async function runUntilStopped(
   kind: 'server' | 'agent',
   settings: NodeSettings,
   version: string,
-  starting: Promise<ClusterNode | null>,
+  node: ClusterNode | null,
 ): Promise<void> {
-  const node = await starting;
   if (node === null) return;
   printBanner(describeUp(kind, settings, version, node, isJournal(STDOUT)));
   await node.ended;

@@ -42,6 +42,9 @@ export interface Secrets {
   readonly warnings: readonly string[];
 }
 
+/** The content of the secret files that were pipes, by path. The frozen server cannot read them a second time. */
+export const pipedFiles = new Map<string, Uint8Array>();
+
 const FILE_BYTES_MAX = 65_536;
 const OTHERS_READ = 0o004;
 const OTHERS_SEARCH = 0o001;
@@ -173,7 +176,9 @@ async function readBounded(path: string): Promise<SecretFile | string> {
       length += bytesRead;
     }
     if (length > FILE_BYTES_MAX) return `has more than ${FILE_BYTES_MAX} bytes`;
-    return { bytes: new Uint8Array(buffer.subarray(0, length)), isOpenToOthers: await isOpenToOthers(file, path) };
+    const bytes = new Uint8Array(buffer.subarray(0, length));
+    if (!(await file.stat()).isFile()) pipedFiles.set(path, bytes);
+    return { bytes, isOpenToOthers: await isOpenToOthers(file, path) };
   } catch (error) {
     const { code = String(error) } = error as NodeJS.ErrnoException;
     return REASONS.get(code) ?? `cannot be read (${code})`;

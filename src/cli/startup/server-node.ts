@@ -1,4 +1,5 @@
 /** Starts and stops `carillon server`, a node that takes part in Raft consensus, serves clients and can run jobs. */
+
 import type { HealthView } from '../../api/backend/backend.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import { whyNoLeader } from '../../api/backend/state-checks.ts';
@@ -29,6 +30,7 @@ import { startClusterCertificate } from './cluster-certificate.ts';
 import {
   heardName,
   heardNodes,
+  isNewInFormat1,
   joinAsMember,
   type Member,
   newAddressOf,
@@ -37,6 +39,7 @@ import {
 } from './cluster-member.ts';
 import { type ClusterNode, clusterConfig, initProcess } from './cluster-node.ts';
 import type { LoadedConfig } from './config-reload.ts';
+import type { Predecessor } from './frozen-node.ts';
 import { admitsIdentities, joinTermsOf } from './join-terms.ts';
 import { LinkHealth } from './link-health.ts';
 import { startManagedNats } from './nats/managed-nats.ts';
@@ -45,7 +48,7 @@ import { openPeers, withPeerAddresses } from './nats/nats-peers.ts';
 import { OwnAddress } from './nats/own-address.ts';
 import { advertisedAddress, clusterSecretKey } from './node-parts.ts';
 import { startServing } from './serving-node.ts';
-import { openStartupServer, type Waiting } from './startup-server.ts';
+import { inheritedServer, openStartupServer, type Waiting } from './startup-server.ts';
 import type { StopSignals } from './stop-signals.ts';
 
 /** During shutdown, how long clients have to receive their responses after the running jobs have finished. */
@@ -53,13 +56,14 @@ const GRACE_MS = 1_000;
 /** Timeout for the leadership transfer, longer than an election. After it, the others elect a leader themselves. */
 const TRANSFER_MS = 2_000;
 
-/** Returns null if a signal arrives before the node has joined a cluster. */
+/** Returns null if a signal arrives before the node has joined a cluster, and `format-1` if the frozen server must run it. */
 export async function startServerNode(
   loaded: LoadedConfig<ServerSettings>,
   version: string,
   load: () => Promise<LoadedConfig>,
   onFresh: (directory: string) => void,
-): Promise<ClusterNode | null> {
+  predecessor?: Predecessor,
+): Promise<ClusterNode | null | 'format-1'> {
   const { settings, secrets } = loaded;
   const { nodeName } = settings;
   const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('server', loaded, version, load);
@@ -76,15 +80,11 @@ export async function startServerNode(
   const door = withPeerAddresses(secrets.nats, peers, own);
   const startNats = ({ context, ...rest }: Waiting) =>
     startWaitingNatsService({ door, cluster, version, ...rest, context: { ...context, operations: API } });
-  const waiting = await openStartupServer(settings.http, {
-    hasSso: loaded.sso !== undefined,
-    nodeName,
-    apiToken,
-    certificate,
-    log,
-    metrics,
-    startNats,
-  });
+  const startup = { hasSso: loaded.sso !== undefined, nodeName, apiToken, certificate, log, metrics, startNats };
+  const waiting =
+    predecessor === undefined
+      ? await openStartupServer(settings.http, startup)
+      : inheritedServer(settings.http, predecessor);
   const onWaiting = waiting.setReason;
   const member = await joinAsMember({
     ...{
@@ -96,7 +96,8 @@ export async function startServerNode(
       log,
       metrics,
       onStopProcess,
-      stopAsked: stop.asked,
+      // Inherited attempts can be drained only by a running node.
+      stopAsked: predecessor === undefined ? stop.asked : new Promise(() => {}),
       onWaiting,
       onFresh,
     },
@@ -107,6 +108,12 @@ export async function startServerNode(
     await waiting.close();
     return null;
   }
+  if (isNewInFormat1(member)) {
+    await Promise.all([waiting.close(), member.close()]);
+    await Promise.all([member.disk.close(), nats?.stop()]);
+    renewal.close();
+    return stop.close() ? null : 'format-1';
+  }
   waiting.setReason('it has found its cluster, and opens its log and state');
   const { directory, disk, natsAccess, natsHealth, presence, mesh } = member;
   const clock = new SystemClock();
@@ -116,6 +123,7 @@ export async function startServerNode(
   const links = new LinkHealth(member, clock);
   let isMember = () => true;
   const { node, backend, context, keepFresh, moveNats } = await startServing({
+    predecessor,
     settings,
     version,
     log: plainLog,
@@ -175,7 +183,14 @@ export async function startServerNode(
   const http = createHttpTransport({ context, nodeName, version, apiToken, certificate });
   const url = await waiting.handOver(http);
   const endRefreshing = keepFresh(log);
-  const service = startNatsService({ context, cluster, nodeName, version, door: natsAccess.door });
+  const service = startNatsService({
+    context,
+    cluster,
+    nodeName,
+    version,
+    door: natsAccess.door,
+    received: predecessor?.messages,
+  });
   // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
   if (mesh !== null) mesh.steerOthers = moveNats;

@@ -1,4 +1,5 @@
 /** Start-up shared by `dev` and `server`: a node that serves clients, and the API context for HTTP and NATS. */
+
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { systemTurns } from '../../actors/system-turns.ts';
@@ -38,10 +39,12 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
 import { summarizeJob } from '../../scheduler/state/notifications/subscribers.ts';
+import { markFormat } from '../../scheduler/storage/state-names.ts';
 import type { Disk } from '../../store/disk.ts';
 import type { BackupSettings } from '../settings/backup.ts';
 import type { ServerSettings } from '../settings/read-settings.ts';
 import type { ConfigReloader } from './config-reload.ts';
+import type { Predecessor } from './frozen-node.ts';
 import { MainMetrics } from './main-metrics.ts';
 import { createAccess } from './node-access.ts';
 import { createExecutors } from './node-executors.ts';
@@ -58,6 +61,7 @@ export interface ServingOptions {
   readonly metrics: PromMetrics;
   readonly renewal: ConfigReloader;
   readonly onStopProcess: StopProcess;
+  readonly predecessor: Predecessor | undefined;
   readonly disk: Disk;
   readonly directory: string;
   /** Null for a single-node cluster. */
@@ -101,16 +105,19 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     config,
     platform,
     secretKey,
+    predecessor,
   } = options;
+  await markFormat(disk, 2);
   const thread = settings.threads > 1 ? consensusThread({ directory, disk, nats, onStopProcess }) : null;
   renewal.onLogLevel((level) => thread?.setLogLevel(level));
   const zones = openZones();
   const { sender, messenger, close: closeMessenger } = startMessenger({ ...options, ...config, zones });
-  const { executors, executorsHere, programs } = createExecutors(settings, version, log, directory);
+  const { executors, executorsHere, programs } =
+    predecessor?.executors ?? createExecutors(settings, version, log, directory);
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' });
   const mainText = () => mainMetrics.text();
   const started = await startNode(
-    { ...config, isServer: true },
+    { ...config, isServer: true, firstSession: predecessor?.firstSession ?? undefined },
     {
       clock: new SystemClock(),
       random: Math.random,

@@ -39,7 +39,8 @@ export async function loadSettings<Read extends NodeSettings>(
   node: NodeCommand,
   options: NodeOptions,
 ): Promise<LoadedConfig<Read>> {
-  const { settings, faults } = checkSettings(node, await readSources(node, options), openZones());
+  const sources = await readSources(node, options);
+  const { settings, faults } = checkSettings(node, sources, openZones());
   const { secrets, faults: ofFiles } = await checkSecrets(settings);
   const {
     faults: ofJoin = [],
@@ -59,7 +60,7 @@ export async function loadSettings<Read extends NodeSettings>(
     ...readProxyConfig(settings as Read, ENVIRONMENT).warnings,
   ];
   const allSecrets = { ...secrets, ...token, warnings: allWarnings };
-  return { settings: settings as Read, secrets: allSecrets, post, ...(sso && { sso }) };
+  return { settings: settings as Read, sources, secrets: allSecrets, post, ...(sso && { sso }) };
 }
 
 /** Loads `--sso-file` and the secret files that it refers to. Throws `settings`. Called again on SIGHUP. */

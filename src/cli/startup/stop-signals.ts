@@ -15,6 +15,7 @@ export class StopSignals {
   #deadline: NodeJS.Timeout | null = null;
   /** SIGTERM may be a service restart; SIGINT (Ctrl-C) means stop everything. */
   #isRestart = false;
+  #onSignal: (signal: NodeJS.Signals) => void = () => {};
   /** Resolves on the first signal, even if it arrives during start-up. */
   readonly asked: Promise<void>;
 
@@ -23,7 +24,7 @@ export class StopSignals {
     this.#log = log;
     this.asked = new Promise((resolve) => {
       let firstSignalMs: number | null = null;
-      const onSignal = (signal: NodeJS.Signals) => {
+      this.#onSignal = (signal) => {
         const nowMs = performance.now();
         if (firstSignalMs !== null) return nowMs - firstSignalMs < DUPLICATE_SIGNAL_MS ? undefined : exitWithCode(1);
         firstSignalMs = nowMs;
@@ -35,9 +36,15 @@ export class StopSignals {
         this.#exitWithin(drainMs + STOP_MS);
         resolve();
       };
-      process.on('SIGINT', onSignal);
-      process.on('SIGTERM', onSignal);
+      process.on('SIGINT', this.#onSignal);
+      process.on('SIGTERM', this.#onSignal);
     });
+  }
+
+  /** Stops listening. Returns true if a signal has arrived. */
+  close(): boolean {
+    process.off('SIGINT', this.#onSignal).off('SIGTERM', this.#onSignal);
+    return this.#deadline !== null;
   }
 
   /** Drains the node, extending the shutdown deadline by the grace period of any jobs still running. */

@@ -13,13 +13,14 @@ import type { StateSource } from '../../raft/log/log-open.ts';
 import type { Disk } from '../../store/disk.ts';
 import { isCorruptionError } from '../../store/open-error.ts';
 import type { Storage } from '../../store/storage.ts';
-import { stateMeta } from './snapshot.ts';
+import { holdsFormat1, stateMeta } from './snapshot.ts';
 import {
   type OpenedStorage,
   openStateStorage,
   pointToState,
   readStateNames,
   replaceWithEmptyState,
+  revertToFormat1,
 } from './state-names.ts';
 import { findCorruption } from './verify.ts';
 
@@ -67,6 +68,7 @@ async function openAndVerify(disk: Disk, name: string): Promise<Verified> {
   if (distrust !== null) return { storage: null, fault: distrust };
   try {
     const { storage } = await openStateStorage(disk);
+    if (holdsFormat1(storage)) await revertToFormat1(disk);
     return { storage, fault: await findCorruption(disk, name, storage) };
   } catch (error) {
     if (!isCorruptionError(error)) throw error;

@@ -15,11 +15,11 @@ import {
   type StorageSnapshot,
 } from '../../store/storage.ts';
 import { HASH_KEY, hashRow, readMeta, readRowHash, type State } from '../state/core/state.ts';
-import { checkLevel } from '../state/model/feature-level.ts';
+import { checkLevel, isOfFormat1 } from '../state/model/feature-level.ts';
 import { decodeRow } from '../state/model/row-bytes.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { MetaRow } from '../state/model/rows.ts';
-import { FIRST_NAME, pointToState, type StateNames } from './state-names.ts';
+import { FIRST_NAME, pointToState, revertToFormat1, type StateNames } from './state-names.ts';
 
 const CHUNK_BYTES = 200 * 1024;
 /**
@@ -38,6 +38,10 @@ const ALL_ROWS = { from: '', to: '\x7f' };
 export function stateMeta(storage: Storage): SnapshotMeta {
   const { appliedIndex, appliedTerm } = readMeta(storage);
   return { index: appliedIndex, term: appliedTerm };
+}
+
+export function holdsFormat1(storage: Storage): boolean {
+  return isOfFormat1(storage.get(keys.meta) ?? NO_BYTES);
 }
 
 export function createSnapshotPort(options: {
@@ -213,12 +217,14 @@ class RowWriter implements SnapshotWriter {
 
   finish(done: (error: Error | null) => void): void {
     const { disk, state, storage, meta, name, onInstalled } = this.#receiving;
+    // Throw instead of reporting an error: this build must stop, not request another snapshot. A later level may hash
+    // its rows differently, so this check comes first.
+    checkLevel(readMeta(storage), state.knownLevel);
+    if (holdsFormat1(storage)) return void revertToFormat1(disk).catch(done);
     const found = stateMeta(storage);
     if (this.#partial.length > 0 || found.index !== meta.index || readRowHash(storage) !== this.#rowHash) {
       return done(this.#damaged());
     }
-    // Throw instead of reporting an error: this build must stop, not request another snapshot.
-    checkLevel(readMeta(storage), state.knownLevel);
     pointToState(disk, name).then(
       () => {
         // The server is shutting down; its next start finds the new state through the pointer file.

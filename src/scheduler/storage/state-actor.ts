@@ -11,10 +11,10 @@ import type { Entry, RaftAnswer, RaftEvent, RaftRequest, RoleStatus } from '../.
 import { apply } from '../state/apply.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
-import { decodeCommand } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import { ALL_CHANGED, type Changes } from './changes.ts';
 import { isHashPoint, type StateHash } from './comparison.ts';
+import { commandOf } from './entry-command.ts';
 import { Flusher, type StoredAnswer } from './flusher.ts';
 
 export type StateMessage =
@@ -29,6 +29,7 @@ export type StateMessage =
       readonly outcome: AskOutcome<RaftAnswer>;
     }
   | { readonly type: 'continue' }
+  | { readonly type: 'failed'; readonly error: Error }
   | { readonly type: 'flush' }
   | { readonly type: 'encode' }
   | {
@@ -88,6 +89,8 @@ export interface StateOptions {
   /** The actor that responds to this server's clients. It receives all events and progress. */
   readonly calls: () => ActorRef<EventsMessage | Progress, unknown>;
   readonly onConfiguration: (message: ConfigurationMessage) => void;
+  /** Called if the log starts in data format 1. `done` receives the error that stops the process. */
+  readonly revertToFormat1: (done: (error: Error) => void) => void;
   /** Receives the row hash after certain entries, which are the same on all servers. */
   readonly onNoted: (note: StateHash) => void;
   /** Called after each entry; the simulator checks its invariants here. */
@@ -122,6 +125,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   /** A pending role change. A server acts as leader only after applying everything committed earlier. */
   #nextRole: Extract<RaftEvent, { type: 'role' }> | null = null;
   #isContinuing = false;
+  #isStopping = false;
   #commitIndex: number;
   readonly #storing: Flusher;
   readonly #failureLog: Pick<Log, 'error'>;
@@ -170,6 +174,8 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       case 'continue':
         this.#isContinuing = false;
         return this.#work();
+      case 'failed':
+        throw message.error;
       case 'role':
         this.#nextRole = message;
         return this.#work();
@@ -189,10 +195,11 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   }
 
   #work(): void {
-    if (this.#isContinuing) return;
+    if (this.#isContinuing || this.#isStopping) return;
     const { state } = this.#options;
     const { records, agents } = state.meta;
     const events = this.#applySlice();
+    if (this.#isStopping) return;
     this.#readBehind();
     // Flush immediately, or a revoked token or agent would keep working until the next flush.
     if (state.meta.records !== records || state.meta.agents !== agents) this.#storing.hurry();
@@ -222,7 +229,12 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       const entry = this.#queue[this.#next] as Entry;
       this.#next += 1;
       if (entry.index <= state.meta.appliedIndex) continue;
-      const command = entry.kind === 'command' ? decodeCommand(entry.data) : null;
+      const command = commandOf(state, entry);
+      if (command === 'format-1') {
+        this.#isStopping = true;
+        this.#options.revertToFormat1((error) => this.#context.self.send({ type: 'failed', error }));
+        break;
+      }
       const { loggedMs } = state.meta;
       const events = apply(state, entry, command);
       // Hashing adds no cost, because the next flush reuses the encoded rows.

@@ -1,9 +1,12 @@
 /** `carillon cluster recover`: offline recovery from quorum loss, using the data directory of a stopped server. */
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { silentLog } from '../../../base/telemetry.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
+import type { Recovered } from '../../../format-1/contract.ts';
+import { IS_FORMAT_2_ENABLED, needsFrozenServer, withFrozenServer } from '../../../format-1/system-frozen-server.ts';
 import { formatTime } from '../common/output.ts';
 import { fail } from '../common/session.ts';
 
@@ -35,32 +38,39 @@ export function addRecoverCommand(cluster: Command): void {
 async function recover({ dataDir, json = false }: RecoverFlags, version: string): Promise<string> {
   if (dataDir === undefined)
     throw new CodedError('invalid', '--data-dir is required: specify the data directory of the server');
-  const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }, { existsSync }] = await Promise.all([
+  if (!existsSync(dataDir)) throw new CodedError('invalid', `--data-dir ${dataDir}: there is no such directory`);
+  const recovered = needsFrozenServer(dataDir) ? await recoverFormat1(dataDir, version) : null;
+  const { identity, jobs, loggedMs, woundText } = recovered ?? (await recoverFormat2(dataDir, version));
+  const { clusterName, nodeName } = identity;
+  if (json) return `${JSON.stringify({ cluster: clusterName, server: nodeName, jobs, as_of: new Date(loggedMs) })}\n`;
+  const lost = woundText === null ? '' : `its log had lost entries before: ${woundText}\n`;
+  return (
+    `cluster ${clusterName} goes on from server ${nodeName}, with ${pluralize(jobs, 'job')} as of ${formatTime(loggedMs)}\n${lost}` +
+    `1. start ${nodeName} as before: it leads alone, and times that were due meanwhile are missed: restored\n` +
+    '2. start the other servers with empty directories, and add each: carillon cluster add NAME\n' +
+    '3. start agents again that ran meanwhile\n'
+  );
+}
+
+/** Returns null if the log contains the switch entry. The directory is then converted, and not yet recovered. */
+async function recoverFormat1(directory: string, version: string): Promise<Recovered | null> {
+  const { DirectoryConverter } = await import('../../../format-1/system-converter.ts');
+  const converter = IS_FORMAT_2_ENABLED ? new DirectoryConverter(directory) : null;
+  const recovered = await withFrozenServer((server) => server.recover({ directory, version, converter }));
+  if (recovered === null) await converter?.commit();
+  return recovered;
+}
+
+async function recoverFormat2(directory: string, version: string): Promise<Recovered> {
+  const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }] = await Promise.all([
     import('../../../node/recover-server.ts'),
     import('../../../store/system-disk.ts'),
     import('../../../scheduler/state/model/feature-level.ts'),
-    import('node:fs'),
   ]);
-  if (!existsSync(dataDir)) throw new CodedError('invalid', `--data-dir ${dataDir}: there is no such directory`);
-  const disk = await openSystemDisk(dataDir);
+  const disk = await openSystemDisk(directory);
+  const mint = (): string => randomBytes(16).toString('hex');
   try {
-    const { identity, jobs, loggedMs, woundText } = await recoverServer({
-      disk,
-      log: silentLog,
-      version,
-      knownLevel: KNOWN_LEVEL,
-      nowMs: Date.now(),
-      mint: () => randomBytes(16).toString('hex'),
-    });
-    const { clusterName, nodeName } = identity;
-    if (json) return `${JSON.stringify({ cluster: clusterName, server: nodeName, jobs, as_of: new Date(loggedMs) })}\n`;
-    const lost = woundText === null ? '' : `its log had lost entries before: ${woundText}\n`;
-    return (
-      `cluster ${clusterName} goes on from server ${nodeName}, with ${pluralize(jobs, 'job')} as of ${formatTime(loggedMs)}\n${lost}` +
-      `1. start ${nodeName} as before: it leads alone, and times that were due meanwhile are missed: restored\n` +
-      '2. start the other servers with empty directories, and add each: carillon cluster add NAME\n' +
-      '3. start agents again that ran meanwhile\n'
-    );
+    return await recoverServer({ disk, log: silentLog, version, knownLevel: KNOWN_LEVEL, nowMs: Date.now(), mint });
   } finally {
     await disk.close();
   }

@@ -253,8 +253,8 @@ export const FINISHES_MAX = 100;
 /** An expiry ends a run and also takes it out of its queue. */
 export const EXPIRIES_MAX = 75;
 
-/** Version 2 omits job fields that have their default value. */
-const COMMAND_VERSION = 2;
+/** Servers of data format 1 stop at a version above 2. */
+const COMMAND_VERSION = 3;
 
 export function encodeCommand(command: Command): Uint8Array {
   const text = JSON.stringify([COMMAND_VERSION, command]);

@@ -13,7 +13,9 @@
 import { CodedError } from '../../../base/errors.ts';
 
 /** The highest feature level that this build supports. */
-export const KNOWN_LEVEL = 10;
+export const KNOWN_LEVEL = 11;
+/** The first level of data format 2. The frozen server runs the clusters below it. */
+export const FORMAT_2_LEVEL = 11;
 
 export interface ClusterLevel {
   /** Never decreases. */
@@ -53,6 +55,15 @@ export function checkVersion(what: string, version: number, known: number): void
     'directory-unusable',
     `the directory holds a ${what} of version ${version}, of a build before the first release: ${remedy}`,
   );
+}
+
+/** The version of all commands and rows in data format 1. */
+export const FORMAT_1_VERSION = 2;
+const FORMAT_1_PREFIX = Buffer.from(`[${FORMAT_1_VERSION},`);
+
+/** Whether an encoded command or `meta` row belongs to data format 1. */
+export function isOfFormat1(bytes: Uint8Array): boolean {
+  return FORMAT_1_PREFIX.every((byte, position) => bytes[position] === byte);
 }
 
 export type WrittenRow = readonly [version: number, row: object];

@@ -7,9 +7,16 @@ import { NEW_STATUS, type StatusRow } from './status-row.ts';
 
 /** Version 2 omits job and status fields that have their default values. */
 const ROW_VERSION = 2;
+/** Servers of data format 1 read this row before they verify a directory or a snapshot, and stop at its version. */
+const META_VERSION = 3;
 
 export function encodeRow(row: StateRow): Uint8Array {
-  return Buffer.from(JSON.stringify([ROW_VERSION, shortRow(row)]), 'utf8');
+  return Buffer.from(JSON.stringify([row.type === 'meta' ? META_VERSION : ROW_VERSION, shortRow(row)]), 'utf8');
+}
+
+/** Released command lines read the `meta` row of a backup, and would reject its stored version. */
+export function metaForBackup(stored: Uint8Array): string {
+  return JSON.stringify([ROW_VERSION, decodeRow(stored)]);
 }
 
 function shortRow(row: StateRow): object {
@@ -23,7 +30,7 @@ export function decodeRow<Row extends StateRow>(bytes: Uint8Array): Row {
 
 export function readRow<Row extends StateRow>([version, written]: WrittenRow): Row {
   const row = written as Row;
-  checkVersion('row', version, ROW_VERSION);
+  if (version !== META_VERSION || row.type !== 'meta') checkVersion('row', version, ROW_VERSION);
   if (row.type === 'job') return { ...row, job: fullJob(row.job) };
   return row.type === 'status' ? (withDefaults<StatusRow>(row, NEW_STATUS) as Row) : row;
 }
