@@ -1,4 +1,5 @@
 /** Data directories that released builds wrote are opened whole by this one. README.md says where they come from. */
+import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -6,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
-import { type DevNode, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { assertNoHole, type Door, type Fire } from '../helpers/fires.ts';
 import { freeJoinPort } from '../helpers/free-port.ts';
 import { insist } from '../helpers/insist.ts';
@@ -111,7 +112,19 @@ async function startAsListed(line: string, folder: string, natsUrl: string): Pro
   const place = args.indexOf('--data-dir');
   const [, directory = ''] = args.splice(place, 2);
   const environment = args.includes('--nats-peers') ? { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` } : {};
-  return startNode(kind, { directory: join(folder, directory), args, environment, workingDirectory: folder });
+  const node = await startNode(kind, {
+    directory: join(folder, directory),
+    args,
+    environment,
+    workingDirectory: folder,
+  });
+  if (kind !== 'agent' && FORMAT.CARILLON_TEST_FORMAT_2 === '1')
+    await until('the state is converted', () => isConverted(node), READY_MS_MAX);
+  return node;
+}
+
+async function isConverted({ directory }: DevNode): Promise<true | undefined> {
+  return isFormat2(await readFile(join(directory, 'state-name')).catch(() => undefined)) || undefined;
 }
 
 /** On a busy machine the leader may change meanwhile, and for a moment nobody knows the newest state. */

@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { seededRandom } from '../../src/base/random.ts';
+import { silentLog } from '../../src/base/telemetry.ts';
+import type { HaltedState } from '../../src/format-1/contract.ts';
+import { commitConversion, convertState } from '../../src/format-1/conversion.ts';
+import { EMPTY_META, readMeta } from '../../src/scheduler/state/core/state.ts';
+import { openVerifiedState } from '../../src/scheduler/storage/open-state.ts';
+import { isFormat2, markFormat, readStateNames } from '../../src/scheduler/storage/state-names.ts';
+import type { Disk } from '../../src/store/disk.ts';
+import type { Storage } from '../../src/store/storage.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { MemoryDrive } from '../store/memory-disk.ts';
+
+const META = { ...EMPTY_META, appliedIndex: 70, appliedTerm: 3, featureLevel: 11, cluster: 'shop' };
+const rowOf = (key: string, row: object) => ({ key, value: Buffer.from(JSON.stringify([2, row])) });
+/** Enough for several batches. */
+const PAYLOADS = ['a', 'b', 'c', 'd', 'e'].map((id) =>
+  rowOf(`payload/${id}`, { type: 'payload', text: id.repeat(600_000) }),
+);
+const ROWS = [rowOf('meta', META), ...PAYLOADS];
+
+const OLD: HaltedState = {
+  index: META.appliedIndex,
+  get: (key) => ROWS.find((row) => row.key === key)?.value,
+  async *pages() {
+    for (const row of ROWS) yield [row];
+  },
+};
+
+class Directory {
+  readonly clock = new VirtualClock(0);
+  readonly drive = new MemoryDrive({ label: 'data', clock: this.clock });
+  disk: Disk = this.drive.open();
+
+  static async inFormat1() {
+    const directory = new Directory();
+    const storage = await directory.disk.openStorage('state');
+    const batch = ROWS.map((row) => ({ type: 'put' as const, ...row }));
+    await directory.run(new Promise((resolve) => storage.write(batch, resolve)).then(() => storage.close()));
+    return directory;
+  }
+
+  get isFormat2() {
+    return isFormat2(this.drive.file('state-name'));
+  }
+
+  async run<Result>(work: Promise<Result>): Promise<Result> {
+    let isDone = false;
+    const finish = () => (isDone = true);
+    work.then(finish, finish);
+    for (; !isDone; await nextTurn()) this.clock.advance(1);
+    return work;
+  }
+
+  restart(seed = 1) {
+    this.drive.crash(seededRandom(seed), 'any-subset');
+    this.disk = this.drive.open();
+  }
+
+  openState() {
+    return this.run(openVerifiedState({ disk: this.disk, log: silentLog, findSource: async () => 'nobody' }));
+  }
+}
+
+async function convert(disk: Disk, old = OLD) {
+  await commitConversion(disk, await convertState(old, disk, () => {}));
+}
+
+function assertWhole(storage: Storage) {
+  assert.deepEqual(readMeta(storage), META);
+  for (const { key, value } of PAYLOADS) assert.ok(value.equals(storage.get(key) ?? Buffer.alloc(0)), key);
+}
+
+/** Calls `before` ahead of each operation on the disk or one of its storages. */
+function intercepted<Target extends object>(target: Target, before: () => void): Target {
+  return new Proxy(target, {
+    get(_, name) {
+      const member = Reflect.get(target, name);
+      if (typeof member !== 'function') return member;
+      return (...args: unknown[]) => {
+        before();
+        const result = member.apply(target, args);
+        return name === 'openStorage' ? result.then((storage: Storage) => intercepted(storage, before)) : result;
+      };
+    },
+  });
+}
+
+for (const fault of ['crash', 'full disk']) {
+  test(`after a ${fault} at any step of a conversion, one format has all rows, and the conversion can finish`, async () => {
+    let steps = 0;
+    const counted = await Directory.inFormat1();
+    await counted.run(convert(intercepted(counted.disk, () => steps++)));
+    assert.ok(steps > 15, `only ${steps} steps`);
+
+    for (let step = 0; step <= steps; step += 1) {
+      const directory = await Directory.inFormat1();
+      let left = step;
+      const interrupted = new Promise<void>((resolve) => {
+        const disk = intercepted(directory.disk, () => {
+          if (left-- !== 0) return;
+          if (fault === 'full disk') return directory.drive.fail('no space left on device');
+          directory.drive.crash(seededRandom(step), 'any-subset');
+          resolve();
+        });
+        convert(disk).then(resolve, () => resolve());
+      });
+      await directory.run(interrupted);
+      directory.restart(step);
+
+      assert.equal(directory.isFormat2, step === steps, `step ${step}`);
+      if (!directory.isFormat2) {
+        const old = await directory.disk.openStorage((await readStateNames(directory.disk)).name);
+        assertWhole(old);
+        await directory.run(old.close().then(() => convert(directory.disk)));
+      }
+      assertWhole((await directory.openState()).storage);
+      assert.deepEqual(await directory.disk.storageNames(), ['state-converted-70']);
+    }
+  });
+}
+
+test('a conversion whose rows do not read back as written fails, and frees its space', async () => {
+  const directory = await Directory.inFormat1();
+  const overwriting = {
+    ...OLD,
+    async *pages() {
+      yield [...ROWS, rowOf('payload/e', { type: 'payload', text: '' })];
+    },
+  };
+
+  await assert.rejects(directory.run(convert(directory.disk, overwriting)), /the converted state is corrupt/);
+
+  assert.equal(directory.isFormat2, false);
+  assert.deepEqual(await directory.disk.storageNames(), ['state']);
+});
+
+test('a server that missed the switch entry keeps its old state until it has a new one', async () => {
+  const directory = await Directory.inFormat1();
+
+  await directory.run(commitConversion(directory.disk, null));
+
+  assert.equal(directory.isFormat2, true);
+  assert.equal(readMeta((await directory.openState()).storage).appliedIndex, 0);
+  assertWhole(await directory.disk.openStorage('state'));
+});
+
+test('a format-1 state in a directory marked as format 2 goes back to the frozen server unchanged', async () => {
+  const directory = await Directory.inFormat1();
+  await markFormat(directory.disk, 2);
+
+  await assert.rejects(directory.openState(), { code: 'storage-failed', message: /data in format 1/ });
+
+  assert.equal(directory.isFormat2, false);
+  assertWhole(await directory.disk.openStorage((await readStateNames(directory.disk)).name));
+});

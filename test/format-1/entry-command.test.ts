@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Command, encodeCommand } from '../../src/scheduler/state/model/command.ts';
+import { commandOf } from '../../src/scheduler/storage/entry-command.ts';
+import { Machine } from '../scheduler/machine.ts';
+
+const COMMAND: Command = { type: 'start-children', nowMs: 1 };
+const OLD = { index: 2, term: 1, kind: 'command', data: Buffer.from(JSON.stringify([2, COMMAND])) } as const;
+
+test('a format-1 command after the switch entry is skipped', () => {
+  const machine = new Machine();
+  machine.apply({ type: 'raise-level', nowMs: 0, level: 11, version: '' });
+
+  assert.equal(commandOf(machine.state, OLD), null);
+  assert.deepEqual(commandOf(machine.state, { ...OLD, data: encodeCommand(COMMAND) }), COMMAND);
+});
+
+test('a server without a state leaves a format-1 command to the frozen server', () => {
+  assert.equal(commandOf(new Machine().state, OLD), 'format-1');
+});

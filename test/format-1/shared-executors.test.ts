@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Executor, Task } from '../../src/executors/executor.ts';
+import { SharedExecutors } from '../../src/format-1/shared-executors.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+import { ExecutorWorld, FakeExecutor } from '../executors/executor-world.ts';
+
+function share() {
+  const [clock, executor] = [new VirtualClock(5_000), new FakeExecutor()];
+  const shared = new SharedExecutors(new Map([['shell', executor]]), clock);
+  const [frozen, next] = [
+    shared.forFrozenServer.get('shell') as Executor,
+    shared.forNextServer.get('shell') as Executor,
+  ];
+  return { clock, executor, shared, frozen, next };
+}
+
+test('each result reaches exactly one of the two servers', async () => {
+  const { executor, shared, frozen, next } = share();
+  const reported: string[] = [];
+  for (const execution of ['before', 'between', 'after'])
+    frozen.start({ execution } as Task, () => reported.push(execution));
+
+  executor.end('before');
+  await nextTurn();
+  shared.detach();
+  executor.end('between', { exitCode: 1 });
+  await nextTurn();
+  const resumed = (await next.resume?.()) ?? [];
+  executor.end('after', { exitCode: 2 });
+
+  const results = resumed.map(async ({ execution, startedAtMs, ending }) => [
+    execution,
+    startedAtMs,
+    (await ending).exitCode,
+  ]);
+  assert.deepEqual(await Promise.all(results), [
+    ['between', 5_000, 1],
+    ['after', 5_000, 2],
+  ]);
+  assert.deepEqual(reported, ['before']);
+});
+
+test('run hosts stay open and hear from the node until the next server resumes their attempts', async (context) => {
+  const { clock, executor, shared, frozen, next } = share();
+  frozen.keptUntil?.(7_000);
+  const [keptUntil, close] = [context.mock.method(executor, 'keptUntil'), context.mock.method(executor, 'close')];
+
+  shared.detach();
+  await frozen.close();
+  clock.advance(1_000);
+  await next.resume?.();
+  clock.advance(10_000);
+
+  assert.deepEqual(
+    keptUntil.mock.calls.flatMap((call) => call.arguments),
+    [7_000, 7_000, 7_000],
+  );
+  assert.equal(close.mock.callCount(), 0);
+});
+
+test('an order that never reached the frozen server is assigned again, and one from before its start is lost', async () => {
+  const world = await ExecutorWorld.welcomed({ firstSession: 7 });
+
+  const executions = [6, 7].map((session) => ({ execution: `e${session}`, session }));
+  world.send({ type: 'reconcile', executions });
+  world.advance(10);
+
+  assert.deepEqual(
+    world.finishes().map(({ execution, outcome }) => `${execution} ${outcome}`),
+    ['e6 lost', 'e7 refused'],
+  );
+});
