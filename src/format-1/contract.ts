@@ -7,7 +7,7 @@
  * These types describe code that cannot change. If an imported type changes, adapt the values in this folder.
  */
 
-import type { Server } from 'node:http';
+import type { HttpServer } from '../api/transports/fastify-server.ts';
 import type { ReceivedMessage } from '../api/transports/nats-buffer.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { Executor } from '../executors/executor.ts';
@@ -71,11 +71,18 @@ export interface Converter {
   convert(state: HaltedState, log: Log): Promise<void>;
 }
 
+interface OldRow {
+  readonly key: string;
+  readonly value: Uint8Array;
+}
+
 /** The state after the switch entry, which no later entry changes. */
 export interface HaltedState {
   readonly index: number;
   /** Yields all rows in key order, except the row hash. Throws at the end if they do not match that hash. */
-  pages(): AsyncIterable<readonly { readonly key: string; readonly value: Uint8Array }[]>;
+  pages(): AsyncIterable<readonly OldRow[]>;
+  /** Returns the first `limit` rows with `from <= key < to`. */
+  scan(range: { readonly from: string; readonly to: string; readonly limit: number }): Promise<readonly OldRow[]>;
   get(key: string): Uint8Array | undefined;
 }
 
@@ -89,7 +96,7 @@ export interface HandOver {
   /** Messages on job subjects that were received and have started no run yet, in order. */
   readonly messages: readonly ReceivedMessage[];
   /** Still listening. It answers liveness probes, and holds other requests for up to 4.5 s. */
-  readonly server: Server;
+  readonly server: HttpServer;
   readonly url: string;
   /** Call after replacing the `request` listener of `server`. Emits the held requests and any missed signal again. */
   release(): void;

@@ -24,6 +24,7 @@ const ROWS = [rowOf('meta', META), ...PAYLOADS];
 const OLD: HaltedState = {
   index: META.appliedIndex,
   get: (key) => ROWS.find((row) => row.key === key)?.value,
+  scan: async ({ from, to, limit }) => ROWS.filter(({ key }) => from <= key && key < to).slice(0, limit),
   async *pages() {
     for (const row of ROWS) yield [row];
   },

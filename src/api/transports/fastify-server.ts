@@ -46,13 +46,15 @@ export interface HttpServerOptions {
   readonly isLoopback?: boolean;
 }
 
+export type HttpServer = Server;
+
 export interface HttpTransport {
   /** For tests, which inject requests without a socket. */
   readonly instance: FastifyInstance;
   /** Returns the actual URL. Throws `address-in-use`, or `settings` for an address that is not local. */
   listen(address: { readonly host: string; readonly port: number }): Promise<string>;
   /** Takes over the socket of `previous` without refusing or resetting a connection. Do not close `previous` later. */
-  takeOver(previous: Server, host: string): Promise<void>;
+  takeOver(previous: HttpServer, host: string): Promise<void>;
   /** Stops accepting requests, waits up to `graceMs` for those in flight, then closes their connections. */
   close(graceMs: number): Promise<void>;
 }

@@ -37,6 +37,8 @@ export class JobSubjects {
   readonly #buffer: MessageBuffer;
   /** The connection for responses. It is kept after `use(null)`, so that buffered messages are still answered. */
   #responding: NatsConnection | null = null;
+  /** Messages from an earlier service, which wait for a connection on which they can be answered. */
+  readonly #inherited: ReceivedMessage[];
   #drained: Promise<unknown> = Promise.resolve();
 
   constructor(context: ApiContext, queue: string, received: readonly ReceivedMessage[] = []) {
@@ -45,7 +47,7 @@ export class JobSubjects {
     this.#log = rateLimited(context.log, context.clock, LINES_PER_MINUTE);
     this.#buffer = new MessageBuffer(context, (reply, answer) => this.#respond(reply, answer));
     context.metrics.count(DISCONNECTS, {}, 0);
-    for (const { job, message } of received) this.#buffer.add(job, message);
+    this.#inherited = [...received];
   }
 
   /** Null stops consuming messages. */
@@ -63,6 +65,7 @@ export class JobSubjects {
       return;
     }
     this.#responding = connection;
+    this.#submitInherited();
     // Check on every change: after a snapshot, the new state is readable only a moment after its notification.
     this.#stopListening ??= this.#context.backend.listen(() => {
       if (this.#context.backend.subjectsIndex() !== this.#index) this.#read();
@@ -80,6 +83,7 @@ export class JobSubjects {
   /** Unsubscribes, and settles all buffered messages. */
   async close(): Promise<void> {
     this.use(null);
+    this.#submitInherited();
     await new Promise<void>((resolve) => {
       const timer = this.#context.clock.after(DRAIN_MS, resolve);
       void this.#drained.then(() => {
@@ -88,6 +92,10 @@ export class JobSubjects {
       });
     });
     await this.#buffer.close();
+  }
+
+  #submitInherited(): void {
+    for (const { job, message } of this.#inherited.splice(0)) this.#buffer.add(job, message);
   }
 
   /** Reads are serialised; the next one picks up whatever this one missed. */

@@ -71,5 +71,11 @@ async function prepareSwitch({ loaded: { settings }, preload }: FrozenNodeOption
 /** Takes over the credentials that a SIGHUP has replaced, so that the switch cannot bring back the old ones. */
 function withReloadable(current: Config, { secrets, post, sso }: Config): Config {
   const apiToken = current.secrets.apiToken && (secrets.apiToken ?? current.secrets.apiToken);
-  return { ...current, secrets: { ...current.secrets, apiToken }, post, ...(current.sso && sso && { sso }) };
+  const certificate = current.secrets.certificate && secrets.certificate;
+  return {
+    ...current,
+    secrets: { ...current.secrets, apiToken, ...(certificate && { certificate }) },
+    post,
+    ...(current.sso && sso && { sso }),
+  };
 }
