@@ -18,7 +18,11 @@ export const LEVEL_FILE = 'classic-level.node';
 /** Writes into `folder`. Gives the folders of the packages that it took something from. */
 export async function bundle(folder) {
   const bundling = await rolldown({
-    input: Object.fromEntries(ENTRIES.map((file) => [basename(file, '.js'), file])),
+    input: {
+      ...Object.fromEntries(ENTRIES.map((file) => [basename(file, '.js'), file])),
+      // The frozen server imports it too.
+      'classic-level': 'node_modules/classic-level/index.js',
+    },
     platform: 'node',
     // Piscina does without it: we set the niceness of whole processes.
     external: '@napi-rs/nice',

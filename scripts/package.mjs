@@ -7,6 +7,7 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle, LEVEL_FILE } from './bundle.mjs';
 import { bashCompletion, manualPage } from './command-help.mjs';
+import { UNPACKED } from './frozen-server.mjs';
 import { addNatsServer } from './nats-server.mjs';
 import { installPackagedNode } from './prerequisites.mjs';
 import { makeDebianPackage, makeRpm } from './system-packages.mjs';
@@ -59,7 +60,7 @@ writeFileSync(`${folder}/share/carillon.1`, await manualPage(version, process.en
 writeFileSync(`${folder}/share/carillon`, await bashCompletion());
 const nats = addNatsServer({ folder: `${folder}/nats-server`, version: config.nats, architecture });
 const parts = [...addNode(), ...nats, ...packages.map(addLicence), ...readJson('web/dist/licences.json')];
-writeJson(`${folder}/sbom.json`, billOfMaterials(parts));
+writeJson(`${folder}/sbom.json`, billOfMaterials([...parts, ...addFrozenServer()]));
 run('chmod', '--recursive', 'u=rwX,go=rX', folder);
 const making = { folder, root: `${OUTPUT}/root`, version, description, license, run };
 const made = [
@@ -118,15 +119,32 @@ function addLicence(from) {
   return { name, version, identifier: license };
 }
 
+/** Its only import, `classic-level`, resolves to the program's bundled copy, which matches the native add-on. */
+function addFrozenServer() {
+  cpSync(UNPACKED, `${folder}/${UNPACKED}`, { recursive: true });
+  const level = `${folder}/node_modules/classic-level`;
+  writeJson(`${level}/package.json`, { ...readJson(`${level}/package.json`), type: 'module', exports: './index.js' });
+  writeFileSync(
+    `${level}/index.js`,
+    "import level from '../../dist/classic-level.js';\nexport const { ClassicLevel } = level;\n",
+  );
+  return readJson(`${UNPACKED}/packages.json`).map(({ name, version, license }) => ({
+    name,
+    version,
+    identifier: license,
+  }));
+}
+
 /** In the format of CycloneDX. */
 function billOfMaterials(parts) {
-  const components = parts.map(({ type = 'library', name, version, identifier, purl }) => ({
+  const all = parts.map(({ type = 'library', name, version, identifier, purl }) => ({
     type,
     name,
     version,
     ...(identifier === undefined ? {} : { licenses: [{ expression: identifier }] }),
     purl: purl ?? `pkg:npm/${name.replace('@', '%40')}@${version}`,
   }));
+  const components = [...new Map(all.map((part) => [part.purl, part])).values()];
   const component = { type: 'application', name, version, licenses: [{ expression: license }] };
   return { bomFormat: 'CycloneDX', specVersion: '1.6', version: 1, metadata: { component }, components };
 }

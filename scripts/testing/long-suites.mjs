@@ -45,8 +45,9 @@ export const SUITES = {
     debian: ['default-jre-headless', 'exim4-daemon-light', 'maven', 'python3-pip', 'rabbitmq-server'],
   },
   package: {
-    about: 'the .deb, .rpm and tarball on a minimal Debian',
+    about: 'a rebuild of the frozen server; the .deb, .rpm and tarball on a minimal Debian',
     command: [
+      'node scripts/freeze.mjs',
       'files=$(XZ_OPT=-0 DPKG_DEB_COMPRESSOR_LEVEL=0 node scripts/package.mjs)',
       `CARILLON_PACKAGE=$(grep '[.]deb$' <<<"$files") ${filesOf('package')}`,
       'node dist/test/packages/first-job.js $files',

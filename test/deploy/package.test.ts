@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
@@ -28,6 +28,24 @@ test('each link and each deploy/ path in the pages of a package leads to a file'
   const missing = mentioned.split('\n').filter((path) => !existsSync(join(cwd, path)));
   // The user generates the secrets, and the package must never contain any.
   assert.deepEqual(new Set(missing), new Set(['deploy/secrets', 'deploy/secrets/api-token']));
+});
+
+test('the SBOM and the licence notices cover each package of the frozen server', { skip }, (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'carillon-files-'));
+  t.after(() => rmSync(root, { recursive: true, force: true }));
+  const read = (path: string) => readFileSync(join(root, 'usr/lib/carillon/package', path), 'utf8');
+  const label = ({ name, version }: { name: string; version: string }) => `${name} ${version}`;
+
+  execFileSync('dpkg-deb', ['--extract', file ?? '', root]);
+
+  const frozen: string[] = JSON.parse(read('dist/format-1/packages.json')).map(label);
+  const listed: string[] = JSON.parse(read('sbom.json')).components.map(label);
+  const notices = read('dist/format-1/LICENSES.txt');
+  assert.notEqual(frozen.length, 0);
+  for (const name of frozen) {
+    assert.equal(listed.filter((entry) => entry === name).length, 1, `SBOM entries of ${name}`);
+    assert.ok(notices.includes(`== ${name} `), `no notice for ${name}`);
+  }
 });
 
 test('on a Debian without Node a package leads to a job, is upgraded under one that runs, and leaves nothing', {
