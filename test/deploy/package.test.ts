@@ -62,6 +62,7 @@ test('on a Debian without Node a package leads to a job, is upgraded under one t
   assert.match(printed, /^ {2}carillon job fires hello$/m);
   assert.match(printed, /^one plus one is 2$/m);
   assert.match(printed, /^went on$/m);
+  assert.match(printed, /^in format 2: one plus one is 2$/m);
   assert.match(printed, /^Environment=CARILLON_JOB_USER=carillon-job$/m);
   assert.match(printed, /^job directory: carillon-job 751$/m);
   // But the users.
@@ -117,6 +118,12 @@ end
 begin $server
 touch go
 carillon run wait "$run"
+end
+
+export CARILLON_TEST_FORMAT_2=1
+begin $server
+timeout 120 sh -c 'until grep --only-matching "converted the state to data format 2" log; do sleep 0.1; done'
+echo "in format 2: $(carillon job run add)"
 end
 
 dpkg --purge carillon
