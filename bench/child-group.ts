@@ -37,7 +37,7 @@ export class ChildGroup {
   start(name: string, command: readonly string[], options: SpawnOptions = {}): Child {
     const [program = '', ...args] = command;
     const child = spawn(program, args, {
-      env: { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '' },
+      env: childEnvironment(),
       stdio: ['ignore', 'ignore', 'pipe'],
       ...options,
     });
@@ -123,6 +123,13 @@ export class ChildGroup {
     for (const name of this.#children.keys()) this.kill(name);
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
   };
+}
+
+/** Nodes inherit no settings, except the choice of their data format. */
+export function childEnvironment(
+  isFormat2: boolean = process.env['CARILLON_TEST_FORMAT_2'] === '1',
+): NodeJS.ProcessEnv {
+  return { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '', ...(isFormat2 && { CARILLON_TEST_FORMAT_2: '1' }) };
 }
 
 function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { freePort } from '../test/helpers/free-port.ts';
 import { findNatsServer } from '../test/helpers/nats-server.ts';
-import { ChildGroup } from './child-group.ts';
+import { ChildGroup, childEnvironment } from './child-group.ts';
 import { type MeasuredProcess, pause, type Target } from './harness.ts';
 import { HttpConnection } from './http-client.ts';
 import { LimitGroups } from './limits.ts';
@@ -13,6 +13,7 @@ const START_MS_MAX = 60_000;
 const POLL_MS = 20;
 
 export interface Cluster extends Target {
+  readonly children: ChildGroup;
   readonly natsPort: number;
 }
 
@@ -36,10 +37,11 @@ export async function startCluster(
   processes.push({ name: 'nats', pid, monitorUrl: `http://127.0.0.1:${monitorPort}` });
   const common = ['--cluster', 'bench', '--nats-url', `nats://127.0.0.1:${natsPort}`, '--log-level', 'warn'];
   const worker = ['--tag', 'my_role=web', '--functions-dir', FUNCTIONS];
+  const env = childEnvironment(shape.isFormat2);
   const start = (kind: 'server' | 'agent', name: string, own: readonly string[]) => {
     const directory = join(shape.dataDirectory ?? group.directory, name);
     const args = [kind, '--node-name', name, '--data-dir', directory, ...own, ...common];
-    group.start(name, limits.command(name, [...carillon(shape.runtimeFlags), ...args]));
+    group.start(name, limits.command(name, [...carillon(shape.runtimeFlags), ...args]), { env });
   };
   const serverSettings = shape.serverSettings ?? (shape.agents > 0 ? ['--slots', '0'] : worker);
   const { servers, agents } = nodeNames(shape);

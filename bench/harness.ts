@@ -44,9 +44,12 @@ export interface Scale {
   readonly jobsPutSeconds: number;
   /** Waiting runs of one job. `backlog` compares each size with no backlog. */
   readonly backlogs: readonly number[];
-  /** Keeps the filled clusters of `backlog` for later measurements. Null: they are temporary. */
+  /** The stored runs and the servers of `format-switch`. */
+  readonly switchRuns: number;
+  readonly switchServers: number;
+  /** Keeps the filled clusters of `backlog` and `format-switch` for later measurements. Null: they are temporary. */
   readonly preparedDirectory: string | null;
-  /** Fill the clusters of `backlog`, and measure nothing. */
+  /** Fill these clusters, and measure nothing. */
   readonly isFillOnly: boolean;
   readonly idleSettleMs: number;
   readonly commitsInFlight: readonly number[];
@@ -78,6 +81,8 @@ export const FULL_SCALE: Scale = {
   jobsAtOnce: 10_000,
   jobsPutSeconds: 30,
   backlogs: [10_000, 500_000, 5_000_000],
+  switchRuns: 100_000,
+  switchServers: 3,
   preparedDirectory: null,
   isFillOnly: false,
   idleSettleMs: 5_000,

@@ -20,6 +20,7 @@ import {
   RAFT_FLOORS,
 } from './figure.ts';
 import { file } from './file.ts';
+import { formatSwitch, formatSwitchFloors } from './format-switch/format-switch.ts';
 import { type BenchContext, FULL_SCALE, type Question, runningCluster, type Scale } from './harness.ts';
 import { herd, shellHerd, steady } from './herd.ts';
 import { idle } from './idle.ts';
@@ -52,6 +53,7 @@ const QUESTIONS: ReadonlyMap<string, Question> = new Map([
   ['page', page],
   ['jobs', jobs],
   ['backlog', backlog],
+  ['format-switch', formatSwitch],
   ['herd', herd],
   ['shell-herd', shellHerd],
   ['steady', steady],
@@ -112,6 +114,7 @@ const floors = [
   ...ENTRY_FLOORS,
   ...JOBS_FLOORS,
   ...backlogFloors(scale.isFillOnly ? [] : scale.backlogs),
+  ...formatSwitchFloors(scale),
   ...DKRON_FLOORS,
   ...QUEUE_FLOORS,
   ...WORKFLOW_FLOORS,
@@ -130,7 +133,7 @@ process.exit(sections.some(({ error }) => error !== undefined) ? 1 : 0);
 
 function readQuestions() {
   const names = [...QUESTIONS.keys()].join(', ');
-  const usage = `npm run bench -- [QUESTION…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--prepared DIR [--fill-only]] [--rounds N] [--cluster] [--url URL,…] [--out DIR]; questions: ${names}`;
+  const usage = `npm run bench -- [QUESTION…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--runs N] [--servers N] [--prepared DIR [--fill-only]] [--rounds N] [--cluster] [--url URL,…] [--out DIR]; questions: ${names}`;
   const read = readArguments('bench', usage, {
     allowPositionals: true,
     options: {
@@ -140,6 +143,8 @@ function readQuestions() {
       kills: { type: 'string' },
       stored: { type: 'string' },
       backlogs: { type: 'string' },
+      runs: { type: 'string' },
+      servers: { type: 'string' },
       prepared: { type: 'string' },
       'fill-only': { type: 'boolean' },
       rounds: { type: 'string' },
@@ -165,6 +170,8 @@ function readScale(): Scale {
     bestOf: wholeNumber('best-of', values['best-of'], FULL_SCALE.bestOf),
     jobCounts: sizes('stored', values.stored) ?? FULL_SCALE.jobCounts,
     backlogs: sizes('backlogs', values.backlogs) ?? FULL_SCALE.backlogs,
+    switchRuns: wholeNumber('runs', values.runs, FULL_SCALE.switchRuns, 10_000_000),
+    switchServers: wholeNumber('servers', values.servers, FULL_SCALE.switchServers, 5),
     preparedDirectory: values.prepared === undefined ? null : resolve(values.prepared),
     isFillOnly,
     kills: wholeNumber('kills', values.kills, FULL_SCALE.kills),
@@ -174,9 +181,10 @@ function readScale(): Scale {
   };
 }
 
-function wholeNumber(name: string, text: string | undefined, standard: number): number {
+function wholeNumber(name: string, text: string | undefined, standard: number, max = 9_999): number {
   if (text === undefined) return standard;
-  return /^[1-9][0-9]{0,3}$/.test(text) ? Number(text) : fail(`--${name} ${text}: a whole number from 1 to 9999`);
+  const isValid = /^[1-9][0-9]*$/.test(text) && Number(text) <= max;
+  return isValid ? Number(text) : fail(`--${name} ${text}: a whole number from 1 to ${max}`);
 }
 
 function sizes(name: string, list: string | undefined): readonly number[] | undefined {

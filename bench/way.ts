@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../test/helpers/free-port.ts';
 import { noopJob, putJob } from './bench-jobs.ts';
+import { childEnvironment } from './child-group.ts';
 import type { Figure } from './figure.ts';
 import { pause } from './harness.ts';
 import { callJson, HttpConnection } from './http-client.ts';
@@ -28,7 +29,7 @@ export async function way(): Promise<Figure[]> {
     process.execPath,
     ['--import', HOOK, MAIN, 'dev', ...own, '--tag', 'my_role=web', '--functions-dir', FUNCTIONS],
     {
-      env: { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '' },
+      env: childEnvironment(),
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     },
   );

@@ -6,6 +6,7 @@ import { startCluster } from '../../bench/cluster.ts';
 import { cost } from '../../bench/cost.ts';
 import { type Figure, FLOORS, judge } from '../../bench/figure.ts';
 import { file } from '../../bench/file.ts';
+import { formatSwitch, formatSwitchFloors } from '../../bench/format-switch/format-switch.ts';
 import { type BenchContext, FULL_SCALE, type Question } from '../../bench/harness.ts';
 import { herd } from '../../bench/herd.ts';
 import { idle } from '../../bench/idle.ts';
@@ -34,6 +35,7 @@ const QUESTIONS: readonly (readonly [string, Question])[] = [
   ['list', list],
   ['page', page],
   ['jobs', jobs],
+  ['format-switch', formatSwitch],
   ['herd', herd],
   ['cost', cost],
 ];
@@ -58,6 +60,8 @@ const SMALL: BenchContext = {
     jobCounts: [300],
     jobsAtOnce: 20,
     jobsPutSeconds: 15,
+    switchRuns: 300,
+    switchServers: 1,
     idleSettleMs: 100,
   },
   progress: silentProgress,
@@ -67,7 +71,9 @@ const SMALL: BenchContext = {
 
 for (const [question, ask] of QUESTIONS) {
   test(`the bench measures every floor of ${question}`, { timeout: 300_000 }, async () => {
-    const floors = [...FLOORS, ...WORKFLOW_FLOORS].filter((floor) => floor.question === question);
+    const floors = [...FLOORS, ...WORKFLOW_FLOORS, ...formatSwitchFloors(SMALL.scale)].filter(
+      (floor) => floor.question === question,
+    );
 
     const figures = await ask(SMALL);
 
