@@ -87,7 +87,11 @@ const LONG = {
     'integration/example-workers',
     'integration/package',
   ],
-  upgrade: ['integration/upgrade-to-encryption'],
+  upgrade: [
+    'integration/upgrade-format-crashes',
+    'integration/upgrade-format-rolling',
+    'integration/upgrade-to-encryption',
+  ],
   chaos: ['chaos/chaos'],
   page: ['page/'],
   clients: ['clients/installation', 'clients/outbox'],

@@ -12,6 +12,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { connect } from '../../src/client/connect.ts';
 import { Cluster } from '../helpers/cluster.ts';
+import { dataFormatOf } from '../helpers/data-format.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { endFires } from '../helpers/end-fires.ts';
 import { HalfFinishedJoins } from '../helpers/half-finished-joins.ts';
@@ -75,6 +76,8 @@ test('servers are upgraded one by one, and keep token, jobs, clients, waiting ru
     assert.match(await client('job', 'run', 'by-hand'), /done/);
   }
 
+  for (const [name, { directory }] of cluster.servers)
+    await until(`${name} is in data format 2`, async () => dataFormatOf(directory) === 2 || undefined);
   await cluster.untilNewestLevel();
   await cluster.call('POST', '/v1/tokens/ann', { status: 201, body: { role: 'viewer' } });
   for (const server of cluster.servers.values()) {
