@@ -9,7 +9,7 @@ import { parseExecutionId, partsOfRun, uidOfExecution } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
 import { withLiteralKeys } from '../jobs/runs/literal-overrides.ts';
-import { isRetriedAfterStop, isRetriedWhenLost, isSuspect } from '../jobs/runs/retry.ts';
+import { isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { mentionsSecrets, resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
@@ -17,7 +17,6 @@ import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts'
 import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
-import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
 import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/model/rows.ts';
@@ -146,7 +145,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const { row, run, job, attempt } = found;
   const { retries, onLost, retry } = job.job;
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
-  const change = run.change && currentOverrides(state, job.job, run.change);
+  const change = run.change && currentOverrides(job.job, run.change);
   const wanted = change === undefined ? job.job : withRunOverrides(job.job, change);
   const stored = change && orderedPayload(wanted, change);
   const config = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
@@ -178,7 +177,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(run.parents === undefined ? {} : { parents: parentRuns(state, run.parents) }),
     ...(run.workflow === undefined ? {} : { workflow: taskWorkflow(run.workflow) }),
     ...(run.afterBatch === undefined ? {} : { batch: run.afterBatch }),
-    ...(isRetriedOnLeaseExpiry(state, found) ? { isTriedAgain: true } : {}),
+    ...(row.isTriedAgain === true ? { isTriedAgain: true } : {}),
     ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
     ...(isSuspect(run) ? { isSuspect: true } : {}),
     ...(row.tries < retries && isRetriedAfterStop({ retries, onLost, retry }, row.tries + 1)
@@ -255,11 +254,7 @@ function sealedSecrets(state: State, names: readonly string[]): Readonly<Record<
  */
 export function isTriedAgain(state: State, execution: string): boolean {
   const found = rowsOf(state, execution);
-  return found !== undefined && isRetriedOnLeaseExpiry(state, found);
-}
-
-function isRetriedOnLeaseExpiry(state: State, { row, job }: ExecutionRows): boolean {
-  return isAtLevel(state, 4) ? row.isTriedAgain === true : isRetriedWhenLost(job.job, row.tries + 1);
+  return found?.row.isTriedAgain === true;
 }
 
 interface ExecutionRows {

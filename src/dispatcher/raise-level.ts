@@ -1,6 +1,5 @@
 /** Raises the feature level: the stored formats and behaviour that all servers of the cluster support. */
 import type { Log } from '../base/telemetry.ts';
-import { isAppended } from '../scheduler/leader/client-requests.ts';
 import type { Leader } from '../scheduler/leader/leader.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
@@ -24,10 +23,7 @@ export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sess
     featureLevel,
     version,
   });
-  const { nowMs, sinceMs } = leader;
-  leader.propose({ type: 'raise-level', nowMs, ...common, sinceMs }, (outcome) => {
-    if (isAppended(outcome) && common.level >= 7) sessions.levelRaised(leader.cache.roster.rows);
-  });
+  leader.propose({ type: 'raise-level', nowMs: leader.nowMs, ...common });
 }
 
 interface CommonLevel {

@@ -16,7 +16,6 @@ import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import type { Command, Target } from '../scheduler/state/model/command.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
-import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { FailureDetector } from './failure-detector.ts';
@@ -73,8 +72,6 @@ const FAILED_KEPT_MS = 24 * 3_600_000;
 const DRAINED_KEPT_MS = 7 * 24 * 3_600_000;
 /** Any further nodes are forgotten by the next periodic review. */
 const FORGOTTEN_PER_COMMAND = 100;
-/** In a larger cluster, the remaining nodes' executors are recorded at their next heartbeat. */
-const EXECUTOR_UPDATES_MAX = 100;
 
 export class Sessions {
   readonly #options: SessionsOptions;
@@ -84,8 +81,6 @@ export class Sessions {
   readonly #closing = new Map<string, Closing>();
   /** The incarnation of each node that is draining. */
   readonly #draining = new Map<string, number>();
-  /** The executors that each node has reported, kept here because node rows store them only since feature level 7. */
-  readonly #executors = new Map<string, readonly string[]>();
   /** Nodes with too little disk space to store the results of new work. */
   readonly #full = new Set<string>();
   /** Workers that have stopped polling, but may return. */
@@ -105,7 +100,6 @@ export class Sessions {
     this.#opening.clear();
     this.#closing.clear();
     this.#draining.clear();
-    this.#executors.clear();
     this.#full.clear();
     this.#away.clear();
     this.#detector.restart(this.#monotonicMs);
@@ -251,9 +245,8 @@ export class Sessions {
     return this.#options.state.get<NodeRow>(keys.node(node));
   }
 
-  #recordStatus({ node, boot, isDraining, isAway, shortage, executors }: NodeMessage<'hello' | 'heartbeat'>): void {
+  #recordStatus({ node, boot, isDraining, isAway, shortage }: NodeMessage<'hello' | 'heartbeat'>): void {
     this.heard(node);
-    if (executors !== undefined) this.#executors.set(node, executors);
     if (shortage?.isScarce === true) this.#full.add(node);
     else this.#full.delete(node);
     if (isAway === true) this.#away.add(node);
@@ -281,26 +274,17 @@ export class Sessions {
       }
     }
     this.#opening.set(node, { boot, sentAtMs, untilMs: nowMs + OPENING_MS });
-    const executorsField = executors !== undefined && isAtLevel(this.#options.state, 7) ? { executors } : {};
-    const start = machine !== undefined && isAtLevel(this.#options.state, 9) ? { machine } : {};
+    const executorsField = executors !== undefined ? { executors } : {};
+    const start = machine !== undefined ? { machine } : {};
     const self = { node, boot, name, isServer, tags, slots, version, knownLevel, address, ...executorsField, ...start };
-    const viaField = via !== undefined && isAtLevel(this.#options.state, 9) ? { via } : {};
-    const outlived = outlivedMs !== undefined && isAtLevel(this.#options.state, 9) ? { outlivedMs } : {};
+    const viaField = via !== undefined ? { via } : {};
+    const outlived = outlivedMs !== undefined ? { outlivedMs } : {};
     this.#options.propose({ type: 'open-session', nowMs: this.#nowMs, ...self, ...viaField, ...outlived });
-  }
-
-  /** Records the reported executors as soon as rows can store them (feature level 7), without awaiting heartbeats. */
-  levelRaised(rows: readonly NodeRow[]): void {
-    const left = rows.filter(({ isOpen, node, executors }) => isOpen && !executors && this.#executors.has(node));
-    for (const { node, session } of left.slice(0, EXECUTOR_UPDATES_MAX)) {
-      const executors = this.#executors.get(node) ?? [];
-      this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors });
-    }
   }
 
   /** Records a changed or missing executor list. It may be proposed more than once before the entry is applied. */
   #recordExecutors({ node, session, executors: known }: NodeRow, { executors }: NodeState): void {
-    if (executors === undefined || !isAtLevel(this.#options.state, 7) || executors.join() === known?.join()) return;
+    if (executors === undefined || executors.join() === known?.join()) return;
     this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors });
   }
 
@@ -329,7 +313,7 @@ export class Sessions {
   /** Drops the in-memory state of nodes that are neither registered nor opening a session. */
   #prune(registered: ReadonlySet<string>): void {
     this.#detector.keep(registered, this.#monotonicMs);
-    for (const notes of [this.#closing, this.#draining, this.#executors, this.#full, this.#away])
+    for (const notes of [this.#closing, this.#draining, this.#full, this.#away])
       for (const node of notes.keys()) if (!registered.has(node) && !this.#opening.has(node)) notes.delete(node);
   }
 

@@ -4,6 +4,7 @@
  *
  *   old rows ──page by page──► new storage ──reopen, rehash──► pointer file ──► the next server removes the old state
  */
+import type { MetaRow } from '../scheduler/state/model/rows.ts';
 import { CodedError } from '../base/errors.ts';
 import { HASH_KEY, hashRow } from '../scheduler/state/core/state.ts';
 import { decodeRow, encodeRow } from '../scheduler/state/model/row-bytes.ts';
@@ -93,9 +94,11 @@ async function writeRows(
   return rows;
 }
 
-/** The formats differ only in the version of the `meta` row. */
+/** The formats differ only in the `meta` row. */
 function convertRow(row: Row): Row {
-  return row.key === keys.meta ? { key: row.key, value: encodeRow(decodeRow(row.value)) } : row;
+  if (row.key !== keys.meta) return row;
+  const { indexedWaits: _indexedWaits, ...meta } = decodeRow<MetaRow & { readonly indexedWaits?: number }>(row.value);
+  return { key: row.key, value: encodeRow(meta) };
 }
 
 async function withStorage<Result>(

@@ -6,7 +6,7 @@ export interface Caller {
   readonly door: 'http' | 'nats';
   /** The client presented an API token. Absent if no authentication was required. */
   readonly hasToken?: true;
-  /** The token's name; absent for the token from `--api-token-file`. Since feature level 8. */
+  /** The token's name; absent for the token from `--api-token-file`. */
   readonly token?: string;
   /** A name such as `ann@laptop`, supplied by the client or by a proxy. It is unverified unless `signIn` is set. */
   readonly name?: string;

@@ -52,9 +52,8 @@ export interface Finish {
   readonly exitCode: number | null;
   readonly signal: string | null;
   readonly result: string | null;
-  /** What the job's code asked for about a retry. Older servers (below feature level 9) do not know this field. */
+  /** What the job's code asked for about a retry. */
   readonly retryInMs?: RetryHint;
-  /** Ignored below feature level 10. */
   readonly excuse?: Excuse;
   /** The last 4 KiB of the output, as text (bytes that are not UTF-8 become U+FFFD). */
   readonly outputTail: string;

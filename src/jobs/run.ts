@@ -5,9 +5,9 @@ import { joinVariables, writeVariables } from './values/variables.ts';
 
 /** A manual run's overrides of its job. `executorConfig` contains only the options that differ. */
 export interface RunOverrides extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {
-  /** The name or id of the node that the run is pinned to. Since feature level 9. */
+  /** The name or id of the node that the run is pinned to. */
   readonly node?: string;
-  /** The name of the webhook event that triggered the run. Since feature level 10, like the next field. */
+  /** The name of the webhook event that triggered the run. */
   readonly event?: string;
   /** Takes the place of the payload in `executorConfig`. */
   readonly storedPayload?: StoredPayload;
@@ -26,7 +26,6 @@ export interface StoredPayload {
 
 /** The overrides together with a note of what the caller supplied. This is the form that is stored with a run. */
 export interface SuppliedOverrides extends RunOverrides {
-  /** Older servers (below feature level 10) do not know this field. */
   readonly supplied?: Supplied;
 }
 

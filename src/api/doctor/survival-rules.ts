@@ -154,7 +154,7 @@ function spreadOf(job: JobFacts, nodes: readonly NodeFacts[], level: number): Sp
   const candidates: NodeFacts[] = [];
   const machines = new Set<string | null>();
   for (const node of nodes) {
-    if (!node.isAlive || node.isDrained || !isCandidate(node, job, level)) continue;
+    if (!node.isAlive || node.isDrained || !isCandidate(node, job)) continue;
     candidates.push(node);
     // Carillon cannot tell where workers run, so each counts as a machine.
     machines.add(node.isWorker ? node.node : machineOf(node));

@@ -14,7 +14,7 @@ import { waitsOfLane } from '../../scheduler/state/queue/lanes.ts';
 import { type FoundRunId, hashesOf, runsWithKey } from './delayed-runs.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { RunCursor } from './run-cursor.ts';
-import { eachLane, hasLanes } from './waiting-runs.ts';
+import { eachLane } from './waiting-runs.ts';
 
 export interface ActiveFilter {
   /** Null for all jobs. */
@@ -114,9 +114,8 @@ export class ActiveRuns {
     return survey;
   }
 
-  /** Reads `wait/`, and jumps past each backlog. Without lanes it reads everything, which a cluster-wide cap bounds. */
+  /** Reads `wait/`, and jumps past each backlog. */
   async #addWaits(survey: Survey, start: string, to: string): Promise<void> {
-    const isBounded = hasLanes(this.#reader);
     let job = { uid: '', waits: [] as Uint8Array[] };
     const keep = (): void => {
       for (const { run, fromMs } of job.waits.map((value) => decodeRow<WaitRow>(value))) note(survey, run, fromMs);
@@ -132,7 +131,7 @@ export class ActiveRuns {
           job = { uid: uidOf(run), waits: [] };
         }
         const isWanted = this.#filter.isOfWantedJob(run);
-        const isBacklog = isBounded && (job.waits.length === SORTED_PER_JOB_MAX || survey.sinceMs.size >= SORTED_MAX);
+        const isBacklog = job.waits.length === SORTED_PER_JOB_MAX || survey.sinceMs.size >= SORTED_MAX;
         if (isWanted && isBacklog) survey.backlogged.push(job.uid);
         if (isWanted && !isBacklog) job.waits.push(value);
         else job.waits = [];

@@ -2,14 +2,12 @@
 import type { Clock } from '../../base/clock.ts';
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import type { LaneRow } from '../../scheduler/state/model/queue-rows.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
-import { hasOldWaits } from '../../scheduler/state/queue/job-queue.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { nextTryMs } from './job-runs.ts';
@@ -55,8 +53,7 @@ export class WaitingRuns {
     const { waits = 0, lanes = 0, appliedIndex: index = 0 } = this.#reader.get<MetaRow>(keys.meta) ?? {};
     if (waits === 0) return Promise.resolve(new Map());
     const atMs = this.#clock.monotonic();
-    const rows = hasLanes(this.#reader) ? lanes : waits;
-    const cacheMs = rows > MANY_ROWS ? MANY_CACHE_MS : index === this.#cached?.index ? CACHE_MS : 0;
+    const cacheMs = lanes > MANY_ROWS ? MANY_CACHE_MS : index === this.#cached?.index ? CACHE_MS : 0;
     if (this.#cached !== null && atMs - this.#cached.atMs < cacheMs) return this.#cached.oldest;
     const oldest = oldestWaits(this.#reader, this.#clock.now());
     this.#cached = { oldest, index, atMs };
@@ -64,7 +61,7 @@ export class WaitingRuns {
   }
 }
 
-/** The job's run that has waited longest, for anything but its start time or backoff. Needs feature level 10. */
+/** The job's run that has waited longest, for anything but its start time or backoff. */
 export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise<RunView | null> {
   const { waitingRuns = 0, behindRuns = 0, queued = null } = reader.get<StatusRow>(keys.status(uid)) ?? {};
   const heads: Head[] = [];
@@ -108,11 +105,6 @@ export async function oldestWaits(reader: DiskReader, nowMs: number): Promise<Re
   return oldest;
 }
 
-/** Whether every waiting run is in a lane. That is so shortly after the cluster has reached feature level 10. */
-export function hasLanes(reader: DiskReader): boolean {
-  return !hasOldWaits({ meta: reader.get<MetaRow>(keys.meta) ?? EMPTY_META });
-}
-
 /** `uid` selects one job; null means all jobs. */
 export function eachLane(
   reader: DiskReader,
@@ -125,9 +117,8 @@ export function eachLane(
 
 type Head = Pick<WaitRow, 'run' | 'fromMs'>;
 
-/** Visits the first run of each lane. Without lanes it visits every waiting run, which a cluster-wide cap bounds. */
+/** Visits the first run of each lane. */
 function eachHead(reader: DiskReader, visit: (head: Head) => void): Promise<void> {
-  if (!hasLanes(reader)) return reader.each<WaitRow>('wait/', 'wait0', visit);
   return eachLane(reader, null, (lane, key) => visit(headOf(lane, key)));
 }
 

@@ -7,7 +7,7 @@ export interface SharedLimit {
   readonly units: number;
   /** Units held by running runs. May exceed `units` for a while after the limit is lowered. */
   readonly used: number;
-  /** Limits how many units may be acquired per period, regardless of releases. Since feature level 9. */
+  /** Limits how many units may be acquired per period, regardless of releases. */
   readonly rate?: Rate;
   /** Recent acquisitions, for enforcing `rate`. */
   readonly started?: StartCounts;
@@ -16,9 +16,9 @@ export interface SharedLimit {
 /** A partial update: absent properties are left unchanged. */
 export interface LimitChange {
   readonly name: string;
-  /** Null deletes the limit. Always present below feature level 9. */
+  /** Null deletes the limit. */
   readonly units?: number | null;
-  /** Null removes the rate limit. Since feature level 9. */
+  /** Null removes the rate limit. */
   readonly rate?: Rate | null;
 }
 

@@ -67,26 +67,19 @@ export function matchesTags(node: { readonly tags: Tags }, conditions: Tags): bo
   return hasTags(node.tags, Object.entries(conditions));
 }
 
-function hasTags(tags: Tags, wanted: readonly (readonly [string, string])[], hasForms = true): boolean {
-  return wanted.every(([key, value]) =>
-    matchesSelector(Object.hasOwn(tags, key) ? tags[key] : undefined, value, hasForms),
-  );
+function hasTags(tags: Tags, wanted: readonly (readonly [string, string])[]): boolean {
+  return wanted.every(([key, value]) => matchesSelector(Object.hasOwn(tags, key) ? tags[key] : undefined, value));
 }
 
-/**
- * Whether a run on all nodes would include this node if it were live and had a free slot. Pass the cluster's feature
- * `level` when old and new servers must agree: the selectors `a|b` and `!a` apply from level 4, the executor check from
- * level 7.
- */
+/** Whether a run on all nodes would include this node if it were live and had a free slot. */
 export function isCandidate(
   node: Parameters<typeof tagsOfNode>[0] & Pick<PlacementNode, 'slots'> & HasExecutors,
   job: Pick<Job, 'tags' | 'executor' | 'name'>,
-  level = Number.POSITIVE_INFINITY,
 ): boolean {
   const parsed = parseTags(job.tags);
   if (parsed.type === 'fault' || node.slots === 0) return false;
-  if (level >= 7 && !hasExecutor(node, job)) return false;
-  return hasTags(tagsOfNode(node), Object.entries(parsed.conditions), level >= 4);
+  if (!hasExecutor(node, job)) return false;
+  return hasTags(tagsOfNode(node), Object.entries(parsed.conditions));
 }
 
 /** Returns the smaller of the tag count and `targets`, or the cluster default if the job sets neither. */
@@ -113,11 +106,10 @@ const SHOWN_MAX = 200;
 /**
  * Matches a node's tag `value` (undefined if it lacks the tag) against a selector: `web` (this value), `web|db` (any of
  * them), `!web` or `!web|db` (none of them, or no such tag). An exact match always succeeds, because values may contain
- * `|` and `!`. Without `hasForms`, only an exact match does.
+ * `|` and `!`.
  */
-export function matchesSelector(value: string | undefined, wanted: string, hasForms = true): boolean {
+export function matchesSelector(value: string | undefined, wanted: string): boolean {
   if (value === wanted) return true;
-  if (!hasForms) return false;
   if (wanted.startsWith('!')) return value === undefined || !wanted.slice(1).split('|').includes(value);
   return value !== undefined && wanted.includes('|') && wanted.split('|').includes(value);
 }

@@ -13,7 +13,7 @@ export interface ScheduleSettings {
   readonly zoneVersion: string;
   /** The origin of `@every` intervals. */
   readonly anchorMs: number;
-  /** Calendar and DST settings. Older servers (below feature level 9) do not know this field. */
+  /** Calendar and DST settings. */
   readonly exceptions?: ScheduleExceptions;
 }
 
@@ -24,7 +24,7 @@ export interface ScheduleExceptions {
   readonly movesTo?: 'next' | 'previous';
   /** If absent, the default DST rule applies. */
   readonly clockChange?: DstRule;
-  /** Days that keep running when they did before a calendar change (`pinned-days.ts`). Since feature level 10. */
+  /** Days that keep running when they did before a calendar change (`pinned-days.ts`). */
   readonly pins?: readonly Pin[];
 }
 

@@ -11,7 +11,6 @@ import { statusRow } from '../state/core/apply-context.ts';
 import { failedRequest, isFatal } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import type { ClientCommand, RunCommand } from '../state/model/command.ts';
-import { isAtLevel } from '../state/model/feature-level.ts';
 import type { CompleteAnswer, Intent, WriteCall } from '../state/model/intent.ts';
 import type { Reservations } from './cache/reservations.ts';
 import type { Roster } from './cache/roster.ts';
@@ -60,7 +59,7 @@ export class ClientRequests {
     this.#turns.begin(call);
     const isQuiet = call.awaitsEnd === true && command.type === 'run-job';
     const settled = (outcome: AskOutcome<RaftAnswer>): void => this.#settle(scope, reply, outcome);
-    if (isAtLevel(state, 10) && mayShareEntry(state, command)) proposals.gather(command, isQuiet, settled);
+    if (mayShareEntry(state, command)) proposals.gather(command, isQuiet, settled);
     else proposals.proposeForClient(command, isQuiet, settled);
   }
 

@@ -18,7 +18,6 @@ import { RESPONSE_RETENTION_MS, storedResponse } from '../state/core/idempotency
 import type { State } from '../state/core/state.ts';
 import { isUnchanged } from '../state/jobs/apply-jobs.ts';
 import type { ClientCommand, JobPut, Target } from '../state/model/command.ts';
-import { isAtLevel } from '../state/model/feature-level.ts';
 import type {
   CompleteAnswer,
   DesiredJob,
@@ -28,7 +27,6 @@ import type {
   VersionCondition,
   WriteCall,
 } from '../state/model/intent.ts';
-import { jobView } from '../state/model/reader.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Roster } from './cache/roster.ts';
 import { placeFirstRuns } from './place-first-runs.ts';
@@ -153,7 +151,7 @@ function completeListItem(
   const { row, opening: next } = openingOf(completing, job);
   // If too many times are overdue to record in one entry, `closing` is null and `apply` answers `later`.
   const closing =
-    row === undefined || isUnchanged(state, row, job, next)
+    row === undefined || isUnchanged(row, job, next)
       ? null
       : (closeChain(schedules, state, row, nowMs, job.disabled) ?? null);
   const opening = withRecentTime(schedules, state, job, { opening: next, closing, nowMs });
@@ -179,17 +177,13 @@ function completeToggle(
   { disabled, expectedIndex }: { readonly disabled: boolean } & VersionCondition,
 ): Completed {
   const { state, schedules, nowMs } = completing;
-  const supportsExplicitValue = isAtLevel(state, 2);
-  if (!supportsExplicitValue && disabled === row.job.disabled)
-    return { type: 'result', result: { type: 'job', job: jobView(state, row), isNew: false } };
   const closing = closeChain(schedules, state, row, nowMs, disabled);
   if (closing === undefined) return { type: 'later', isCatchingUp: true };
   const job = { ...row.job, disabled };
   const { defaultZone } = state.meta.settings;
   const opening = reopenChain(schedules, state, row, job, { nowMs, defaultZone });
-  const change = supportsExplicitValue ? { disabled } : {};
   const expected = expectedIndex === undefined ? {} : { expectedIndex };
-  return command({ type: 'toggle-job', nowMs, request, name: job.name, ...change, ...expected, closing, opening });
+  return command({ type: 'toggle-job', nowMs, request, name: job.name, disabled, ...expected, closing, opening });
 }
 
 function completeRun(
@@ -198,7 +192,7 @@ function completeRun(
   row: JobRow,
   { change, scheduledAtMs, isEvent, terms, checkedIndex }: Extract<Intent, { type: 'run-job' }>,
 ): Completed {
-  const { request, requestId } = call;
+  const { request } = call;
   const { state, roster, random, nowMs, isSettled } = completing;
   const job = { ...row.job, ...change };
   const { name } = job;
@@ -210,7 +204,7 @@ function completeRun(
   };
   // An event would not be resent, so its run always waits for a slot instead of being refused. So does a delayed run.
   if (isEvent === true || (scheduledAtMs === undefined && startsLater(withEnqueueDefaults(row.job, terms), nowMs))) {
-    const run = { name, uid: row.uid, requestId, targets: [], ...(isEvent === true ? { isEvent } : {}), ...given };
+    const run = { name, uid: row.uid, targets: [], ...(isEvent === true ? { isEvent } : {}), ...given };
     return command({ type: 'run-job', nowMs, request, ...run });
   }
   const placed = roster.place(job, state.meta.settings.defaultTargets, random);
@@ -227,26 +221,26 @@ function completeRun(
     roster.hasUnitsLeft(state.limits, job, nowMs, placed.targets.length);
   const targets = mayStart ? placed.targets : [];
   // A run with overrides does not count as backfilling the time.
-  const coversTime = isBackfill && change === undefined && isAtLevel(state, 7);
+  const coversTime = isBackfill && change === undefined;
   const place = coversTime ? backfillPositionOf(completing.schedules, state, row, scheduledAtMs) : undefined;
   const own = {
     ...given,
     ...(isBackfill ? { scheduledAtMs } : {}),
     ...(place === undefined ? {} : { place }),
   };
-  return command({ type: 'run-job', nowMs, request, name, uid: row.uid, requestId, targets, ...own }, targets);
+  return command({ type: 'run-job', nowMs, request, name, uid: row.uid, targets, ...own }, targets);
 }
 
 /** The runs of a batch wait for a node. Gathered calls are assigned or refused as single runs would be. */
 function completeRunList(
   completing: CompletionContext,
-  { request, requestId }: WriteCall,
+  { request }: WriteCall,
   row: JobRow,
   intent: Extract<Intent, { type: 'run-jobs' }>,
 ): Completed {
   const { state, roster, random, nowMs, isSettled } = completing;
   const { job, uid } = row;
-  const list = { ...intent, nowMs, request, uid, requestId, ...utcOffsetOf(completing.schedules, state, row, nowMs) };
+  const list = { ...intent, nowMs, request, uid, ...utcOffsetOf(completing.schedules, state, row, nowMs) };
   if (intent.isUnbatched !== true) return command(list);
   const targets = placeFirstRuns(completing, row, intent.runs);
   if (targets.length > 0) return command({ ...list, targets }, targets.flat());

@@ -15,7 +15,7 @@ import { keys } from '../state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../state/model/rows.ts';
 import { Backlog } from './backlog.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
-import { nodeShortageField, type Placed } from './cache/roster.ts';
+import type { Placed } from './cache/roster.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
 import { delayMs, dueItems, undecided } from './planning/chain.ts';
 import type { Schedules } from './planning/schedules.ts';
@@ -214,7 +214,7 @@ export class Firing {
       const chosen = mayStart ? placed.targets : [];
       if (links.length > 0 && targets.length + chosen.length > COMMAND_TARGETS_MAX) break;
       const isUnplaced = placed !== null && placed.type !== 'placed';
-      links.push({ ...item, targets: chosen, ...(isUnplaced ? nodeShortageField(state, roster, job) : {}) });
+      links.push({ ...item, targets: chosen, ...(isUnplaced ? { lack: roster.lackFor(job) } : {}) });
       targets = [...targets, ...chosen];
       // Reserve immediately, so that the next link cannot use the same slots.
       reservations.hold(uid, targets, monotonicMs);

@@ -29,8 +29,6 @@ export interface Leader {
   readonly cache: LeaderCache;
   readonly quarantine: LeaderQuarantine;
   readonly term: number;
-  /** Cluster time of the newest entry when this leader took office. */
-  readonly sinceMs: number;
   /** The timestamp for a command proposed now. */
   readonly nowMs: number;
   /** `settled` receives Raft's response, unless leadership changes first. */

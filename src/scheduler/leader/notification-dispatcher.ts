@@ -13,7 +13,6 @@ import { isRestoring } from '../state/cluster/restore.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
-import { isAtLevel } from '../state/model/feature-level.ts';
 import type { MessageRow } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { isAppended } from './client-requests.ts';
@@ -90,14 +89,11 @@ export class NotificationDispatcher {
   onEvent(event: StateEvent): void {
     if (event.type === 'restore-complete') this.#isSuspended = true;
     else if (event.type === 'message-due' && !this.#isSuspended) this.#send(event.key);
-    // The new feature level may support subscriptions. A new cluster reaches it just after its servers connect.
-    else if (event.type === 'level-raised') this.#syncSubscriptions();
   }
 
   poll(): void {
     const { state, leader } = this.#options;
     this.#syncSubscriptions();
-    if (!isAtLevel(state, 7)) return;
     for (const key of this.#settled) if (!state.has(key)) this.#settled.delete(key);
     this.#readDue();
     if (this.#isGraceOver) this.#readChecks('check/', keys.endOf('check', leader.nowMs));
@@ -107,7 +103,6 @@ export class NotificationDispatcher {
 
   #syncSubscriptions(): void {
     const { state, leader, askMessenger } = this.#options;
-    if (!isAtLevel(state, 7)) return;
     askMessenger({ type: 'wishes' }, SUBSCRIPTIONS_TIMEOUT_MS, (outcome) => {
       if (outcome.type !== 'answer' || outcome.answer.type !== 'wishes') return;
       const wishes = compactSubscriptions(outcome.answer.wishes);

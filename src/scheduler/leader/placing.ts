@@ -24,7 +24,6 @@ import { jobOfRun, jobRow, runRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type Target } from '../state/model/command.ts';
-import { isAtLevel } from '../state/model/feature-level.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { JobRow, WaitRow } from '../state/model/rows.ts';
 import { blockerOf, needsUnits } from '../state/queue/blocker.ts';
@@ -273,7 +272,7 @@ export class Placing {
     const mayTakeSoon = row.isOpen && row.isDrained !== true && nowMs - fromMs < SILENT_MS;
     const job = jobOfRun(state, run);
     // The job's executor may have changed since the last attempt.
-    if (job === undefined || (isAtLevel(state, 10) && !hasExecutor(row, job))) return null;
+    if (job === undefined || !hasExecutor(row, job)) return null;
     if (tries > 0 && (takesWork || mayTakeSoon)) return node;
     if (tries === 0) return takesWork && isCandidate(row, job) ? node : null;
     const mayReturn = row.isOpen || nowMs - (row.closedMs ?? 0) < RESTART_MS;

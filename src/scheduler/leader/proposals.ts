@@ -27,7 +27,6 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'assign',
   'end-delays',
   'end-backoffs',
-  'index-waits',
   'open-session',
   'close-session',
   'note-executors',

@@ -17,7 +17,6 @@ import { isOutdated } from '../state/cluster/records.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Replan } from '../state/model/command.ts';
-import { isAtLevel } from '../state/model/feature-level.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { StatusRow } from '../state/model/status-row.ts';
@@ -81,7 +80,7 @@ export class Replanner {
     const { version } = schedules.zones;
     const { zoneVersion, cluster, calendarsChanged, calendarsPlanned } = state.meta;
     const isPlanned = zoneVersion === version && calendarsChanged === calendarsPlanned;
-    if (this.#isScanning || isPlanned || cluster === '' || !isAtLevel(state, 7)) return;
+    if (this.#isScanning || isPlanned || cluster === '') return;
     this.#calendars = undefined;
     if (zoneVersion !== undefined && isNewerData(zoneVersion, version)) {
       log.warn(

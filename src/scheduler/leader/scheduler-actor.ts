@@ -33,7 +33,6 @@ import { type Genesis, proposeGenesis } from './genesis.ts';
 import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
 import { LeaderQuarantine } from './leader-quarantine.ts';
 import { NotificationDispatcher } from './notification-dispatcher.ts';
-import { OldWaitIndexer } from './old-wait-indexer.ts';
 import { Placing } from './placing.ts';
 import type { Schedules } from './planning/schedules.ts';
 import { Proposals } from './proposals.ts';
@@ -113,12 +112,10 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   readonly #restoring: RestoreFinisher;
   readonly #timers: TimerPoller;
   readonly #deadlines: WaitDeadlines;
-  readonly #indexer: OldWaitIndexer;
   readonly #dispatcher: Dispatching<NodeMessage>;
   readonly #pace: Pace;
   #isLeading = false;
   term = 0;
-  sinceMs = 0;
   /** Incremented on each leadership change, to invalidate older callbacks. */
   #epoch = 0;
   #leadingSinceMs = 0;
@@ -172,7 +169,6 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#restoring = new RestoreFinisher(state, this);
     this.#timers = new TimerPoller(state, this, this.#pace.sweepMs);
     this.#deadlines = new WaitDeadlines(state, this, this.#pace.sweepMs);
-    this.#indexer = new OldWaitIndexer(state, this);
     this.#notifications = new NotificationDispatcher({
       state,
       leader: this,
@@ -203,7 +199,6 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
 
   #onLeadershipChange({ isLeading, term }: LeadingMessage): void {
     this.#isLeading = isLeading;
-    if (term !== this.term) this.sinceMs = this.#options.state.meta.loggedMs;
     this.term = term;
     this.#epoch += 1;
     this.#refusedUntilMs = 0;
@@ -219,7 +214,6 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#restoring.restart();
     this.#timers.restart();
     this.#deadlines.restart();
-    this.#indexer.restart();
     this.#dispatcher.restart(isLeading);
     if (!isLeading) return;
     this.#leadingSinceMs = this.#context.clock.monotonic();
@@ -240,7 +234,6 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       this.cache.onEvent(event);
       this.#timers.onEvent(event);
       this.#deadlines.onEvent(event);
-      this.#indexer.onEvent(event);
       if (event.type === 'answered' && event.result.type === 'job') this.quarantine.release(event.result.job.uid);
       if (event.type === 'answered') this.#calls.ended(event.scope);
       else if (event.type === 'job-deleted') this.#firing.forget(event.uid);
@@ -291,7 +284,6 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#timers.poll(nowMs);
     // Expire first, so that an overdue wait cannot block its job's next fire.
     this.#deadlines.poll(nowMs, this.#ledMs >= this.#options.downMs);
-    this.#indexer.poll(nowMs);
     this.#fillSlots(nowMs);
     this.#scheduleNextPoll(nowMs);
   }

@@ -48,16 +48,14 @@ export class WaitDeadlines {
   /** `mayExpire` is false while a new leader does not yet know which nodes are alive. */
   poll(nowMs: number, mayExpire: boolean): void {
     const leader = this.#leader;
-    const { waiting, roster } = leader.cache;
+    const { roster } = leader.cache;
     if (this.#mayTake)
       this.#index.read(
         nowMs,
         (handle) => afterRead(leader, handle),
         () => leader.pollSoon(),
       );
-    const indexed = this.#takeDue(nowMs);
-    const old = waiting.old.expired(nowMs, COMMAND_ITEMS_MAX - indexed.length, nowMs + AGAIN_MS);
-    const due = [...indexed, ...old.filter((wait) => this.#isActive(wait))];
+    const due = this.#takeDue(nowMs);
     const backoffs = due.filter(({ phase }) => phase === 'backoff').map(({ run, ordinal }) => ({ run, ordinal }));
     if (backoffs.length > 0) leader.propose({ type: 'end-backoffs', nowMs, waits: backoffs });
     if (backoffs.length === due.length || !mayExpire) return;
@@ -97,7 +95,7 @@ export class WaitDeadlines {
   }
 
   get #mayTake(): boolean {
-    return (this.#state.meta.indexedWaits ?? 0) > 0 && this.#proposed.size < PROPOSED_MAX;
+    return this.#state.meta.waits > 0 && this.#proposed.size < PROPOSED_MAX;
   }
 }
 

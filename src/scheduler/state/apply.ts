@@ -30,7 +30,6 @@ import type { Result } from './model/intent.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { applyChecks } from './notifications/sla-deadlines.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
-import { indexOldWait } from './queue/job-queue.ts';
 import { setPause } from './queue/pauses.ts';
 import { stopRun } from './runs/apply-ends.ts';
 import { runJob, runJobs } from './runs/apply-enqueue.ts';
@@ -84,7 +83,7 @@ function applyContainedRequest(entry: ApplyContext, command: ClientCommand): voi
   const { state, events } = entry;
   const { request } = command;
   const signature = request.by === undefined ? {} : { by: request.by };
-  const applying = { ...entry, command: command.type, signature, cap: isAtLevel(state, 10) ? request.cap : undefined };
+  const applying = { ...entry, command: command.type, signature, cap: request.cap };
   const uid = jobOfCommand(state, command);
   if (contain(applying, uid, () => answerRequest(applying, command))) return;
   const result = failedRequest(uid === undefined ? undefined : jobRow(state, uid)?.job.name);
@@ -211,7 +210,7 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
  * leader to stop proposing it.
  */
 function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientCommand | { type: 'gathered' }>): void {
-  const { state, loggedMs, events } = applying;
+  const { state, events } = applying;
   switch (command.type) {
     case 'genesis':
       // Two successive leaders may both propose it; the first wins.
@@ -231,12 +230,6 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       return endDelays(applying, command.ids);
     case 'end-backoffs':
       for (const wait of command.waits) applyToWait(applying, wait, () => endBackoffUnlessPurged(applying, wait));
-      return;
-    case 'index-waits':
-      for (const wait of command.waits) applyToWait(applying, wait, () => indexOldWait(applying, wait));
-      // Run id collisions may have left the count too high.
-      if (command.waits.length === 0) state.meta = { ...state.meta, waits: state.meta.indexedWaits ?? 0 };
-      events.push({ type: 'waits-indexed' });
       return;
     case 'expire':
       for (const wait of command.waits) {
@@ -271,12 +264,7 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       if (isAtLevel(state, command.level)) return;
       const raised = { featureLevel: command.level, featureVersion: command.version };
       checkLevel(raised, state.knownLevel);
-      const meta = { ...state.meta, ...raised };
-      state.meta = {
-        ...meta,
-        ...newLeaderMeta(meta, { term: meta.appliedTerm, loggedMs, sinceMs: command.sinceMs ?? loggedMs }),
-      };
-      events.push({ type: 'level-raised' });
+      state.meta = { ...state.meta, ...raised };
       return;
     }
     case 'note-shortage':

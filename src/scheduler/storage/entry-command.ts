@@ -2,7 +2,7 @@
 import type { Entry } from '../../raft/model/raft-protocol.ts';
 import type { State } from '../state/core/state.ts';
 import { type Command, decodeCommand } from '../state/model/command.ts';
-import { FORMAT_2_LEVEL, isAtLevel, isOfFormat1 } from '../state/model/feature-level.ts';
+import { isOfFormat1 } from '../state/model/feature-level.ts';
 
 /**
  * Returns null if the entry changes nothing. That includes format-1 commands after the switch entry: their leader halted
@@ -11,5 +11,5 @@ import { FORMAT_2_LEVEL, isAtLevel, isOfFormat1 } from '../state/model/feature-l
 export function commandOf(state: State, { kind, data }: Entry): Command | null | 'format-1' {
   if (kind !== 'command') return null;
   if (!isOfFormat1(data)) return decodeCommand(data);
-  return isAtLevel(state, FORMAT_2_LEVEL) ? null : 'format-1';
+  return state.meta.cluster === '' ? 'format-1' : null;
 }

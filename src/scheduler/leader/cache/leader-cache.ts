@@ -16,9 +16,8 @@ import type { StateEvent } from '../../state/model/event.ts';
 import type { Result } from '../../state/model/intent.ts';
 import type { LaneRow } from '../../state/model/queue-rows.ts';
 import { keys } from '../../state/model/row-keys.ts';
-import type { JobRow, NodeRow, OpenRow, StateRow, WaitRow } from '../../state/model/rows.ts';
+import type { JobRow, NodeRow, OpenRow, StateRow } from '../../state/model/rows.ts';
 import type { StatusRow } from '../../state/model/status-row.ts';
-import { hasOldWaits } from '../../state/queue/job-queue.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 import { Reservations } from './reservations.ts';
 import { Roster } from './roster.ts';
@@ -85,8 +84,7 @@ export class LeaderCache {
         reservations.release(keys.wait(event.wait.run, event.wait.ordinal));
         return waiting.add(event.wait);
       case 'wait-ended':
-        reservations.release(keys.wait(event.run, event.ordinal));
-        return waiting.old.update(event.run, event.ordinal);
+        return reservations.release(keys.wait(event.run, event.ordinal));
       case 'lane-closed':
         return waiting.close({ uid: event.uid, id: event.lane });
       case 'purge-continued':
@@ -142,13 +140,12 @@ export class LeaderCache {
     sweepRows(this.#state, { isFirst: !this.#isLoaded, horizonMs }, done);
   }
 
-  take({ nodes, open, lanes, oldWaits, due }: SweepResult): void {
+  take({ nodes, open, lanes, due }: SweepResult): void {
     const touched = this.#touched ?? new Set();
     this.#touched = null;
     for (const [uid, nextMs] of due) if (!touched.has(uid) && !this.paused.has(uid)) this.due.set(uid, nextMs);
     if (this.#isLoaded) return;
     this.#isLoaded = true;
-    for (const { run, ordinal } of oldWaits.toSorted(byAge)) this.waiting.old.update(run, ordinal);
     for (const lane of lanes.toSorted(byAge))
       if (this.#state.has(keys.lane(lane.uid, lane.id))) this.waiting.open(lane);
     for (const [execution, row] of open) {
@@ -202,8 +199,6 @@ export interface SweepResult {
   readonly nodes: readonly NodeRow[];
   readonly open: ReadonlyMap<string, OpenRow>;
   readonly lanes: readonly (Lane & Pick<LaneRow, 'fromMs'>)[];
-  /** Waits from below feature level 10. */
-  readonly oldWaits: readonly WaitRow[];
   readonly due: readonly (readonly [string, number])[];
   /** Jobs with rows left to purge. */
   readonly purges: readonly string[];
@@ -219,7 +214,6 @@ const FIRST: readonly Range[] = [
   ['open/', 'open0'],
   ['lane/', 'lane0'],
 ];
-const WAITS: Range = ['wait/', 'wait0'];
 
 /** Reads due jobs only up to the horizon, since there may be a million. */
 function sweepRows(
@@ -230,26 +224,23 @@ function sweepRows(
   const nodes: NodeRow[] = [];
   const open = new Map<string, OpenRow>();
   const lanes: SweepResult['lanes'][number][] = [];
-  const oldWaits: WaitRow[] = [];
-  const first = hasOldWaits(state) ? [...FIRST, WAITS] : FIRST;
   const due: [string, number][] = [];
   const purges: string[] = [];
   scanAll(
     state,
-    [...(isFirst ? first : []), ['purge/', 'purge0'], ['due/', keys.endOf('due', horizonMs)]],
+    [...(isFirst ? FIRST : []), ['purge/', 'purge0'], ['due/', keys.endOf('due', horizonMs)]],
     ({ key, row }) => {
       if (row.type === 'node') nodes.push(row);
       else if (row.type === 'open') open.set(key.slice('open/'.length), row);
       else if (row.type === 'lane') lanes.push({ ...keys.partsOfLane(key), fromMs: row.fromMs });
-      else if (row.type === 'wait' && row.phase === undefined) oldWaits.push(row);
       else if (row.type === 'purge') purges.push(keys.uidAtEnd(key));
       else if (row.type === 'due') due.push(keys.partsOfDue(key));
     },
-    (error) => done(error, { nodes, open, lanes, oldWaits, due, purges }),
+    (error) => done(error, { nodes, open, lanes, due, purges }),
   );
 }
 
-function byAge(left: Pick<WaitRow, 'fromMs'>, right: Pick<WaitRow, 'fromMs'>): number {
+function byAge(left: Pick<LaneRow, 'fromMs'>, right: Pick<LaneRow, 'fromMs'>): number {
   return left.fromMs - right.fromMs;
 }
 

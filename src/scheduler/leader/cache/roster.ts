@@ -5,7 +5,6 @@
 
 import type { Random } from '../../../base/random.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import type { Job } from '../../../jobs/job.ts';
 import { hasUnits, type SharedLimit, type Units, withRunStarted } from '../../../jobs/placement/concurrency-limit.ts';
 import { hasExecutor } from '../../../jobs/placement/node-executors.ts';
 import {
@@ -21,7 +20,6 @@ import type { JobOfRun, NodeShortage } from '../../../jobs/run.ts';
 import { jobOfRun } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
 import type { Target } from '../../state/model/command.ts';
-import { isAtLevel } from '../../state/model/feature-level.ts';
 import type { NodeRow } from '../../state/model/rows.ts';
 
 /** Implements `PlacementNode` directly: building a view of every node for each run would be too slow. */
@@ -237,8 +235,8 @@ export class Roster {
       .sort();
   }
 
-  /** Counts matching nodes by why they cannot take the job. Pass false unless all servers support `incapable`. */
-  lackFor(job: JobOfRun, includesIncapable = true): NodeShortage {
+  /** Counts matching nodes by why they cannot take the job. */
+  lackFor(job: JobOfRun): NodeShortage {
     const tags = parseTags(job.tags);
     const conditions = tags.type === 'tags' ? tags.conditions : {};
     const lack = { matching: 0, full: 0, drained: 0 };
@@ -251,7 +249,7 @@ export class Roster {
       else if (row.isDrained === true) lack.drained += 1;
       else if (isFull || freeSlots === 0) lack.full += 1;
     }
-    return includesIncapable && incapable > 0 ? { ...lack, incapable } : lack;
+    return incapable > 0 ? { ...lack, incapable } : lack;
   }
 
   /** Finds a node by name or id prefix. If several share the name, prefers one with an open session. */
@@ -333,16 +331,7 @@ function matchesPin(row: NodeRow, { node }: JobOfRun): boolean {
   return node === undefined || row.name === node || row.node === node;
 }
 
-/** Returns a command's `lack` field, which explains why no node can take the job. Empty below feature level 4. */
-export function nodeShortageField(
-  state: State,
-  roster: Roster,
-  job: Job | undefined,
-): { readonly lack?: NodeShortage } {
-  return job !== undefined && isAtLevel(state, 4) ? { lack: roster.lackFor(job, isAtLevel(state, 7)) } : {};
-}
-
-/** Batch form of `nodeShortageField`: counts once per node selector, for as many selectors as one turn allows. */
+/** Returns why no node can take each run. Counts once per node selector, for as many selectors as one turn allows. */
 export function nodeShortageLookup(state: State, roster: Roster): (run: string) => { readonly lack?: NodeShortage } {
   const known = new Map<string, { readonly lack?: NodeShortage }>();
   return (run) => {
@@ -350,7 +339,7 @@ export function nodeShortageLookup(state: State, roster: Roster): (run: string) 
     const wanted = JSON.stringify([job?.tags, job?.executor, job?.node]);
     const counted = known.get(wanted);
     if (counted !== undefined || known.size >= roster.placementsPerTurn) return counted ?? {};
-    const lack = nodeShortageField(state, roster, job);
+    const lack = job === undefined ? {} : { lack: roster.lackFor(job) };
     known.set(wanted, lack);
     return lack;
   };

@@ -17,7 +17,6 @@ import type { State } from '../../state/core/state.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { WaitRow } from '../../state/model/rows.ts';
 import { priorityOfLane, waitsOfLane } from '../../state/queue/lanes.ts';
-import { OldWaits } from './old-waits.ts';
 import { priorityOfCause, rankOf } from './priorities.ts';
 import type { Reservations } from './reservations.ts';
 
@@ -46,7 +45,6 @@ const SLEEP_MS_PER_LANE = 1;
 const SLEEP_MS_PER_LANE_AFTER_CHANGE = 0.05;
 
 export class WaitQueue {
-  readonly old: OldWaits;
   readonly #state: State;
   readonly #reservations: Pick<Reservations, 'has'>;
   /** By priority and job uid, in the order of their turns: the ids of the lanes that are awake. */
@@ -58,17 +56,15 @@ export class WaitQueue {
   constructor(state: State, reservations: Pick<Reservations, 'has'>) {
     this.#state = state;
     this.#reservations = reservations;
-    this.old = new OldWaits(state, { opened: (lane) => this.open(lane), closed: (lane) => this.close(lane) });
   }
 
   get isEmpty(): boolean {
-    return this.#awake.size === 0 && this.#asleep.size === 0 && this.old.size === 0;
+    return this.#awake.size === 0 && this.#asleep.size === 0;
   }
 
   /** Takes note of a new or changed wait. */
   add(wait: WaitRow): void {
     if (wait.lane !== undefined) this.open({ uid: partsOfRun(wait.run)[0], id: wait.lane });
-    this.old.update(wait.run, wait.ordinal);
   }
 
   open(lane: Lane): void {
@@ -80,7 +76,7 @@ export class WaitQueue {
 
   /** Forgets a lane if it is empty. */
   close(lane: Lane): void {
-    if (this.#state.has(keys.lane(lane.uid, lane.id)) || this.old.hasLane(lane)) return;
+    if (this.#state.has(keys.lane(lane.uid, lane.id))) return;
     this.#asleep.delete(keyOf(lane));
     this.#leaveTurns(lane);
   }
@@ -97,15 +93,16 @@ export class WaitQueue {
 
   /** Returns the priorities with lanes to examine, highest first. */
   priorities(nowMs: number): number[] {
-    this.old.endBackoffs(nowMs);
     const sleepMs = Math.max(SLEEP_MS, this.#asleep.size * SLEEP_MS_PER_LANE);
-    if (nowMs >= Math.min(this.#wakeMs, this.#wokenMs + sleepMs)) this.#wakeAll(nowMs);
+    if (nowMs >= Math.min(this.nextMs, this.#wokenMs + sleepMs)) this.#wakeAll(nowMs);
     return [...this.#awake.keys()].sort((left, right) => right - left);
   }
 
   /** When a pass is next needed; infinite if only an event or the regular poll can make one necessary. */
   get nextMs(): number {
-    return Math.min(this.#wakeMs, this.old.nextMs);
+    return this.#hasChanged
+      ? this.#wokenMs + Math.floor(this.#asleep.size * SLEEP_MS_PER_LANE_AFTER_CHANGE)
+      : Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -155,7 +152,6 @@ export class WaitQueue {
   clear(): void {
     this.#awake.clear();
     this.#asleep.clear();
-    this.old.clear();
     this.#wokenMs = 0;
     this.#hasChanged = false;
   }
@@ -169,7 +165,7 @@ export class WaitQueue {
       const lane = { uid, id };
       // A deleted job's waits are about to be removed.
       if (job === undefined) this.sleep(lane);
-      return this.#advance(lane, job, this.#waitsOf(lane));
+      return this.#advance(lane, job, waitsOfLane(this.#state, uid, id));
     });
   }
 
@@ -183,19 +179,8 @@ export class WaitQueue {
     return [];
   }
 
-  *#waitsOf(lane: Lane): Generator<WaitRow, undefined> {
-    yield* this.old.waitsOf(lane);
-    yield* waitsOfLane(this.#state, lane.uid, lane.id);
-  }
-
   #isReserved({ run, ordinal }: WaitRow): boolean {
     return this.#reservations.has(keys.wait(run, ordinal));
-  }
-
-  get #wakeMs(): number {
-    return this.#hasChanged
-      ? this.#wokenMs + Math.floor(this.#asleep.size * SLEEP_MS_PER_LANE_AFTER_CHANGE)
-      : Number.POSITIVE_INFINITY;
   }
 
   #wakeAll(nowMs: number): void {

@@ -24,7 +24,6 @@ import type { State } from '../../state/core/state.ts';
 import { newestFire } from '../../state/history/fires.ts';
 import { endMsOf, hasReachedMaxRuns } from '../../state/limits/max-runs.ts';
 import type { BackfillPosition, Closing, FireItem, Opening, UtcOffset } from '../../state/model/command.ts';
-import { isAtLevel } from '../../state/model/feature-level.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../state/model/rows.ts';
 import type { StatusRow } from '../../state/model/status-row.ts';
@@ -81,7 +80,7 @@ export function dueItems(
 
 /** Returns what `apply` needs to find the logical date of a workflow run that the job starts for this time. */
 export function utcOffsetOf(schedules: Schedules, state: State, { uid, zone }: JobRow, atMs: number): UtcOffset {
-  if (statusRow(state, uid).children.length === 0 || !isAtLevel(state, 10)) return {};
+  if (statusRow(state, uid).children.length === 0) return {};
   const offsetMs = offsetAt(schedules.zones.table(zone) ?? UTC, atMs);
   return offsetMs === 0 ? {} : { offsetMs };
 }
@@ -162,7 +161,7 @@ export function reopenChain(
   job: Job,
   at: Pick<Origin, 'nowMs' | 'defaultZone'>,
 ): Opening {
-  const origin = { ...at, anchorMs: row.anchorMs, before: isAtLevel(state, 10) ? row : undefined };
+  const origin = { ...at, anchorMs: row.anchorMs, before: row };
   const opening = openChain(schedules, job, origin);
   return hasReachedMaxRuns(job, statusRow(state, row.uid)) ? { ...opening, nextMs: null } : opening;
 }
@@ -178,7 +177,7 @@ export function withRecentTime(
   { opening, closing, nowMs }: { readonly opening: Opening; readonly closing: Closing | null; readonly nowMs: number },
 ): Opening {
   const schedule = schedules.of(job);
-  if (schedule.type !== 'at' || job.disabled || !isAtLevel(state, 9)) return opening;
+  if (schedule.type !== 'at' || job.disabled) return opening;
   const newest = closing && (closing.items.at(-1) ?? newestFire(state, closing.uid));
   const decidedMs = Math.max(nowMs - CATCH_UP_WINDOW_MS, newest?.lastMs ?? 0);
   if (schedule.atMs > nowMs || schedule.atMs <= decidedMs) return opening;

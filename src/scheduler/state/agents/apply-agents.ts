@@ -14,14 +14,11 @@ import {
   type JoinTokenRow,
   type JoinTokensRow,
 } from '../model/agent-rows.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { checkJoin, checkRenewal } from './admission.ts';
 
 export function changeAgents(applying: ApplyContext, change: AgentChange): Applied {
-  if (!isAtLevel(applying.state, 10))
-    return refused('conflict', 'not every server supports join tokens yet: upgrade the others first');
   switch (change.action) {
     case 'create-token':
       return createToken(applying, change.token);

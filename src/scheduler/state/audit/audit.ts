@@ -21,7 +21,6 @@ import {
   type VersionsRow,
 } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { DEFAULT_KEEP_AUDIT_MS } from '../model/settings.ts';
@@ -45,7 +44,6 @@ const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['
 /** Applies a client command and records its changes. */
 export function audited(applying: ApplyContext, command: ClientCommand, act: () => Applied): Applied {
   const { state } = applying;
-  if (!isAtLevel(state, 8)) return act();
   const before = captureBefore(state, command);
   const applied = act();
   if (applied.result.type === 'refused') return applied;
@@ -147,7 +145,6 @@ export function lastChangeOf({ made, modifiedIndex, openedMs, by }: JobRow): Cha
 
 /** Stores the old version if `job` differs from it, and otherwise returns the `made` field to carry over. */
 export function keepVersion(applying: ApplyContext, before: JobRow, job: Job): Pick<JobRow, 'made'> {
-  if (!isAtLevel(applying.state, 8)) return {};
   if (isSameJson(shortJob(before.job), shortJob(job))) return { made: lastChangeOf(before) };
   addVersion(applying.state, before);
   return {};
@@ -155,7 +152,7 @@ export function keepVersion(applying: ApplyContext, before: JobRow, job: Job): P
 
 /** Stores a deleted job's last version. The versions are dropped when the deletion's audit row expires. */
 export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext, before: JobRow): void {
-  if (isAtLevel(state, 8)) addVersion(state, before, { index, atMs: loggedMs, ...signature });
+  addVersion(state, before, { index, atMs: loggedMs, ...signature });
 }
 
 function addVersion(state: State, before: JobRow, deleted?: ChangeStamp): void {

@@ -6,10 +6,8 @@
  *   new leader            one id is skipped per ms since the last entry: the directories may be restored copies,
  *                         and the cluster that last used them wrote fewer entries than that
  *
- * Fencing tokens thus fit in 32 bits until the cluster's downtime totals 24 days. Below feature level 9 the offset only
- * grows by `INDEX_GAP`.
+ * Fencing tokens thus fit in 32 bits until the cluster's downtime totals 24 days.
  */
-import { isAtLevel } from '../model/feature-level.ts';
 import type { MetaRow } from '../model/rows.ts';
 
 type Indexed = Pick<MetaRow, 'appliedIndex' | 'indexOffset'>;
@@ -29,12 +27,9 @@ export function offsetForNow({ appliedIndex, indexOffset = 0 }: Indexed, nowMs: 
 }
 
 /** Returns the meta changes for a leader's first command. `sinceMs` is the cluster time when it took office. */
-export function newLeaderMeta(
-  meta: MetaRow,
-  { term, loggedMs, sinceMs = meta.loggedMs }: { term: number; loggedMs: number; sinceMs?: number },
-): Partial<MetaRow> {
-  if (!isAtLevel({ meta }, 9) || meta.ledTerm === term) return {};
+export function newLeaderMeta(meta: MetaRow, { term, loggedMs }: { term: number; loggedMs: number }): Partial<MetaRow> {
+  if (meta.ledTerm === term) return {};
   // A new cluster has no ids yet.
-  const downtimeMs = sinceMs === 0 ? 0 : loggedMs - sinceMs;
+  const downtimeMs = meta.loggedMs === 0 ? 0 : loggedMs - meta.loggedMs;
   return { ledTerm: term, indexOffset: (meta.indexOffset ?? 0) + downtimeMs };
 }

@@ -12,7 +12,6 @@ import { addAuditNotes } from '../audit/audit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import {
   isPartial,
   PARTIAL_BACKUP_MESSAGE,
@@ -105,7 +104,6 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   jobs: 'backup',
   namesIndex: 'own',
   waits: 'backup',
-  indexedWaits: 'backup',
   lanes: 'backup',
   lateFinishes: 'backup',
   requests: 'own',
@@ -148,7 +146,7 @@ export function restore(applying: ApplyContext, command: RestoreStep): Applied {
   if (restoring === undefined && restored?.backup === backup && command.step !== 'begin') return progress(state);
   if (restoring === undefined && command.step !== 'begin')
     return refused('conflict', 'no backup is being restored here');
-  const isUntouched = restoring?.rows === 0 && isPartial(state.meta) && isAtLevel(state, 9);
+  const isUntouched = restoring?.rows === 0 && isPartial(state.meta);
   if (restoring !== undefined && restoring.backup !== backup && !(isUntouched && command.step === 'begin'))
     return refused('conflict', 'another backup was being restored here: go on with that file, or take a new cluster');
   switch (command.step) {
@@ -160,8 +158,7 @@ export function restore(applying: ApplyContext, command: RestoreStep): Applied {
       break;
     }
     case 'rows':
-      if (isAtLevel(state, 9) && command.rows.some(isOfPartialState))
-        return refused('conflict', PARTIAL_BACKUP_MESSAGE);
+      if (command.rows.some(isOfPartialState)) return refused('conflict', PARTIAL_BACKUP_MESSAGE);
       for (const row of command.rows) restoreRow(applying, row);
       break;
     case 'end':
@@ -224,7 +221,7 @@ function restoreMeta({ state }: ApplyContext, backup: MetaRow): void {
   ) as Partial<MetaRow>;
   // Cluster time must not precede any row of the backup.
   const loggedMs = Math.max(meta.loggedMs, backup.loggedMs);
-  const own = isAtLevel(state, 9) ? offsetForNow(meta, loggedMs) : (meta.indexOffset ?? 0);
+  const own = offsetForNow(meta, loggedMs);
   const indexOffset = Math.max(own, idIndex(backup) + INDEX_GAP - meta.appliedIndex);
   state.meta = { ...meta, ...taken, loggedMs, indexOffset };
 }

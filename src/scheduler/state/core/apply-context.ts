@@ -7,7 +7,6 @@ import { mentionsSecrets } from '../../../jobs/secrets/references.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { JobResult, Refusal, RequestRow, Result, WaitingCap } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -37,7 +36,7 @@ export interface ApplyContext {
     hasEndedSteps?: true;
     /** Attempts dropped by retention. */
     dropped: number;
-    /** Rows that retention has touched, roughly. Since feature level 10. */
+    /** Rows that retention has touched, roughly. */
     retentionRows?: number;
     /** Runs examined or given a turn in serial queues, and batches that were told of a run's end. */
     linedUp: number;
@@ -92,11 +91,11 @@ export function patchRun(state: State, uid: string, key: string, change: Partial
 }
 
 /**
- * Follows a link in a list of runs. A run id collision below feature level 10 can leave a dangling link. Since level 10
- * such a link ends the list, so that the other runs can proceed.
+ * Follows a link in a list of runs. A run ID collision in old data can have left a dangling link.
+ * Such a link ends the list, so that the other runs can proceed.
  */
 export function linkedRun(state: State, uid: string, key: string | null): string | null {
-  return key === null || !isAtLevel(state, 10) || state.has(keys.run(uid, key)) ? key : null;
+  return key === null || state.has(keys.run(uid, key)) ? key : null;
 }
 
 const DUE = { type: 'due' } as const;
@@ -140,23 +139,16 @@ export function refused(code: Refusal['code'], message: string): Applied {
 }
 
 /** Returns the job with the run's overrides, which also apply to retries; undefined if the job was deleted. */
-export function jobOfRun(state: Pick<State, 'get' | 'meta'>, run: string, depthMax?: number): JobOfRun | undefined {
+export function jobOfRun(state: Pick<State, 'get'>, run: string, depthMax?: number): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
   const change = job === undefined ? undefined : overridesOfRun(state, run);
-  return job === undefined || change === undefined
-    ? job
-    : { ...job, ...currentOverrides(state, job, change, depthMax) };
+  return job === undefined || change === undefined ? job : { ...job, ...currentOverrides(job, change, depthMax) };
 }
 
-/** Returns a run's stored overrides as they apply now. Below feature level 10, a run keeps its first executor. */
-export function currentOverrides(
-  state: Pick<State, 'meta'>,
-  job: Job,
-  change: RunOverrides,
-  depthMax?: number,
-): RunOverrides {
-  return change.executor === job.executor || !isAtLevel(state, 10) ? change : followExecutor(job, change, depthMax);
+/** Returns a run's stored overrides as they apply now. */
+export function currentOverrides(job: Job, change: RunOverrides, depthMax?: number): RunOverrides {
+  return change.executor === job.executor ? change : followExecutor(job, change, depthMax);
 }
 
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
@@ -168,14 +160,14 @@ export function overridesOfRun(state: Pick<State, 'get'>, run: string): RunOverr
 /** Flags for features that depend on the level at which a job or run was saved, so old rows keep their meaning. */
 export type LevelFlags = Pick<JobRow, 'isProcessed' | 'readsSecrets'>;
 
-export function levelFlags(state: State, job: Job): LevelFlags {
-  const processed: LevelFlags = job.processors !== null && isAtLevel(state, 7) ? { isProcessed: true } : {};
-  return { ...processed, ...secretsFlag(state, job.executorConfig, job.env) };
+export function levelFlags(job: Job): LevelFlags {
+  const processed: LevelFlags = job.processors !== null ? { isProcessed: true } : {};
+  return { ...processed, ...secretsFlag(job.executorConfig, job.env) };
 }
 
 /** `parts` are the job's or run's fields that may refer to secrets. */
-export function secretsFlag(state: State, ...parts: readonly unknown[]): Pick<JobRow, 'readsSecrets'> {
-  return isAtLevel(state, 8) && mentionsSecrets(parts) ? { readsSecrets: true } : {};
+export function secretsFlag(...parts: readonly unknown[]): Pick<JobRow, 'readsSecrets'> {
+  return mentionsSecrets(parts) ? { readsSecrets: true } : {};
 }
 
 // The timer index for delayed runs, run keys and batches. It is sorted by time on disk, and a timer is loaded only

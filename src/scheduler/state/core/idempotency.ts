@@ -10,8 +10,7 @@
 import { sha256Hex } from '../../../base/hash.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
-import { isFinished, type RunOverrides, withoutSupplied } from '../../../jobs/run.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { isFinished } from '../../../jobs/run.ts';
 import type {
   DesiredJob,
   Intent,
@@ -32,9 +31,8 @@ import { type ApplyContext, jobRow, patchRun } from './apply-context.ts';
 import type { State } from './state.ts';
 
 export const RESPONSE_RETENTION_MS = 600_000;
-/** Maximum expired responses dropped per entry. Below feature level 7, those not yet dropped still answer retries. */
+/** Maximum expired responses dropped per entry. */
 const DROPPED_PER_ENTRY = 100;
-const DROPPED_BELOW_LEVEL_6 = 4;
 /** A response may expire this much early, so that the rows of short runs need not be appended again. */
 const EARLY_MS = 60_000;
 
@@ -55,9 +53,7 @@ export function callOf(submission: Submission, callId: string, awaitsEnd = false
  * Strips the fields that the cluster's feature level does not support. Older servers would omit them from the job's row
  * but keep them in the response to a deletion.
  */
-export function limitToFeatureLevel(state: State, given: Submission): Submission {
-  const { by: _by, ...unsigned } = given;
-  const submission = isAtLevel(state, 7) ? given : unsigned;
+export function limitToFeatureLevel(state: State, submission: Submission): Submission {
   const { intent } = submission;
   const known = <Wanted extends DesiredJob>(wanted: Wanted): Wanted => ({
     ...wanted,
@@ -65,14 +61,7 @@ export function limitToFeatureLevel(state: State, given: Submission): Submission
   });
   if (intent.type === 'put-job') return { ...submission, intent: known(intent) };
   if (intent.type === 'put-jobs') return { ...submission, intent: { ...intent, jobs: intent.jobs.map(known) } };
-  if (isAtLevel(state, 10)) return submission;
-  if (intent.type === 'run-job') return { ...submission, intent: belowLevel10(intent) };
-  if (intent.type === 'run-jobs') return { ...submission, intent: { ...intent, runs: intent.runs.map(belowLevel10) } };
   return submission;
-}
-
-function belowLevel10<Run extends { readonly change?: RunOverrides }>(run: Run): Run {
-  return run.change === undefined ? run : { ...run, change: withoutSupplied(run.change) };
 }
 
 /** The empty string is part of the hash in released builds, whose stored responses must stay valid after an upgrade. */
@@ -90,7 +79,7 @@ function operationOf(intent: Intent): string {
 
 /**
  * Returns the stored response to this request, or a refusal if the id was used with another body. Rows older than
- * `sinceMs` are ignored, except in `apply` below feature level 7.
+ * `sinceMs` are ignored.
  */
 export function storedResponse(state: State, request: RequestKey, sinceMs = keptSinceMs(state)): Result | undefined {
   const { scope, callId } = request;
@@ -112,13 +101,13 @@ export function storedResponse(state: State, request: RequestKey, sinceMs = kept
 
 /** Whether the request asks to repeat its unsuccessful run. The run id in it makes duplicates harmless. */
 function isRerunRequest(state: State, { again }: RequestKey, { answer }: RequestRow): boolean {
-  if (answer.type !== 'run' || answer.run !== again || !isAtLevel(state, 9)) return false;
+  if (answer.type !== 'run' || answer.run !== again) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
   return run === undefined || (isFinished(run.state) && run.state !== 'succeeded');
 }
 
 function keptSinceMs(state: State): number {
-  return isAtLevel(state, 7) ? state.meta.loggedMs - RESPONSE_RETENTION_MS : 0;
+  return state.meta.loggedMs - RESPONSE_RETENTION_MS;
 }
 
 /** Returns the row unless both the request and the end of its run are older than `sinceMs`. */
@@ -129,7 +118,7 @@ function unexpiredRow(state: State, key: string, sinceMs: number): RequestRow | 
 }
 
 function hasRunSince(state: State, { answer }: RequestRow, sinceMs: number): boolean {
-  if (answer.type !== 'run' || !isAtLevel(state, 7)) return false;
+  if (answer.type !== 'run') return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
   return run !== undefined && (run.finishedMs ?? Number.POSITIVE_INFINITY) > sinceMs;
 }
@@ -137,9 +126,9 @@ function hasRunSince(state: State, { answer }: RequestRow, sinceMs: number): boo
 export function storeResponse(applying: ApplyContext, request: RequestKey, given: RequestRow['answer']): void {
   const { state, loggedMs } = applying;
   const { bodyHash, callId } = request;
-  const answer = given.type === 'run' && isAtLevel(state, 9) ? { callId, ...given } : given;
+  const answer = given.type === 'run' ? { callId, ...given } : given;
   const scope = answer.type === 'refused' ? request.callId : request.scope;
-  const known = isAtLevel(state, 7) ? state.get<RequestRow>(keys.request(scope)) : undefined;
+  const known = state.get<RequestRow>(keys.request(scope));
   // Overwrite an expired response, keeping the row's position in the list.
   if (known !== undefined) state.put(keys.request(scope), { ...known, bodyHash, calledMs: loggedMs, answer });
   else append(state, scope, { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer });
@@ -163,9 +152,8 @@ function append(state: State, scope: string, row: RequestRow): void {
 
 /** Expires responses by cluster time. Called for every entry. */
 export function expireResponses({ state, loggedMs }: ApplyContext): void {
-  const most = isAtLevel(state, 6) ? DROPPED_PER_ENTRY : DROPPED_BELOW_LEVEL_6;
   const oldMs = loggedMs - RESPONSE_RETENTION_MS;
-  for (let dropped = 0; dropped < most; dropped += 1) {
+  for (let dropped = 0; dropped < DROPPED_PER_ENTRY; dropped += 1) {
     const { requests, refusals, requestOldest, requestNewest } = state.meta;
     if (requestOldest === null) return;
     const row = state.get<RequestRow>(keys.request(requestOldest)) as RequestRow;
@@ -189,15 +177,15 @@ export function expireResponses({ state, loggedMs }: ApplyContext): void {
   }
 }
 
-/** Returns the response's run if it has not started. Since feature level 10 a pending run adopts the response. */
+/** Returns the response's run if it has not started. A pending run adopts the response. */
 function waitingRun(state: State, { answer }: RequestRow, scope: string): RunRow | undefined {
   const run = answer.type === 'run' ? state.get<RunRow>(keys.run(...partsOfRun(answer.run))) : undefined;
-  if (run?.state !== 'pending' || !isAtLevel(state, 10)) return run?.state === 'delayed' ? run : undefined;
+  if (run?.state !== 'pending') return run?.state === 'delayed' ? run : undefined;
   if (run.request === undefined) return patchRun(state, ...partsOfRun(run.id), { request: scope });
   return run.request === scope ? run : undefined;
 }
 
-/** Returns a response to the expiry list when its run ends; below feature level 10, when its delay ends. */
+/** Returns a response to the expiry list when its run ends. */
 export function relistResponse({ state, loggedMs }: ApplyContext, scope: string): void {
   const row = state.get<RequestRow>(keys.request(scope));
   if (row?.isAside !== true) return;
@@ -232,7 +220,7 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   const run = state.get<RunRow>(keys.run(uid, key));
   const job = jobRow(state, uid) as JobRow | undefined;
   if (run === undefined || job === undefined) return noLongerKept(answer.run);
-  const isCopy = answer.callId === callId || !isAtLevel(state, 9);
+  const isCopy = answer.callId === callId;
   return { type: 'run', job: jobView(state, job), run: runView(run), ...(isCopy ? {} : { isRepeated: true }) };
 }
 

@@ -15,7 +15,7 @@ import { crc32Of, mix32 } from '../../../base/hash.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Row, ScanRange, Storage, Write } from '../../../store/storage.ts';
-import { checkLevel, isAtLevel, KNOWN_LEVEL } from '../model/feature-level.ts';
+import { checkLevel, FORMAT_2_LEVEL, KNOWN_LEVEL } from '../model/feature-level.ts';
 import { decodeRow, encodeRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow, StateRow } from '../model/rows.ts';
@@ -27,7 +27,7 @@ export const EMPTY_META: MetaRow = {
   appliedIndex: 0,
   appliedTerm: 0,
   loggedMs: 0,
-  featureLevel: 1,
+  featureLevel: FORMAT_2_LEVEL,
   cluster: '',
   settings: DEFAULT_CLUSTER_SETTINGS,
   jobs: 0,
@@ -131,12 +131,12 @@ export class State {
   }
 
   /**
-   * Inserts a new row, and throws if the key is taken. Below feature level 10 it overwrites, as released builds do.
+   * Inserts a new row, and throws if the key is taken.
    * `isUnique` skips the disk read, for a key that cannot have been used before.
    */
   create(key: string, row: StateRow, isUnique = false): void {
     const cell = this.#cells.get(key) ?? (isUnique ? this.#add(key, null) : this.#load(key));
-    if (cell.row !== null && isAtLevel(this, 10)) throw new Error(`row ${key} already exists`);
+    if (cell.row !== null) throw new Error(`row ${key} already exists`);
     this.#change(cell, row);
   }
 

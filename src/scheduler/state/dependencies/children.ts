@@ -8,7 +8,6 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
 import { contain } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { TriggerCounts, TriggerRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow, OrphansRow } from '../model/rows.ts';
@@ -48,18 +47,16 @@ export function orphanChildren({ state }: ApplyContext, name: string, children: 
   storeOrphans(state, name, children);
 }
 
-/** Maximum number of ancestors that a put examines. Since feature level 9. */
+/** Maximum number of ancestors that a put examines. */
 const ANCESTORS_MAX = 1_000;
 
 /** Returns an error message if the parents form a cycle. Works by name, since a new job may adopt orphans. */
 export function findDependencyCycle(state: State, job: Job): string | undefined {
-  const isBounded = isAtLevel(state, 9);
   /** Maps each ancestor to the child through which it was found. */
   const ancestors = new Map(triggersOf(job).parents.map((parent) => [parent, job.name]));
   for (const one of ancestors.keys()) {
-    if (one === job.name)
-      return `descends from '${job.name}' itself${isBounded ? `: ${formatCycle(ancestors, one)}` : ''}`;
-    if (isBounded && ancestors.size > ANCESTORS_MAX) return `has more than ${ANCESTORS_MAX} jobs above it`;
+    if (one === job.name) return `descends from '${job.name}' itself: ${formatCycle(ancestors, one)}`;
+    if (ancestors.size > ANCESTORS_MAX) return `has more than ${ANCESTORS_MAX} jobs above it`;
     const uid = state.get<NameRow>(keys.name(one))?.uid;
     const parents = uid === undefined ? [] : triggersOf((jobRow(state, uid) as JobRow).job).parents;
     for (const parent of parents) if (!ancestors.has(parent)) ancestors.set(parent, one);
@@ -107,22 +104,20 @@ function storeOrphans(state: State, name: string, children: readonly string[]): 
 // Deferred child starts. A run may trigger a thousand children, so an entry starts only some and stores the rest in a
 // row. The leader proposes further entries one at a time, which keeps each entry short and survives failover.
 //
-// Since feature level 10 every end with children gets such a row, so children are notified in order.
+// Every end with children gets such a row, so children are notified in order.
 //
 //   a run succeeds ─► the first children ─► trigger/<n> ─► start-children ─► start-children ─► gone
 
 /** A child that is a step of a workflow run has more rows. */
 const STARTED_PER_ENTRY = 40;
-const STARTED_PER_ENTRY_AT_LEVEL_9 = 50;
 const STEPS_PER_ENTRY = 500;
 
 export function pendingTriggers({ meta }: Pick<State, 'meta'>): number {
   return meta.triggers === undefined ? 0 : meta.triggers.next - meta.triggers.first;
 }
 
-export function mayStartChild({ state, work }: ApplyContext): boolean {
-  if (isAtLevel(state, 10)) return work.children < STARTED_PER_ENTRY && work.steps < STEPS_PER_ENTRY;
-  return work.children < STARTED_PER_ENTRY_AT_LEVEL_9 || !isAtLevel(state, 9);
+export function mayStartChild({ work }: ApplyContext): boolean {
+  return work.children < STARTED_PER_ENTRY && work.steps < STEPS_PER_ENTRY;
 }
 
 /** Calls `step` for as many children as the entry's budget allows, and returns the rest. */

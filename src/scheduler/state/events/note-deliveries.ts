@@ -1,4 +1,4 @@
-/** Records webhook deliveries that started no run in their jobs' status rows. Since feature level 10. */
+/** Records webhook deliveries that started no run in their jobs' status rows. */
 import { withRefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import { type Applied, type ApplyContext, jobNamed, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { NotedDeliveries } from '../model/intent.ts';

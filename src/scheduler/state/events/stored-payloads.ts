@@ -1,5 +1,5 @@
 /**
- * Stores event payloads that do not fit in a run's row (`jobs/runs/stored-payload.ts`). Since feature level 10.
+ * Stores event payloads that do not fit in a run's row (`jobs/runs/stored-payload.ts`).
  *
  *   stage-payload … ──► run-job, with the last part ──► used by the run and its retries ──► deleted with the last one
  *

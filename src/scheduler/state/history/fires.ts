@@ -13,7 +13,6 @@ import type { State } from '../core/state.ts';
 import { mustShed } from '../limits/backlog-caps.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
 import type { BackfillPosition } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { FireRow, JobRow, RunRow } from '../model/rows.ts';
 
@@ -52,7 +51,7 @@ export function appendFire(applying: ApplyContext, uid: string, generation: numb
       firstIndex: index,
       lastIndex: index,
       latenessMs: null,
-      ...(isAtLevel(state, 8) ? { number: numberOf(head) + 1 } : {}),
+      number: numberOf(head) + 1,
       newer: null,
       older: fireHead,
     });
@@ -222,10 +221,8 @@ export type Decision = Pick<NewFire, 'outcome' | 'reason'>;
 
 export function decideTrigger({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, overlaps: boolean): Decision {
   if (job.disabled) return { outcome: 'skipped', reason: 'disabled' };
-  if (isAtLevel(state, 8)) {
-    if (loggedMs < (job.startsAtMs ?? 0)) return { outcome: 'skipped', reason: 'not-yet' };
-    if (loggedMs > (job.expiresAtMs ?? loggedMs)) return { outcome: 'skipped', reason: 'expired' };
-  }
+  if (loggedMs < (job.startsAtMs ?? 0)) return { outcome: 'skipped', reason: 'not-yet' };
+  if (loggedMs > (job.expiresAtMs ?? loggedMs)) return { outcome: 'skipped', reason: 'expired' };
   if (statusRow(state, uid).isSpent) return { outcome: 'skipped', reason: 'expired' };
   const pauses = pausesOf(job, statusRow(state, uid).paused, state.pauses);
   if (pausedThroughMs(pauses) >= loggedMs) return { outcome: 'skipped', reason: 'paused' };
@@ -240,7 +237,7 @@ export function recordTrigger(applying: ApplyContext, { uid, generation }: JobRo
   const { state, loggedMs, events } = applying;
   const head = newestFire(state, uid);
   // Several parent runs may end in the same ms, but a new row needs a distinct time. So does each notified miss.
-  const isNotified = decision.outcome === 'missed' && isAtLevel(state, 9);
+  const isNotified = decision.outcome === 'missed';
   const isMerging = !isNotified && head !== undefined && canMerge(head, { ...decision, generation });
   const atMs = Math.max(loggedMs, (head?.lastMs ?? 0) + (isMerging ? 0 : 1));
   appendFire(applying, uid, generation, { firstMs: atMs, lastMs: atMs, count: 1, ...decision, isTrigger: true });

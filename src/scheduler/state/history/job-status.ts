@@ -4,8 +4,6 @@ import { hasPauseEnded } from '../../../jobs/pause.ts';
 import { hasFailed, type RunOverrides, type RunState } from '../../../jobs/run.ts';
 import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
 
@@ -23,20 +21,18 @@ const INPUTS: ReadonlySet<string> = new Set(['payload', 'input', WRITTEN_INPUT, 
 type StatusUpdate = Partial<Pick<StatusRow, 'status' | 'failures' | 'paused' | 'taken'>>;
 
 export function statusAfterRun(applying: ApplyContext, { job }: JobRow, status: StatusRow, run: RunRow): StatusUpdate {
-  const { state, loggedMs } = applying;
-  const isRelevant = affectsStatus(state, run);
-  const isCounted = isAtLevel(state, 7) ? isRelevant : run.isStopped !== true;
+  const { loggedMs } = applying;
+  const isRelevant = affectsStatus(run);
   return {
     status: (isRelevant ? JOB_STATUS[run.state] : undefined) ?? status.status,
     ...(isRelevant && run.state === 'succeeded' && status.taken !== null ? { taken: null } : {}),
-    ...(job.pauseAfter === null || !isCounted ? {} : countFailures(job.pauseAfter, status, run.state, loggedMs)),
+    ...(job.pauseAfter === null || !isRelevant ? {} : countFailures(job.pauseAfter, status, run.state, loggedMs)),
   };
 }
 
-export function affectsStatus(state: State, { state: end, isStopped, change }: RunRow): boolean {
+export function affectsStatus({ state: end, isStopped, change }: RunRow): boolean {
   const wasCancelled = isStopped === true && end !== 'succeeded';
-  if (isAtLevel(state, 7)) return !wasCancelled && isOwnWork(change);
-  return !isAtLevel(state, 4) || !(wasCancelled || change !== undefined);
+  return !wasCancelled && isOwnWork(change);
 }
 
 /** A run with another payload, environment or tags still does the job's work; one with another command does not. */

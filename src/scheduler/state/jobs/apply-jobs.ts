@@ -37,7 +37,6 @@ import { backlogRefusal } from '../limits/backlog-caps.ts';
 import { hasReachedMaxRuns } from '../limits/max-runs.ts';
 import { capRefusal } from '../limits/waiting-cap.ts';
 import type { Closing, Command, JobPut, Opening, Replan } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { JobResult, Refusal } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -98,12 +97,12 @@ function putListItem(applying: ApplyContext, put: JobPut, context: PutContext): 
 }
 
 /** Whether a put would change nothing. A map with reordered keys counts as a change, which is harmless. */
-export function isUnchanged(state: State, row: JobRow, job: Job, opening: Opening): boolean {
-  const { zone, zoneVersion, exceptions } = opening;
-  const can = levelFlags(state, job);
+export function isUnchanged(row: JobRow, job: Job, opening: Opening): boolean {
+  const { zone, exceptions } = opening;
+  const can = levelFlags(job);
   if ((can.isProcessed && !row.isProcessed) || (can.readsSecrets && !row.readsSecrets)) return false;
-  // Since feature level 7 the leader replans jobs itself when time zone data changes.
-  if (row.zone !== zone || (row.zoneVersion !== zoneVersion && !isAtLevel(state, 7))) return false;
+  // The leader replans jobs itself when time zone data changes.
+  if (row.zone !== zone) return false;
   if (!isSameJson(row.exceptions, exceptions)) return false;
   return JSON.stringify(shortJob(row.job)) === JSON.stringify(shortJob(job));
 }
@@ -126,7 +125,7 @@ function putOne(
   const job = fullJob(short);
   const known = state.get<NameRow>(keys.name(job.name));
   const before = known && jobRow(state, known.uid);
-  const isNoOp = skipsUnchanged && before !== undefined && isUnchanged(state, before, job, opening);
+  const isNoOp = skipsUnchanged && before !== undefined && isUnchanged(before, job, opening);
   if (!isNoOp && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
   const conflict = versionConflict(job.name, before, expectedIndex);
   if (conflict !== undefined) return conflict;
@@ -149,10 +148,10 @@ function putOne(
 
   const uid = known?.uid ?? uidOf(position, index);
   if (known === undefined) openJob(applying, uid, job, opening);
-  else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, levelFlags(state, job));
+  else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, levelFlags(job));
   if (!isNoOp && statusRow(state, uid).isSpent) patchStatus(state, uid, { isSpent: false });
   const row = jobRow(state, uid) as JobRow;
-  if (firstRun !== null) runOnCreate(applying, row, { requestId: scope, targets: firstRun });
+  if (firstRun !== null) runOnCreate(applying, row, { targets: firstRun });
   const change = known === undefined ? 'created' : isNoOp ? 'unchanged' : 'changed';
   return { type: 'job', job: jobView(state, row), change };
 }
@@ -180,7 +179,7 @@ export function toggleJob(applying: ApplyContext, command: Extract<Command, { ty
   if (name.uid !== command.closing.uid) throw new StaleCommand();
   const row = jobRow(state, name.uid) as JobRow;
   const { job, generation } = row;
-  const { disabled = !job.disabled, closing, opening } = command;
+  const { disabled, closing, opening } = command;
   if (closing.generation !== generation) throw new StaleCommand();
   const conflict = versionConflict(command.name, row, command.expectedIndex);
   if (conflict !== undefined) return { result: conflict, answer: conflict };
@@ -213,7 +212,7 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
   }
   const status = statusRow(state, name.uid);
   const { running: _running, ...cancelledRuns } = runCounts(status);
-  const hasBacklog = isAtLevel(state, 10) && sizeOfBacklog(cancelledRuns) > 0;
+  const hasBacklog = sizeOfBacklog(cancelledRuns) > 0;
   const view = {
     ...deletedView(jobView(state, row)),
     ...(hasBacklog ? { cancelledRuns } : {}),
@@ -262,7 +261,7 @@ function openJob(applying: ApplyContext, uid: string, job: Job, opening: Opening
     createdMs: loggedMs,
     modifiedIndex: index,
     openedMs: loggedMs,
-    ...levelFlags(state, job),
+    ...levelFlags(job),
     ...signature,
   });
   const children = adoptOrphans(applying, job.name);
@@ -330,7 +329,7 @@ function reopenJob(
   countCalendars(state, row.job, -1);
   countCalendars(state, job, 1);
   applyKeyLimits(applying, jobRow(state, uid) as JobRow, row.job);
-  if (isAtLevel(state, 10)) scheduleRetention(applying, jobRow(state, uid) as JobRow);
+  scheduleRetention(applying, jobRow(state, uid) as JobRow);
 }
 
 /** Returns why the job's parents are invalid, phrased to follow the field name `parent_job`, which the API prepends. */

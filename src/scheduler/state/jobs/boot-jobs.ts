@@ -29,11 +29,8 @@ export function startBootJobs(applying: ApplyContext, node: NodeRow): void {
   for (const uid of childrenOf(applying, BOOT)) {
     const row = jobRow(applying.state, uid);
     if (row === undefined || !runsOn(row, node, applying.loggedMs)) continue;
-    const key = `${node.node} ${node.machine?.boot}`;
     const fields = { change: { node: node.node, targets: 1 } };
-    contain(applying, uid, () =>
-      createRun(applying, row, { cause: CAUSE.event, key, scheduledAtMs: null, fields }, []),
-    );
+    contain(applying, uid, () => createRun(applying, row, { cause: CAUSE.event, scheduledAtMs: null, fields }, []));
   }
 }
 

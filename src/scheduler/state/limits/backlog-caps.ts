@@ -7,17 +7,14 @@ import { BACKLOG_MAX } from '../../../jobs/fields/queue-fields.ts';
 import type { Job } from '../../../jobs/job.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
 import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEW_STATUS, type StatusRow } from '../model/status-row.ts';
 
-/** The cap on a job's delayed runs if it has no `max_backlog`. Below feature level 10, on all timers of the cluster. */
+/** The cap on a job's delayed runs if it has no `max_backlog`. */
 export const DELAYED_MAX = 2_000_000;
 /** Requests are refused at this share of `pendingRunsMax`, which leaves the rest for scheduled runs. */
 const REFUSED_SHARE = 0.9;
-/** Below feature level 10, no delayed run is released while this share of `pendingRunsMax` is waiting. */
-const RELEASED_SHARE = 0.5;
 
 /** `uid` is undefined for a job that is being created. */
 type Owner = { readonly uid: string | undefined; readonly job: Job };
@@ -33,14 +30,13 @@ export interface NewRun {
 
 /** Returns the refusal of a requested run, or undefined if there is room for it. */
 export function backlogRefusal(state: State, owner: Owner, run: NewRun): Refusal | undefined {
-  const message = isAtLevel(state, 10) ? whyFull(state, owner, run) : whyFullBelowLevel10(state, run);
+  const message = whyFull(state, owner, run);
   return message === undefined ? undefined : { type: 'refused', code: 'overloaded', message };
 }
 
 /** Whether a scheduled or child run that would have to wait is missed instead. */
 export function mustShed(state: State, owner: Owner): boolean {
-  const { waits, lanes = 0, settings } = state.meta;
-  if (!isAtLevel(state, 10)) return waits >= settings.pendingRunsMax;
+  const { lanes = 0, settings } = state.meta;
   const { waiting, delayed } = backlogOf(state, owner);
   const { maxBacklog } = owner.job;
   if (lanes >= settings.pendingRunsMax && waiting === 0) return true;
@@ -49,8 +45,8 @@ export function mustShed(state: State, owner: Owner): boolean {
 
 /** Whether due delayed runs may start waiting. They already count in their job's backlog. */
 export function mayReleaseDelayed({ meta }: Pick<State, 'meta'>): boolean {
-  const { waits, lanes = 0, settings } = meta;
-  return isAtLevel({ meta }, 10) ? lanes < settings.pendingRunsMax : waits < RELEASED_SHARE * settings.pendingRunsMax;
+  const { lanes = 0, settings } = meta;
+  return lanes < settings.pendingRunsMax;
 }
 
 function whyFull(state: State, owner: Owner, run: NewRun): string | undefined {
@@ -80,16 +76,4 @@ function whyFull(state: State, owner: Owner, run: NewRun): string | undefined {
 function backlogOf(state: State, { uid }: Owner): { readonly waiting: number; readonly delayed: number } {
   const status = (uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid))) ?? NEW_STATUS;
   return { waiting: status.waitingRuns + status.backoffRuns, delayed: status.delayedRuns };
-}
-
-/** All jobs share the caps. The messages are stored in rows, so their wording must stay. */
-function whyFullBelowLevel10(state: State, { isDelayed, mustWait, reservesKey = false }: NewRun): string | undefined {
-  const { waits, later = 0, settings } = state.meta;
-  if ((isDelayed || reservesKey) && later >= DELAYED_MAX)
-    return `${later} runs are delayed already, as many as the cluster takes: stop some, or try again later`;
-  if (isDelayed || !mustWait) return undefined;
-  if (!isAtLevel(state, 9))
-    return waits < settings.pendingRunsMax ? undefined : `${waits} runs wait for a slot already: try again later`;
-  if (waits < Math.ceil(REFUSED_SHARE * settings.pendingRunsMax)) return undefined;
-  return `${waits} runs wait for a place already, as many as the cluster takes: stop some, add nodes, or try again later`;
 }

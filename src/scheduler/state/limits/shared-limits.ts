@@ -9,7 +9,6 @@ import { type Units, withAttemptsStarted, withUnitsAcquired } from '../../../job
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, HeldRow, RunRow } from '../model/rows.ts';
 
@@ -55,15 +54,8 @@ export function acquireUnits(applying: ApplyContext, job: Job, nodes: number): {
   const { limits } = job;
   if (limits === null) return {};
   chargeRateLimits(applying, job, nodes);
-  if (isAtLevel(state, 7)) {
-    changeUsed(state, limits, 1);
-    return { holds: limits };
-  }
-  const holds = Object.fromEntries(
-    state.limits.flatMap(({ name }) => (Object.hasOwn(limits, name) ? [[name, limits[name] as number]] : [])),
-  );
-  setLimits(state, withUnitsAcquired(state.limits, holds));
-  return { holds };
+  changeUsed(state, limits, 1);
+  return { holds: limits };
 }
 
 export function releaseUnits(state: State, holds: Units | undefined): void {
@@ -74,7 +66,7 @@ export function releaseUnits(state: State, holds: Units | undefined): void {
 function changeUsed(state: State, units: Units, sign: 1 | -1): void {
   const gone = Object.keys(units).filter((name) => state.limits.every((limit) => limit.name !== name));
   setLimits(state, withUnitsAcquired(state.limits, units, sign));
-  if (gone.length === 0 || !isAtLevel(state, 7)) return;
+  if (gone.length === 0) return;
   const { goneLimits = [] } = state.meta;
   const added = gone.filter((name) => goneLimits.every((limit) => limit.name !== name));
   const counted = withUnitsAcquired([...goneLimits, ...added.map((name) => ({ name, used: 0 }))], units, sign);
@@ -107,13 +99,13 @@ export function orphanUnits(state: State, { id, holds }: RunRow, attempts: numbe
 /** Whether the leader must keep tracking an open execution of a deleted job. */
 export function holdsOrphanedUnits(state: State, execution: string): boolean {
   const run = parseExecutionId(execution)?.run;
-  if (run === undefined || !isAtLevel(state, 7)) return false;
+  if (run === undefined) return false;
   return state.has(keys.held(run)) || state.get<RunRow>(keys.run(...partsOfRun(run)))?.holds !== undefined;
 }
 
 /** Handles a finished attempt of a deleted job. `row` is undefined if the run's rows have already been removed. */
 export function endOrphan(state: State, run: string, key: string, row: ExecutionRow | undefined, finish: Finish): void {
-  if (!isAtLevel(state, 7) || !state.has(keys.open(finish.execution))) return;
+  if (!state.has(keys.open(finish.execution))) return;
   state.delete(keys.open(finish.execution));
   if (row !== undefined) return state.put(key, { ...row, state: finish.outcome });
   const held = state.get<HeldRow>(keys.held(run));

@@ -1,4 +1,4 @@
-/** Row types and changes of join tokens and agent identities. None holds a secret. Since feature level 10. */
+/** Row types and changes of join tokens and agent identities. None holds a secret. */
 import type { AgentIdentity, JoinRequest } from '../../../cluster/agents/agent-registry.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 

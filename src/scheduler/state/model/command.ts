@@ -1,7 +1,7 @@
 /**
  * Commands: the payload of Raft log entries. `apply` never reads a clock or evaluates a schedule: `nowMs` is the
  * leader's time and `nextMs` is computed by the leader. Commands are encoded as versioned JSON, and a server stops at
- * one that it does not know. "Since feature level N" marks what is used only once all servers support that level.
+ * one that it does not know.
  */
 
 import type { Finish } from '../../../jobs/execution.ts';
@@ -40,17 +40,17 @@ export interface FireItem extends UtcOffset {
   readonly reason: FireReason;
   /** For a `run` link; empty if the run must wait for a slot. */
   readonly targets: readonly Target[];
-  /** Why there are no targets. Since feature level 4. */
+  /** Why there are no targets. */
   readonly lack?: NodeShortage;
-  /** The success deadline, if the job specifies it as a time of day. Since feature level 7. */
+  /** The success deadline, if the job specifies it as a time of day. */
   readonly succeedByMs?: number;
-  /** For a scheduled job with parents: the start of that day in the job's time zone. Since feature level 9. */
+  /** For a scheduled job with parents: the start of that day in the job's time zone. */
   readonly dayStartMs?: number;
-  /** Delays the run until its jitter ends, if the job was edited before then. Since feature level 9. */
+  /** Delays the run until its jitter ends, if the job was edited before then. */
   readonly beginsMs?: number;
 }
 
-/** For a job with children, since `apply` evaluates no time zone. Since feature level 10. */
+/** For a job with children, since `apply` evaluates no time zone. */
 export interface UtcOffset {
   /** The UTC offset of the job's zone at the logical time. Absent if it is 0. */
   readonly offsetMs?: number;
@@ -69,7 +69,7 @@ export interface Closing {
 /** Opens a job's new generation. */
 export interface Opening extends ScheduleSettings {
   readonly nextMs: number | null;
-  /** Times after this are due even if they precede the put. Defaults to the time of the put. Since feature level 9. */
+  /** Times after this are due even if they precede the put. Defaults to the time of the put. */
   readonly fromMs?: number;
 }
 
@@ -116,14 +116,13 @@ export type RunCommand = Extract<ClientCommand, { readonly type: 'run-job' | 'ru
 
 type RequestedChange =
   | ({ readonly type: 'put-job' } & JobPut)
-  /** Each put is applied independently, in order. Since feature level 3. */
+  /** Each put is applied independently, in order. */
   | { readonly type: 'put-jobs'; readonly puts: readonly JobPut[] }
   | ({ readonly type: 'delete-job'; readonly name: string; readonly uid: string } & VersionCondition)
   | ({
       readonly type: 'toggle-job';
       readonly name: string;
-      /** The desired value. Absent at feature level 1, where the command flips the flag. */
-      readonly disabled?: boolean;
+      readonly disabled: boolean;
       readonly closing: Closing;
       readonly opening: Opening;
     } & VersionCondition)
@@ -131,32 +130,29 @@ type RequestedChange =
       readonly type: 'run-job';
       readonly name: string;
       readonly uid: string;
-      readonly requestId: string;
       readonly targets: readonly Target[];
-      /** Since feature level 4. */
       readonly change?: RunOverrides;
-      /** The time that a backfill covers. Since feature level 4. */
+      /** The time that a backfill covers. */
       readonly scheduledAtMs?: number;
-      /** Set for a backfill of a time that already has an outcome. Since feature level 7. */
+      /** Set for a backfill of a time that already has an outcome. */
       readonly place?: BackfillPosition;
-      /** The run was triggered by a NATS message or a webhook. Since feature level 9. */
+      /** The run was triggered by a NATS message or a webhook. */
       readonly isEvent?: true;
-      /** Enqueue options such as delay, key and priority. Since feature level 9. */
+      /** Enqueue options such as delay, key and priority. */
       readonly terms?: EnqueueOptions;
     } & CheckedVersion &
       UtcOffset)
-  /** One part of a batch. Since feature level 9. */
+  /** One part of a batch. */
   | ({
       readonly type: 'run-jobs';
       readonly uid: string;
-      readonly requestId: string;
-      /** The nodes of the first runs, for which slots were free. Since feature level 10. */
+      /** The nodes of the first runs, for which slots were free. */
       readonly targets?: readonly (readonly Target[])[];
-      /** Why no node can run the job. Only delayed runs are then accepted. Since feature level 10. */
+      /** Why no node can run the job. Only delayed runs are then accepted. */
       readonly unplaceable?: string;
     } & ManyRuns &
       UtcOffset)
-  /** Stops or resumes assigning work to a node. Since feature level 4. */
+  /** Stops or resumes assigning work to a node. */
   | { readonly type: 'drain-node'; readonly node: string; readonly isDrained: boolean }
   /** Records a refusal, so that a late copy of the request cannot succeed after the client was told that it failed. */
   | {
@@ -175,28 +171,26 @@ type NodeDescription = Pick<NodeRow, 'node' | 'boot' | 'name' | 'isServer' | 'ta
 /** What the leader proposes by itself. */
 type InternalChange =
   | { readonly type: 'genesis'; readonly cluster: string; readonly settings: ClusterSettings }
-  /** Requests for runs that arrived together. Each is applied as if it had its own entry. Since feature level 10. */
+  /** Requests for runs that arrived together. Each is applied as if it had its own entry. */
   | { readonly type: 'gathered'; readonly commands: readonly RunCommand[] }
   | { readonly type: 'fire'; readonly items: readonly FireItem[] }
   | { readonly type: 'assign'; readonly items: readonly AssignItem[] }
-  /** Fires the timers of these delayed runs, run keys or batches. Since feature level 9. */
+  /** Fires the timers of these delayed runs, run keys or batches. */
   | { readonly type: 'end-delays'; readonly ids: readonly string[] }
-  /** Moves retries whose backoff has ended into their lanes. Since feature level 10. */
+  /** Moves retries whose backoff has ended into their lanes. */
   | { readonly type: 'end-backoffs'; readonly waits: readonly Pick<AssignItem, 'run' | 'ordinal'>[] }
-  /** Indexes waits from below feature level 10, newest first. An empty list says that none is left. */
-  | { readonly type: 'index-waits'; readonly waits: readonly Pick<AssignItem, 'run' | 'ordinal'>[] }
   /** Ends or extends the waits of runs and targets that have found no slot by their deadline. */
   | {
       readonly type: 'expire';
       readonly waits: readonly { run: string; ordinal: number | null; lack?: NodeShortage }[];
-      /** The waits come from a backup and end regardless of their deadline. Since feature level 8. */
+      /** The waits come from a backup and end regardless of their deadline. */
       readonly isRestored?: true;
     }
-  /** All runs that were active in the backup have been ended. Since feature level 8. */
+  /** All runs that were active in the backup have been ended. */
   | { readonly type: 'end-restore' }
   | { readonly type: 'finish'; readonly finishes: readonly Finish[] }
   | ({ readonly type: 'open-session' } & NodeDescription)
-  /** Updates the executors of an open session. Since feature level 7. */
+  /** Updates the executors of an open session. */
   | {
       readonly type: 'note-executors';
       readonly node: string;
@@ -212,11 +206,11 @@ type InternalChange =
     }
   /** Removes long-absent agents and removed servers from the registry. */
   | { readonly type: 'forget-nodes'; readonly nodes: readonly Target[] }
-  /** All servers support `level`, as does `version`. `sinceMs` is the cluster time when the leader took office. */
-  | { readonly type: 'raise-level'; readonly level: number; readonly version: string; readonly sinceMs?: number }
+  /** All servers support `level`, as does `version`. */
+  | { readonly type: 'raise-level'; readonly level: number; readonly version: string }
   /** Records low disk space on the servers; null clears it. */
   | { readonly type: 'note-shortage'; readonly shortage: ClusterShortage | null }
-  /** The subscriptions from the leader's notification rules. Since feature level 7, like the next two commands. */
+  /** The subscriptions from the leader's notification rules. */
   | { readonly type: 'note-wishes'; readonly wishes: readonly NotificationSubscription[] }
   /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */
   | {
@@ -228,20 +222,20 @@ type InternalChange =
       readonly type: 'check-times';
       readonly checks: readonly string[];
       readonly slow: readonly { readonly run: string; readonly limitMs: number }[];
-      /** Jobs in a blackout, whose waiting runs cause no notification. Since feature level 9. */
+      /** Jobs in a blackout, whose waiting runs cause no notification. */
       readonly held?: readonly string[];
     }
-  /** Replans jobs. `version` is the time zone data version, sent once all jobs are replanned. Since feature level 7. */
+  /** Replans jobs. `version` is the time zone data version, sent once all jobs are replanned. */
   | {
       readonly type: 'renew-zones';
       readonly jobs: readonly Replan[];
       readonly version?: string;
-      /** The last calendar change that all jobs have been replanned for. Since feature level 9. */
+      /** The last calendar change that all jobs have been replanned for. */
       readonly calendars?: number;
     }
-  /** Starts more of the children that earlier entries deferred. Since feature level 9. */
+  /** Starts more of the children that earlier entries deferred. */
   | { readonly type: 'start-children' }
-  /** Cancels more runs of a purged backlog, or deletes a spent ephemeral job. Since feature level 10. */
+  /** Cancels more runs of a purged backlog, or deletes a spent ephemeral job. */
   | { readonly type: 'continue-purge'; readonly uid: string }
   /** Removes more rows of a deleted job. */
   | { readonly type: 'purge'; readonly uid: string };

@@ -28,8 +28,6 @@ export type StateEvent =
   /** A timer in `later/…` is set to `atMs`, or removed if that is null. */
   | { readonly type: 'later'; readonly id: string; readonly atMs: number | null }
   | { readonly type: 'delays-ended' }
-  /** An `index-waits` was applied. */
-  | { readonly type: 'waits-indexed' }
   /** The last wait has left one of a job's lanes. */
   | { readonly type: 'lane-closed'; readonly uid: string; readonly lane: string }
   | { readonly type: 'wait-ended'; readonly run: string; readonly ordinal: number | null }
@@ -75,7 +73,6 @@ export type StateEvent =
   /** A `start-children` was applied; more may be left (`children.ts`). */
   | { readonly type: 'children-started' }
   | { readonly type: 'purge-continued' }
-  | { readonly type: 'level-raised' }
   /** A new notification is due. Retries have no event; the leader's periodic scan finds them. */
   | { readonly type: 'message-due'; readonly key: string }
   /** All rows of a backup have arrived; its active runs must now be ended. */

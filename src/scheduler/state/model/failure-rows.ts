@@ -1,4 +1,4 @@
-/** Row types for kept failures (`failures/kept-failures.ts`). Since feature level 10. */
+/** Row types for kept failures (`failures/kept-failures.ts`). */
 
 /** `failure/<uid>/<n>`: a failed run that waits to be retried or discarded. `n` is its number in `finished/…`. */
 export interface FailureRow {

@@ -20,7 +20,7 @@ export const FORMAT_2_LEVEL = 11;
 export interface ClusterLevel {
   /** Never decreases. */
   readonly featureLevel: number;
-  /** A version that supports this level, shown by older builds when they refuse to start. Absent at level 1. */
+  /** A version that supports this level, shown by older builds when they refuse to start. Absent until it is raised. */
   readonly featureVersion?: string;
 }
 

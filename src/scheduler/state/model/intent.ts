@@ -1,7 +1,7 @@
 /**
  * Intents: client requests as parsed by the API, and their results. The leader turns an intent into a log command by
  * adding the time, the next scheduled times and the nodes to run on. The server that received the request responds
- * after applying that command. "Since feature level N" marks what is used only once all servers support that level.
+ * after applying that command.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
@@ -20,13 +20,13 @@ import type { ClusterSettings } from './settings.ts';
 import type { ExecutionView, JobView, RunView } from './views.ts';
 
 export interface VersionCondition {
-  /** Require this `modifiedIndex`; null requires that the job does not exist. Since feature level 7. */
+  /** Require this `modifiedIndex`; null requires that the job does not exist. */
   readonly expectedIndex?: number | null;
 }
 
 /** A request for runs that a server has validated against its own copy of the job, which may be outdated. */
 export interface CheckedVersion {
-  /** The `modifiedIndex` of that copy. If the job has another, the request is refused. Since feature level 10. */
+  /** The `modifiedIndex` of that copy. If the job has another, the request is refused. */
   readonly checkedIndex?: number;
 }
 
@@ -37,61 +37,52 @@ export interface DesiredJob extends VersionCondition {
 
 export type Intent =
   | ({ readonly type: 'put-job' } & DesiredJob)
-  /** Since feature level 3. */
   | { readonly type: 'put-jobs'; readonly jobs: readonly DesiredJob[] }
   | ({ readonly type: 'delete-job'; readonly name: string } & VersionCondition)
-  /** Without `disabled` the flag is flipped, which is all that leaders at feature level 1 support. */
+  /** Without `disabled` the flag is flipped. */
   | ({ readonly type: 'toggle-job'; readonly name: string; readonly disabled?: boolean } & VersionCondition)
-  /** `scheduledAtMs` is a time to backfill; `change` overrides job fields. Since feature level 4 (`isEvent`: 9). */
+  /** `scheduledAtMs` is a time to backfill; `change` overrides job fields. */
   | ({
       readonly type: 'run-job';
       readonly name: string;
       readonly change?: RunOverrides;
       readonly scheduledAtMs?: number;
       readonly isEvent?: true;
-      /** Enqueue options such as delay, key and priority. Since feature level 9. */
+      /** Enqueue options such as delay, key and priority. */
       readonly terms?: EnqueueOptions;
     } & CheckedVersion)
-  /** Since feature level 9. */
   | ({ readonly type: 'run-jobs' } & ManyRuns)
-  /** `name` is a node name or an id prefix. Since feature level 4. */
+  /** `name` is a node name or an id prefix. */
   | { readonly type: 'drain-node' | 'undrain-node'; readonly name: string }
   | DirectIntent;
 
 /** Intents that become commands as they are. */
 export type DirectIntent =
-  /** Since feature level 3. */
   | { readonly type: 'stop-run'; readonly run: string }
-  /** Since feature level 4. */
   | ({ readonly type: 'set-pause' } & PauseChange)
-  /** Acknowledges a job's problem until `untilMs`; null clears the acknowledgement. Since feature level 9. */
+  /** Acknowledges a job's problem until `untilMs`; null clears the acknowledgement. */
   | { readonly type: 'take-job'; readonly name: string; readonly untilMs: number | null }
-  /** Since feature level 10. */
   | { readonly type: 'unquarantine-job'; readonly name: string }
-  /** Null units delete the limit. Since feature level 4. */
+  /** Null units delete the limit. */
   | ({ readonly type: 'set-limit' } & LimitChange)
-  /** Since feature level 8. */
   | ({ readonly type: 'set-record' } & RecordChange)
-  /** Changes a join token or an agent identity. Since feature level 10. */
+  /** Changes a join token or an agent identity. */
   | ({ readonly type: 'change-agents' } & AgentChange)
-  /** Only adds records to the audit log. Since feature level 8. */
+  /** Only adds records to the audit log. */
   | { readonly type: 'note'; readonly notes: readonly AuditNote[] }
-  /** Since feature level 10. */
   | ({ readonly type: 'settle-failures' } & SettleFailures)
-  /** Records webhook deliveries that started no run. Since feature level 10, like the next one. */
+  /** Records webhook deliveries that started no run. */
   | { readonly type: 'note-deliveries'; readonly jobs: readonly NotedDeliveries[] }
   | ({ readonly type: 'stage-payload' } & StagedPart)
-  /** Imports job counters from another scheduler. Since feature level 8. */
+  /** Imports job counters from another scheduler. */
   | { readonly type: 'note-results'; readonly results: readonly ImportedResults[] }
-  /** Deletes a job's ended runs and resets its counters. Since feature level 8. */
+  /** Deletes a job's ended runs and resets its counters. */
   | { readonly type: 'forget-runs'; readonly name: string }
-  /** Cancels a job's backlog, or its runs of one kind. Since feature level 10. */
+  /** Cancels a job's backlog, or its runs of one kind. */
   | { readonly type: 'purge-queue'; readonly name: string; readonly only: PurgedKind | null }
-  /** Since feature level 10, like the next one. */
   | { readonly type: 'cancel-workflow'; readonly workflow: string }
   /** Runs the job `from` again, or else every job that left work undone, and then their descendants. */
   | { readonly type: 'retry-workflow'; readonly workflow: string; readonly from?: string }
-  /** Since feature level 8. */
   | ({ readonly type: 'restore' } & RestoreStep)
   | { readonly type: 'set-settings'; readonly settings: Partial<ClusterSettings> };
 
@@ -106,11 +97,11 @@ export interface ManyRuns extends CheckedVersion {
   /** The batch id returned for the first part. */
   readonly batch?: string;
   readonly isLast: boolean;
-  /** In the first part: the job to start when all runs have ended. Since feature level 10. */
+  /** In the first part: the job to start when all runs have ended. */
   readonly followUp?: FollowUpRequest;
-  /** The runs are independent calls that a client has gathered, and form no batch. Since feature level 10. */
+  /** The runs are independent calls that a client has gathered, and form no batch. */
   readonly isUnbatched?: true;
-  /** Runs triggered by webhooks or NATS messages. They replace `runs` and form no batch. Since feature level 10. */
+  /** Runs triggered by webhooks or NATS messages. They replace `runs` and form no batch. */
   readonly events?: readonly EventRun[];
 }
 
@@ -196,9 +187,9 @@ export interface Submission extends Attributed {
   /** Hex SHA-256 of the request body. Reusing an id with a different body is refused. */
   readonly bodyHash: string;
   readonly intent: Intent;
-  /** The run that this request id started earlier. If it did not succeed, the job runs again. Since feature level 9. */
+  /** The run that this request id started earlier. If it did not succeed, the job runs again. */
   readonly again?: string;
-  /** Present if the caller's token has `max_waiting`. Since feature level 10. */
+  /** Present if the caller's token has `max_waiting`. */
   readonly cap?: WaitingCap;
 }
 
@@ -312,9 +303,9 @@ export interface RequestRow {
   readonly bodyHash: string;
   /** Cluster time at which the row was appended to the expiry list. */
   readonly atMs: number;
-  /** Cluster time of the request, if different. Since feature level 7. */
+  /** Cluster time of the request, if different. */
   readonly calledMs?: number;
-  /** The row is out of the expiry list while its run waits. Since feature level 9. */
+  /** The row is out of the expiry list while its run waits. */
   readonly isAside?: true;
   /** Scope of the next row in the expiry list. */
   readonly newer: string | null;
@@ -324,7 +315,7 @@ export interface RequestRow {
     | { readonly type: 'jobs'; readonly jobs: readonly (StoredJob | null)[] }
     /** The job's rows are gone, so the response includes its view. */
     | { readonly type: 'deleted'; readonly job: JobView }
-    /** `callId` is that of the request that created the run; resending it is not a repeat. Since feature level 9. */
+    /** `callId` is that of the request that created the run; resending it is not a repeat. */
     | { readonly type: 'run'; readonly run: string; readonly callId?: string }
     | {
         readonly type: 'runs';

@@ -12,7 +12,7 @@ export interface BatchRow {
   readonly type: 'batch';
   readonly job: string;
   readonly createdMs: number;
-  /** Runs created so far. Since feature level 10, also active runs that a request's key matched. */
+  /** Runs created so far, and active runs that a request's key matched. */
   readonly runs: number;
   readonly succeeded: number;
   /** Failed on at least one node. */
@@ -23,7 +23,6 @@ export interface BatchRow {
   readonly isWhole: boolean;
   /** Null while runs are outstanding. */
   readonly endedMs: number | null;
-  /** Since feature level 10, like the next field. */
   readonly followUp?: FollowUp;
   /** Present while the results of its runs are kept for the follow-up (`batch-holds.ts`). */
   readonly hold?: BatchHold;
@@ -58,7 +57,7 @@ export interface BatchHold {
 
 /**
  * `batch-part/<id>/<n>`: the runs that one part of the request added to a batch with a follow-up. The first also has the
- * caller and the follow-up's overrides, which are too large for a row that changes with each run. Since feature level 10.
+ * caller and the follow-up's overrides, which are too large for a row that changes with each run.
  */
 export interface BatchPartRow extends Attributed {
   readonly type: 'batch-part';
@@ -66,7 +65,7 @@ export interface BatchPartRow extends Attributed {
   readonly change?: RunOverrides;
 }
 
-/** `member/<id>`: a batch that counts a run which it did not create. Since feature level 10. */
+/** `member/<id>`: a batch that counts a run which it did not create. */
 export interface BatchMemberRow {
   readonly type: 'member';
   readonly batch: string;
@@ -76,7 +75,7 @@ export interface BatchMemberRow {
   readonly ended?: { readonly state: RunState; readonly atMs: number };
 }
 
-/** `behind/<run>`: lists a run that waits behind its concurrency key. Since feature level 10. */
+/** `behind/<run>`: lists a run that waits behind its concurrency key. */
 export interface BehindRow {
   readonly type: 'behind';
 }
@@ -86,7 +85,7 @@ export interface TimerRow {
   readonly type: 'later';
 }
 
-/** `lane/<uid>/<id>`: the ends of a FIFO list of waits (`lanes.ts`). Since feature level 10. */
+/** `lane/<uid>/<id>`: the ends of a FIFO list of waits (`lanes.ts`). */
 export interface LaneRow {
   readonly type: 'lane';
   readonly first: string;
@@ -96,7 +95,7 @@ export interface LaneRow {
   readonly fromMs: number;
 }
 
-/** `deadline/<ms>/<run>[/<ordinal>]`: a wait's backoff or start deadline ends. Since feature level 10. */
+/** `deadline/<ms>/<run>[/<ordinal>]`: a wait's backoff or start deadline ends. */
 export interface DeadlineRow {
   readonly type: 'deadline';
 }
@@ -114,14 +113,14 @@ export interface RunKeyRow {
 /** `line/<uid>/<hash of the key>`: the runs of one concurrency key. */
 export interface SerialQueueRow {
   readonly type: 'line';
-  /** The first run that may execute now. Always present below feature level 10. */
+  /** The first run that may execute now. */
   readonly turn?: string;
   /** Absent if no run is waiting. */
   readonly first?: string;
   readonly last?: string;
   /** The waiting scheduled or child run. Further ones are skipped. */
   readonly due?: string;
-  /** Further runs that may execute now. Since feature level 10, like the fields below (`key-turns.ts`). */
+  /** Further runs that may execute now (`key-turns.ts`). */
   readonly others?: readonly string[];
   /** Recent starts, counted for a `key_rate` with this window. */
   readonly started?: { readonly perMs: number; readonly counts: StartCounts };
@@ -133,7 +132,7 @@ export interface SerialQueueRow {
   readonly isSweepNext?: true;
 }
 
-/** `trigger/<n>`: children still to be started after a run. Since feature level 9. */
+/** `trigger/<n>`: children still to be started after a run. */
 export interface TriggerRow {
   readonly type: 'trigger';
   /** The parent's step; below feature level 10, its run. */
@@ -156,7 +155,7 @@ export interface TriggerCounts {
   readonly next: number;
 }
 
-/** `admitted/<counter>`: how many waiting runs capped tokens have ever added to a scope. Since feature level 10. */
+/** `admitted/<counter>`: how many waiting runs capped tokens have ever added to a scope. */
 export interface AdmittedRow {
   readonly type: 'admitted';
   readonly runs: number;

@@ -15,7 +15,7 @@ export interface TokenLimits {
   readonly su?: readonly string[];
   /** Patterns of the secrets that a job may use, with `*` as a wildcard. */
   readonly secrets?: readonly string[];
-  /** Patterns of the concurrency limits that a job may use. Since feature level 10, like the next two. */
+  /** Patterns of the concurrency limits that a job may use. */
   readonly limits?: readonly string[];
   /** NATS subjects, with NATS wildcards, that a job may subscribe or publish to. */
   readonly subjects?: readonly string[];
@@ -38,9 +38,9 @@ export interface Records {
     /** Encrypted by `SecretBox`. */
     readonly sealed: string;
   };
-  /** `calendar/<name>`: times when jobs that use it do not run. Since feature level 9. */
+  /** `calendar/<name>`: times when jobs that use it do not run. */
   readonly calendar: CalendarRecord;
-  /** `sign-out/<user in lower case>`: ends the sessions issued before the row's last change. Since feature level 10. */
+  /** `sign-out/<user in lower case>`: ends the sessions issued before the row's last change. */
   readonly 'sign-out': {
     /** The person signed out, as opposed to an admin ending the sessions. */
     readonly isOwn?: true;

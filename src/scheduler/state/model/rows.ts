@@ -2,8 +2,7 @@
  * The row types of the replicated state, a key-value store; `row-keys.ts` has their keys. `MetaRow` is the single row
  * with the cluster-wide values. Keys use fixed-width job ids (uids), so one job's rows never mix with another's.
  * `apply` never scans: it reaches a job's runs and schedule history through lists whose ends are in the job's status
- * row. Property order is part of the stored bytes. "Since feature level N" marks what is written only once all servers
- * support that level.
+ * row. Property order is part of the stored bytes.
  */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
@@ -59,8 +58,7 @@ export interface MetaRow extends ClusterLevel {
   readonly namesIndex: number;
   /** Number of runs and targets waiting for a slot. */
   readonly waits: number;
-  /** How many of them are indexed, and the number of `lane/…` rows. Since feature level 10. */
-  readonly indexedWaits?: number;
+  /** The number of `lane/…` rows. */
   readonly lanes?: number;
   readonly lateFinishes: number;
   /** Stored responses: their count, how many are refusals, and the ends of their expiry list. */
@@ -70,18 +68,18 @@ export interface MetaRow extends ClusterLevel {
   readonly requestNewest: string | null;
   /** Number of `orphans/…` rows. */
   readonly orphans: number;
-  /** Ends of the `trigger/…` list; absent until first used. Since feature level 9. */
+  /** Ends of the `trigger/…` list; absent until first used. */
   readonly triggers?: TriggerCounts;
-  /** Version of the time zone data that the last leader planned with. Since feature level 7. */
+  /** Version of the time zone data that the last leader planned with. */
   readonly zoneVersion?: string;
-  /** Numbers of the last calendar change, and of the last one applied to all jobs. Since feature level 9. */
+  /** Numbers of the last calendar change, and of the last one applied to all jobs. */
   readonly calendarsChanged?: number;
   readonly calendarsPlanned?: number;
-  /** Number of jobs using each calendar. A calendar in use cannot be deleted. Since feature level 9. */
+  /** Number of jobs using each calendar. A calendar in use cannot be deleted. */
   readonly calendarJobs?: Readonly<Record<string, number>>;
-  /** Number of `later/…` rows; absent until first used. Since feature level 9. */
+  /** Number of `later/…` rows; absent until first used. */
   readonly later?: number;
-  /** Uids of the jobs for which the leader proposes `continue-purge`; absent if none. Since feature level 10. */
+  /** Uids of the jobs for which the leader proposes `continue-purge`; absent if none. */
   readonly purging?: readonly string[];
   /** The number of quarantined jobs; absent if there are none. */
   readonly quarantined?: number;
@@ -93,27 +91,27 @@ export interface MetaRow extends ClusterLevel {
   readonly pauses?: readonly SharedPause[];
   /** Absent until first used. */
   readonly limits?: readonly SharedLimit[];
-  /** Units in use of deleted limits; a recreated limit starts with them. Since feature level 7. */
+  /** Units in use of deleted limits; a recreated limit starts with them. */
   readonly goneLimits?: readonly Omit<SharedLimit, 'units'>[];
-  /** Subscriptions from the last leader's notification rules, if any. Since feature level 7. */
+  /** Subscriptions from the last leader's notification rules, if any. */
   readonly wishes?: readonly NotificationSubscription[];
   /** Absent until first used. */
   readonly messages?: MessageCounts;
-  /** Absent until first used. Since feature level 8. */
+  /** Absent until first used. */
   readonly records?: RecordCounts;
-  /** Absent until the first join token. Since feature level 10. */
+  /** Absent until the first join token. */
   readonly agents?: AgentCounts;
   /** Index of the last entry that put or deleted a job with `nats_subjects`, if any. */
   readonly subjectsIndex?: number;
-  /** Absent until first used. Since feature level 8. */
+  /** Absent until first used. */
   readonly audit?: AuditCounts;
-  /** Added to an entry's index to derive ids (`id-index.ts`). Defaults to 0. Since feature level 8. */
+  /** Added to an entry's index to derive ids (`id-index.ts`). Defaults to 0. */
   readonly indexOffset?: number;
-  /** Term of the last command. A new leader's first command changes `indexOffset`. Since feature level 9. */
+  /** Term of the last command. A new leader's first command changes `indexOffset`. */
   readonly ledTerm?: number;
-  /** Set during a restore, when nothing runs. Since feature level 8. */
+  /** Set during a restore, when nothing runs. */
   readonly restoring?: Restoring;
-  /** The last finished restore. Since feature level 8. */
+  /** The last finished restore. */
   readonly restored?: Restored;
 }
 
@@ -135,7 +133,7 @@ export interface JobRow extends Attributed, ScheduleSettings {
   readonly openedMs: number;
   /** The job's processors are active, because it was saved at feature level 7 or later. */
   readonly isProcessed?: true;
-  /** The last put that changed the job, if later puts changed nothing. Since feature level 8. */
+  /** The last put that changed the job, if later puts changed nothing. */
   readonly made?: ChangeStamp;
   /** Secret references in the job's options are resolved, because it was saved at feature level 8 or later. */
   readonly readsSecrets?: true;
@@ -170,63 +168,63 @@ export interface RunRow extends Attributed {
   readonly attempts: number;
   /** Whether any attempt may have started. */
   readonly hasStarted: boolean;
-  /** How often an attempt was lost together with others, and used up no retry. Since feature level 10. */
+  /** How often an attempt was lost together with others, and used up no retry. */
   readonly sharedLosses?: number;
   /** Overrides of the job's fields for this run. */
   readonly change?: RunOverrides;
-  /** Secret references in `change` are resolved. Since feature level 8. */
+  /** Secret references in `change` are resolved. */
   readonly readsSecrets?: true;
   /** Why no node was available, if the run had to wait or was missed. */
   readonly lack?: NodeShortage;
-  /** Nodes skipped because an earlier run was still using them (`busy-nodes.ts`). Since feature level 7. */
+  /** Nodes skipped because an earlier run was still using them (`busy-nodes.ts`). */
   readonly leftOut?: SkippedNodes;
   /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
   readonly isStopped?: true;
   /** Absent if another run replaced it, or below feature level 7. */
   readonly stoppedBy?: Caller;
-  /** The last caller who updated or postponed the run by its key. Since feature level 10. */
+  /** The last caller who updated or postponed the run by its key. */
   readonly updatedBy?: Caller;
-  /** The run is a backfill counted in its fire's `fills`. Since feature level 7. */
+  /** The run is a backfill counted in its fire's `fills`. */
   readonly isFilling?: true;
-  /** For a run triggered by a parent: the `firstMs` of its `FireRow`. Since feature level 7. */
+  /** For a run triggered by a parent: the `firstMs` of its `FireRow`. */
   readonly triggeredMs?: number;
-  /** The parent runs that triggered it or that it waited for. Since feature level 9. */
+  /** The parent runs that triggered it or that it waited for. */
   readonly parents?: readonly ParentRunEnd[];
-  /** The run needs parent runs that end at or after this time. Since feature level 9. */
+  /** The run needs parent runs that end at or after this time. */
   readonly needsSinceMs?: number;
-  /** The workflow run that it belongs to. Since feature level 10. */
+  /** The workflow run that it belongs to. */
   readonly workflow?: WorkflowContext;
   /** Shared-limit units held until the run ends. */
   readonly holds?: Units;
-  /** For a multi-node run: the final attempt of the target that failed last. Since feature level 9. */
+  /** For a multi-node run: the final attempt of the target that failed last. */
   readonly judgedBy?: readonly [ordinal: number, attempt: number];
-  /** A `slow` notification has been sent. Since feature level 7. */
+  /** A `slow` notification has been sent. */
   readonly isSlow?: true;
-  /** When a delayed run's delay ends or ended. Since feature level 9. */
+  /** When a delayed run's delay ends or ended. */
   readonly beginsMs?: number;
-  /** The idempotency key of its request, if the response may be out of the expiry list. Since feature level 9. */
+  /** The idempotency key of its request, if the response may be out of the expiry list. */
   readonly request?: string;
-  /** Deduplication key, unique among the job's active runs. Empty for gathered events. Since feature level 9. */
+  /** Deduplication key, unique among the job's active runs. Empty for gathered events. */
   readonly key?: string;
-  /** Priority among the job's waiting runs. Since feature level 9. */
+  /** Priority among the job's waiting runs. */
   readonly priority?: number;
-  /** The `index` of the last purge that began before the run changed its kind. Since feature level 10. */
+  /** The `index` of the last purge that began before the run changed its kind. */
   readonly sparedBy?: number;
-  /** Batch id. Since feature level 9. */
+  /** Batch id. */
   readonly batch?: string;
-  /** The batch whose end started it. Since feature level 10. */
+  /** The batch whose end started it. */
   readonly afterBatch?: EndedBatch;
-  /** The id of its newest `member/` row, if other batches count it too. Since feature level 10. */
+  /** The id of its newest `member/` row, if other batches count it too. */
   readonly member?: string;
-  /** The concurrency key of its serial queue, and its neighbours there while it waits. Since feature level 9. */
+  /** The concurrency key of its serial queue, and its neighbours there while it waits. */
   readonly line?: string;
   readonly ahead?: string;
   readonly behind?: string;
-  /** A `delayed` run waits for its turn there, and has no `beginsMs`. Since feature level 10. */
+  /** A `delayed` run waits for its turn there, and has no `beginsMs`. */
   readonly isBehind?: true;
-  /** When it joined its serial queue after a delay. Defaults to `createdMs`. Since feature level 9. */
+  /** When it joined its serial queue after a delay. Defaults to `createdMs`. */
   readonly linedUpMs?: number;
-  /** Its number in `failure/…`, if it is or was a kept failure. Since feature level 10, like the next two. */
+  /** Its number in `failure/…`, if it is or was a kept failure. */
   readonly failure?: number;
   /** The run that retries it. */
   readonly retriedAs?: string;
@@ -252,7 +250,7 @@ export interface ExecutionRow {
   readonly assignedMs: number;
   /** The attempt is retried if it is lost. Fixed at assignment, because its node relies on it despite later edits. */
   readonly isTriedAgain?: true;
-  /** A worker job's `lease`, fixed at assignment for the same reason. Since feature level 10. */
+  /** A worker job's `lease`, fixed at assignment for the same reason. */
   readonly leaseMs?: number;
   /** On a target's first attempt in a multi-node run: its attempt count. Absent if 1, or below feature level 9. */
   readonly attempts?: number;
@@ -284,11 +282,11 @@ export interface WaitRow {
   /** Start of the wait in cluster time; for a retry, the end of its backoff. 0 below feature level 3. */
   readonly fromMs: number;
   readonly untilMs: number;
-  /** The deadline, if `untilMs` is only the time of a recheck (`start-deadlines.ts`). Since feature level 9. */
+  /** The deadline, if `untilMs` is only the time of a recheck (`start-deadlines.ts`). */
   readonly endMs?: number;
-  /** A pause outlasted the deadline, so the run gets a new one after the pause. Since feature level 9. */
+  /** A pause outlasted the deadline, so the run gets a new one after the pause. */
   readonly wasHeld?: true;
-  /** Later runs of its serial queue go first, because no node could take it. Since feature level 9. */
+  /** Later runs of its serial queue go first, because no node could take it. */
   readonly isBehind?: true;
   /** The node that the target is pinned to, or null for any matching node. */
   readonly node: string | null;
@@ -296,9 +294,9 @@ export interface WaitRow {
   readonly avoid?: string;
   readonly attempt: number;
   readonly tries: number;
-  /** Set only for a whole run. Since feature level 9. */
+  /** Set only for a whole run. */
   readonly priority?: number;
-  /** The run has released its shared-limit units until this retry. Since feature level 10, like the fields below. */
+  /** The run has released its shared-limit units until this retry. */
   readonly needsUnits?: true;
   /** See `job-queue.ts`. */
   readonly phase?: 'backoff' | 'ready' | 'passed';
@@ -322,13 +320,13 @@ export interface FireRow {
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly latenessMs: number | null;
-  /** A backfill for it has succeeded. Since feature level 7. */
+  /** A backfill for it has succeeded. */
   readonly isMadeUp?: true;
-  /** Number of active backfills for it. The row is not merged until they end. Since feature level 7. */
+  /** Number of active backfills for it. The row is not merged until they end. */
   readonly fills?: number;
-  /** Its times are parent triggers instead of scheduled times. Since feature level 7. */
+  /** Its times are parent triggers instead of scheduled times. */
   readonly isTrigger?: true;
-  /** Sequence number, used to bound the row count. Since feature level 8. */
+  /** Sequence number, used to bound the row count. */
   readonly number?: number;
   /** `firstMs` of the neighbouring rows. */
   readonly newer: number | null;
@@ -359,15 +357,15 @@ export interface NodeRow {
   /** An operator has drained the node. This persists across sessions. */
   readonly isDrained?: true;
   readonly drainedBy?: Caller;
-  /** Absent if the node has not reported them. Since feature level 7. */
+  /** Absent if the node has not reported them. */
   readonly executors?: readonly string[];
-  /** Absent if the node's build does not report it. Since feature level 9. */
+  /** Absent if the node's build does not report it. */
   readonly machine?: MachineStart;
-  /** How long the node's shell jobs can outlive it. Absent if they die with it. Since feature level 9. */
+  /** How long the node's shell jobs can outlive it. Absent if they die with it. */
   readonly outlivedMs?: number;
-  /** The server that proxies the node's messages. Absent if it connects directly. Since feature level 9. */
+  /** The server that proxies the node's messages. Absent if it connects directly. */
   readonly via?: string;
-  /** Cluster time at which its identity was revoked. Since feature level 10. */
+  /** Cluster time at which its identity was revoked. */
   readonly revokedMs?: number;
 }
 
@@ -382,7 +380,7 @@ export interface FinishedRow {
   readonly number?: number;
 }
 
-/** `ended/<ms>/<run>`: the ended runs of all jobs, by end time. Since feature level 4. */
+/** `ended/<ms>/<run>`: the ended runs of all jobs, by end time. */
 export interface EndedRow {
   readonly type: 'ended';
   readonly state: RunState;
@@ -445,13 +443,13 @@ export interface PurgeRow {
   /** Absent if there are no retained failures. */
   readonly failedFirst?: number;
   readonly failedNext?: number;
-  /** The first row in `failure/…` to remove with its run; `newer` leads to the next. Since feature level 10. */
+  /** The first row in `failure/…` to remove with its run; `newer` leads to the next. */
   readonly failureHead?: number;
   readonly fireHead: number | null;
   readonly generation: number;
 }
 
-/** `held/<run>`: shared-limit units still held by a deleted job's running attempts. Since feature level 7. */
+/** `held/<run>`: shared-limit units still held by a deleted job's running attempts. */
 export interface HeldRow {
   readonly type: 'held';
   readonly units: Units;

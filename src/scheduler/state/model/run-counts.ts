@@ -1,4 +1,4 @@
-/** A job's number of unfinished runs by condition, from the counters in its status row. Since feature level 10. */
+/** A job's number of unfinished runs by condition, from the counters in its status row. */
 import type { StatusRow } from './status-row.ts';
 
 export interface RunCounts {

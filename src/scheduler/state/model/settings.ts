@@ -8,7 +8,7 @@ export interface ClusterSettings {
   readonly keepFiresMs: number;
   /** Default cap on a job's waiting runs, and the cap on the cluster's lanes (`backlog-caps.ts`). Default 100,000. */
   readonly pendingRunsMax: number;
-  /** Audit log retention in ms. Default 90 days. Since feature level 8. */
+  /** Audit log retention in ms. Default 90 days. */
   readonly keepAuditMs?: number;
 }
 

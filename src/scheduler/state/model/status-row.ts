@@ -25,17 +25,17 @@ export interface StatusRow {
   /** Number of active (pending or running) runs, and the newest in their list. */
   readonly openRuns: number;
   readonly openHead: string | null;
-  /** Number of delayed runs, and the newest in their list. Since feature level 9. */
+  /** Number of delayed runs, and the newest in their list. */
   readonly delayedRuns: number;
   readonly delayedHead: string | null;
-  /** Active runs that wait in the job's queue, and those in a backoff (`job-queue.ts`). Since feature level 10. */
+  /** Active runs that wait in the job's queue, and those in a backoff (`job-queue.ts`). */
   readonly waitingRuns: number;
   readonly backoffRuns: number;
-  /** Those of `waitingRuns` and `backoffRuns` that are pending. Since feature level 10. */
+  /** Those of `waitingRuns` and `backoffRuns` that are pending. */
   readonly pendingRuns: number;
-  /** Those of `delayedRuns` that wait behind a concurrency key. Since feature level 10. */
+  /** Those of `delayedRuns` that wait behind a concurrency key. */
   readonly behindRuns: number;
-  /** The hash of the newest concurrency key with runs behind it (`key-turns.ts`). Since feature level 10. */
+  /** The hash of the newest concurrency key with runs behind it (`key-turns.ts`). */
   readonly keysHead: string | null;
   /** Number of active runs that are backfills. */
   readonly backfills: number;
@@ -46,12 +46,12 @@ export interface StatusRow {
   /** Retained finished runs are numbered from `finishedFirst` to `finishedNext` (exclusive). */
   readonly finishedFirst: number;
   readonly finishedNext: number;
-  /** Likewise for older failed runs. Since feature level 7. */
+  /** Likewise for older failed runs. */
   readonly failedFirst: number;
   readonly failedNext: number;
   /** Failures after this time are retained. 0: all of them; null: no run was dropped since feature level 7. */
   readonly failuresSinceMs: number | null;
-  /** Kept failures: their count and the ends of their list. Since feature level 10, up to `retentionMs`. */
+  /** Kept failures: their count and the ends of their list. */
   readonly failedRuns: number;
   readonly oldestFailure: number | null;
   readonly newestFailure: number | null;
@@ -64,7 +64,7 @@ export interface StatusRow {
   readonly droppedResults: number;
   /** The time of the job's retention timer in `later/…`. */
   readonly retentionMs: number | null;
-  /** The batches that keep their results (`batch-holds.ts`), and when the oldest was created. Since feature level 10. */
+  /** The batches that keep their results (`batch-holds.ts`), and when the oldest was created. */
   readonly batchHolds: { readonly newest: string; readonly sinceMs: number } | null;
   /** `firstMs` of the newest and the oldest row in the history of the job's scheduled times. */
   readonly fireHead: number | null;
@@ -73,23 +73,23 @@ export interface StatusRow {
   readonly children: readonly string[];
   /** The job's own pause. An ended pause stays until the next scheduled time after it. */
   readonly paused: Pause | null;
-  /** Notification state. Since feature level 7. */
+  /** Notification state. */
   readonly told: NotificationState | null;
-  /** The time of the job's row in `check/…`. Since feature level 7. */
+  /** The time of the job's row in `check/…`. */
   readonly checkMs: number | null;
-  /** The acknowledgement of the job's current problem. Since feature level 9. */
+  /** The acknowledgement of the job's current problem. */
   readonly taken: Acknowledgement | null;
-  /** Parent runs that have not yet triggered a run, at most one per parent. Since feature level 9. */
+  /** Parent runs that have not yet triggered a run, at most one per parent. */
   readonly arrived: readonly ParentRunEnd[];
-  /** Number of scheduled runs, counted only for `max_runs`. Since feature level 9. */
+  /** Number of scheduled runs, counted only for `max_runs`. */
   readonly startedRuns: number;
   /** Set when `apply` has failed for this job (`quarantine.ts`). */
   readonly quarantine: Quarantine | null;
-  /** Webhook deliveries that started no run, newest first. Since feature level 10. */
+  /** Webhook deliveries that started no run, newest first. */
   readonly refusedDeliveries: readonly RefusedDelivery[];
-  /** The latest purge of the job's backlog. Since feature level 10. */
+  /** The latest purge of the job's backlog. */
   readonly purge: QueuePurge | null;
-  /** An ephemeral job has succeeded, and waits for its accepted runs (`ephemeral-jobs.ts`). Since feature level 10. */
+  /** An ephemeral job has succeeded, and waits for its accepted runs (`ephemeral-jobs.ts`). */
   readonly isSpent: boolean;
 }
 
@@ -181,7 +181,7 @@ export interface ParentRunEnd {
   readonly run: string;
   readonly state: RunState;
   readonly atMs: number;
-  /** The workflow run of the parent's run. Since feature level 10, like the next fields. */
+  /** The workflow run of the parent's run. */
   readonly workflow?: string;
   /** The other workflow runs from which that run descends, through joins. */
   readonly via?: readonly string[];

@@ -48,9 +48,9 @@ export interface JobView extends Attributed {
   /** Kept failures that a count limit has dropped, and when the newest of them failed. */
   readonly dropped?: { readonly count: number; readonly untilMs: number };
   readonly purge?: QueuePurge;
-  /** For a deleted job: the backlog that was cancelled with it, if any. Since feature level 10. */
+  /** For a deleted job: the backlog that was cancelled with it, if any. */
   readonly cancelledRuns?: Backlog;
-  /** For a deleted job: the number of kept failures that were deleted with it, if any. Since feature level 10. */
+  /** For a deleted job: the number of kept failures that were deleted with it, if any. */
   readonly deletedFailures?: number;
   /** For a child: the outcome of its latest triggers, if any are recorded. */
   readonly triggered?: TriggerView;

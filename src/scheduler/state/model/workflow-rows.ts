@@ -1,5 +1,5 @@
 /**
- * Row types for workflow runs, all since feature level 10. A workflow run's id is `<uid of the root job>-w<key>`, and
+ * Row types for workflow runs. A workflow run's id is `<uid of the root job>-w<key>`, and
  * sorts by creation time. Its rows outlive the root job.
  */
 import type { Attributed, Caller } from '../../../jobs/caller.ts';

@@ -9,7 +9,6 @@
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { type MessageCounts, type MessageRow, NO_MESSAGES } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 
@@ -43,7 +42,7 @@ export function settleNotifications(
     if (row === undefined) continue;
     state.delete(key);
     count(state, { due: -1 });
-    const refused = (unreached ?? []).filter(({ isFinal }) => isFinal && isAtLevel(state, 9));
+    const refused = (unreached ?? []).filter(({ isFinal }) => isFinal);
     if (refused.length > 0) abandon(applying, { ...row, tries: row.tries + 1, undelivered: refused });
     const undelivered = unreached?.filter((failure) => !refused.includes(failure));
     if (undelivered?.length === 0) continue;

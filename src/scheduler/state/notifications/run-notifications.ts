@@ -47,7 +47,7 @@ export function notifyMiss(
 export function notifyEnd(applying: ApplyContext, row: JobRow, run: RunRow): void {
   const { state } = applying;
   const { uid, job } = row;
-  if (run.state === 'succeeded' && affectsStatus(state, run))
+  if (run.state === 'succeeded' && affectsStatus(run))
     meetDeadlines(state, uid, 'not-succeeded', run.createdMs, () => endOfRun(state, run));
   if (!mayHaveSubscribers(state, job)) return;
   const about = {
@@ -64,7 +64,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: RunRow): voi
     patchNotificationState(state, uid, { isTroubled: true });
     return notifySubscribers(applying, row, { happening: 'missed', ...about, ...shortageFields(row, run) });
   }
-  if (!affectsStatus(state, run)) return;
+  if (!affectsStatus(run)) return;
   const { failures: before, isTroubled } = notificationStateOf(state, uid);
   if (run.state !== 'succeeded') {
     const failures = before + 1;

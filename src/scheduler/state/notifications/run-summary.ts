@@ -2,7 +2,6 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { State } from '../core/state.ts';
 import { isLarge, lastExecutions } from '../history/large-run.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { RunSummary } from '../model/notification-rows.ts';
 import { executionsOf, executionView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -46,7 +45,7 @@ export function endOfRun(state: State, run: RunRow): number {
 
 function attemptsOf(state: State, run: RunRow): Attempts {
   const [uid, key] = partsOfRun(run.id);
-  if (isAtLevel(state, 9) && isLarge(run)) {
+  if (isLarge(run)) {
     const last = lastExecutions(state, run, NODES_MAX);
     const first = state.get<ExecutionRow>(keys.execution(uid, key, 0, 1));
     return { last, all: first === undefined ? last : [executionView(run, first), ...last] };

@@ -9,7 +9,6 @@ import { type ApplyContext, jobRow, patchRun } from '../core/apply-context.ts';
 import { containUnlessSuspended } from '../core/quarantine.ts';
 import { fireTimeOf, type NewFire } from '../history/fires.ts';
 import type { Command } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { Check } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
@@ -50,7 +49,7 @@ const CHECK_ROUNDING_MS = 60_000;
  */
 export function watchWait({ state }: ApplyContext, { uid, job }: JobRow, fromMs: number, untilMs: number): void {
   const atMs = Math.ceil((fromMs + LONG_WAIT_MS) / CHECK_ROUNDING_MS) * CHECK_ROUNDING_MS;
-  if (isAtLevel(state, 9) && atMs < untilMs && hasSubscribers(state, job, 'waiting'))
+  if (atMs < untilMs && hasSubscribers(state, job, 'waiting'))
     addCheck(state, uid, { what: 'waiting', nominalMs: fromMs, atMs });
 }
 

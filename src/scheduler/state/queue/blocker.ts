@@ -7,7 +7,6 @@ import { hasFreeUnits, ratesAllow, type SharedLimit } from '../../../jobs/placem
 import type { NodeShortage } from '../../../jobs/run.ts';
 import { type Blocker, shortageBlocker } from '../../../jobs/runs/blockers.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow, WaitRow } from '../model/rows.ts';
@@ -50,7 +49,7 @@ export function blockerOf(
   if (wait.phase === 'backoff' && wait.fromMs > nowMs) return 'backoff';
   if (source.get<StatusRow>(keys.status(uid))?.quarantine) return 'quarantined';
   if (isBlackout) return 'blackout';
-  const pause = isAtLevel(source, 9) ? deferringPause(source, run.id, activePauses(source, uid, nowMs)) : null;
+  const pause = deferringPause(source, run.id, activePauses(source, uid, nowMs));
   if (pause !== null) return pause.isDisabled === true ? 'disabled' : 'paused';
   if (isWhole && awaitsParents(source, row, run)) return 'parents';
   if (mustStartAlone(source, run.id) && (circumstances.isAnyRunning?.() ?? isAnyRunning(source, uid))) return 'overlap';

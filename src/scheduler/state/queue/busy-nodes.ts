@@ -11,7 +11,6 @@ import { statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { lastOfTarget } from '../history/large-run.ts';
 import type { Target } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
 
@@ -20,8 +19,6 @@ export interface PartialPlacement {
   readonly leftOut: SkippedNodes;
 }
 
-/** Maximum attempts examined below feature level 9, to bound the entry. Beyond that the time is skipped. */
-const ATTEMPTS_MAX = 20_000;
 const NAMES_MAX = 20;
 
 /** Returns the `targets` on which a run can start alongside the active runs, or null if there are none. */
@@ -31,9 +28,7 @@ export function placeOnFreeNodes(
   targets: readonly Target[],
 ): PartialPlacement | null {
   const mayBe =
-    isAtLevel(state, 7) &&
-    hasUnits(state.limits, job.limits, state.meta.loggedMs, targets.length) &&
-    forbidsOverlapPerNode(state, job);
+    hasUnits(state.limits, job.limits, state.meta.loggedMs, targets.length) && forbidsOverlapPerNode(state, job);
   return mayBe ? skipBusyNodes(state, uid, targets) : null;
 }
 
@@ -44,7 +39,7 @@ export function forbidsOverlapPerNode(state: State, job: JobRow['job']): boolean
 
 /** Whether a child run can start on a node where an active run has finished. The leader assigns all free nodes. */
 export function canWaitForFreeNodes(state: State, { uid, job }: JobRow): boolean {
-  if (!isAtLevel(state, 8) || !forbidsOverlapPerNode(state, job)) return false;
+  if (!forbidsOverlapPerNode(state, job)) return false;
   const nodes = [...(nodesOfActiveRuns(state, uid) ?? [])];
   return nodes.some(([node, isBusy]) => !isBusy && isAvailable(state.get<NodeRow>(keys.node(node))));
 }
@@ -101,8 +96,8 @@ function nodesOfActiveRuns(state: State, uid: string, asking?: string): Readonly
     if (isAsking) continue;
     // A pending backfill goes after all other runs.
     if (run.state === 'pending' && run.cause !== CAUSE.backfill) return null;
-    examined += Math.max(1, isAtLevel(state, 9) ? run.targets : run.targets * run.attempts);
-    if (examined > (isAtLevel(state, 9) ? RUN_TARGETS_MAX : ATTEMPTS_MAX)) return null;
+    examined += Math.max(1, run.targets);
+    if (examined > RUN_TARGETS_MAX) return null;
     for (const [node, isBusy] of nodesOf(state, run)) nodes.set(node, isBusy || nodes.get(node) === true);
   }
   return nodes;

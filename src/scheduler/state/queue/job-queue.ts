@@ -6,13 +6,11 @@
  *                                         ▲    │
  *                                         └ passed: later runs with its concurrency key go first
  *
- * Below feature level 10 a wait has no phase and is in no index: the leader holds all of them in memory. Once the level
- * is raised, it proposes `index-waits` for those that remain.
+ * A wait in a backup from below feature level 10 has no phase and is in no index. The restore ends it.
  */
 import { isOrderedRunId, partsOfRun } from '../../../jobs/ids.ts';
 import { type ApplyContext, jobRow, runRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEVER_MS, type WaitRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
@@ -27,7 +25,7 @@ export function addWait(applying: ApplyContext, row: Omit<WaitRow, 'type'>, end:
   const given: WaitRow = { type: 'wait', ...row };
   // An attempt has just ended, so the run was running when any purge in progress began.
   if (row.attempt > 1) spareFromPurge(state, row.run);
-  const wait = isAtLevel(state, 10) ? index(applying, given, end) : given;
+  const wait = index(applying, given, end);
   // The key is unused if the wait begins with the creation of a run that has a unique ID.
   state.create(keys.wait(row.run, row.ordinal), wait, row.attempt === 1 && isOrderedRunId(row.run, row.fromMs));
   state.meta = { ...state.meta, waits: state.meta.waits + 1 };
@@ -67,22 +65,6 @@ export function findWait(applying: ApplyContext, run: string, ordinal: number | 
 export function endBackoff(applying: ApplyContext, { run, ordinal }: WaitId): void {
   const wait = findWait(applying, run, ordinal);
   if (wait?.phase === 'backoff') replaceWait(applying, wait);
-}
-
-/** Indexes a wait from below feature level 10. They arrive newest first, and go before all newer waits. */
-export function indexOldWait(applying: ApplyContext, { run, ordinal }: WaitId): void {
-  const { state, events } = applying;
-  const old = findWait(applying, run, ordinal);
-  if (old === undefined || old.phase !== undefined) return;
-  // A run id collision can leave a wait without a run.
-  if (!state.has(keys.run(...partsOfRun(run)))) return endWait(applying, run, ordinal);
-  const wait = index(applying, old, 'first');
-  state.put(keys.wait(run, ordinal), wait);
-  events.push({ type: 'waiting', wait });
-}
-
-export function hasOldWaits({ meta }: Pick<State, 'meta'>): boolean {
-  return !isAtLevel({ meta }, 10) || meta.waits !== (meta.indexedWaits ?? 0);
 }
 
 /** Returns the time of an indexed wait's row in `deadline/`, or null if it has none. */
@@ -146,7 +128,6 @@ function track(state: State, wait: WaitRow, sign: 1 | -1): void {
   const atMs = deadlineOf(wait);
   if (atMs !== null && sign === 1) state.put(keys.deadline(atMs, run, ordinal), { type: 'deadline' });
   else if (atMs !== null) state.delete(keys.deadline(atMs, run, ordinal));
-  state.meta = { ...state.meta, indexedWaits: (state.meta.indexedWaits ?? 0) + sign };
   const key = keys.status(partsOfRun(run)[0]);
   const status = state.get<StatusRow>(key);
   // A deleted job has no counters, and a run on several nodes counts as running between attempts.

@@ -1,7 +1,6 @@
 /**
  * Gives turns to the runs of a concurrency key, within the key's limits. Only runs with a turn wait for a slot, and the
- * next one joins the back of its job's queue, so keys take turns however many runs each has. Below feature level 10
- * a key has one turn, and no rate.
+ * next one joins the back of its job's queue, so keys take turns however many runs each has.
  *
  * A key has a timer while its rate holds runs back, or until its last start has left the rate's window. A job's keys
  * with runs behind them are linked, so that a sweep can apply edited limits to them, a few per log entry:
@@ -14,20 +13,11 @@ import type { Job } from '../../../jobs/job.ts';
 import { freeAtMs, withStarts } from '../../../jobs/placement/rate-limit.ts';
 import { type ApplyContext, addTimer, jobRow, patchStatus, removeTimer, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { SerialQueueRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 import { isKeyExhausted, type KeyQueue, limitsOfKey, nextTurnMs, startsOf } from './key-limits.ts';
-import {
-  appendRun,
-  joinBelowLevel10,
-  leaveBelowLevel10,
-  linkRun,
-  turnsOf,
-  unlinkRun,
-  withTurns,
-} from './serial-queues.ts';
+import { appendRun, linkRun, turnsOf, unlinkRun, withTurns } from './serial-queues.ts';
 
 /** The id of a key's timer is `<job uid>-l<hash>`: like a run id, with this letter in place of the cause. */
 const ID_PREFIX = 'l';
@@ -36,7 +26,6 @@ const TURNS_MAX = 200;
 
 /** Whether a new run with this key would have to wait behind it. */
 export function isKeyBusy({ state, loggedMs }: ApplyContext, job: JobRow, line: string): boolean {
-  if (!isAtLevel(state, 10)) return state.has(keys.line(job.uid, hashKey(line)));
   const queue = queueOf(state, job, hashKey(line));
   return queue.row.first !== undefined || nextTurnMs(state, queue, loggedMs) > loggedMs;
 }
@@ -45,7 +34,6 @@ export function isKeyBusy({ state, loggedMs }: ApplyContext, job: JobRow, line: 
 export function joinKey(applying: ApplyContext, job: JobRow, { id, line }: RunRow): boolean {
   const { state } = applying;
   if (line === undefined) return true;
-  if (!isAtLevel(state, 10)) return joinBelowLevel10(state, id, line);
   const queue = queueOf(state, job, hashKey(line));
   const [, own] = partsOfRun(id);
   const turns = turnsOf(queue.row);
@@ -59,7 +47,6 @@ export function joinKey(applying: ApplyContext, job: JobRow, { id, line }: RunRo
 /** Removes a run from its key, and returns the ids of the runs that got a turn. The caller must start them. */
 export function leaveKey(applying: ApplyContext, job: JobRow, { id, line }: RunRow): readonly string[] {
   if (line === undefined) return [];
-  if (!isAtLevel(applying.state, 10)) return leaveBelowLevel10(applying.state, id, line);
   const queue = queueOf(applying.state, job, hashKey(line));
   const [uid, own] = partsOfRun(id);
   const turns = turnsOf(queue.row).filter((other) => other !== own);
@@ -83,7 +70,7 @@ export function chargeKeyRate(applying: ApplyContext, job: JobRow, { line }: Run
  */
 export function revokeTurns(applying: ApplyContext, job: JobRow, { line }: RunRow): readonly string[] {
   const { state, loggedMs } = applying;
-  if (line === undefined || !isAtLevel(state, 10)) return [];
+  if (line === undefined) return [];
   const queue = queueOf(state, job, hashKey(line));
   if (!isKeyExhausted(state, queue, loggedMs)) return [];
   const turns = turnsOf(queue.row);

@@ -9,7 +9,6 @@ import { forbidsOverlap, queuesAllRuns } from '../../../jobs/job.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
 import { jobRow, linkedRun, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { RunRow, WaitRow } from '../model/rows.ts';
@@ -22,16 +21,13 @@ const TARGETS_MAX = 100;
 
 /** Whether an active run blocks the job's next run. True if there are too many active runs to examine. */
 export function hasBlockingRun(state: State, uid: string, isIgnored: (run: RunRow) => boolean): boolean {
-  let runs = 0;
   let next: string | null = null;
   for (const run of openRuns(state, uid)) {
-    runs += 1;
     next = run.older;
     if (!isIgnored(run) && !(isRequestedCause(run.cause) && longWaits(state, run).length > 0)) return true;
   }
-  // The scan may have been cut short. Since feature level 10 this ignores `openRuns`, which id collisions left too
-  // high.
-  return isAtLevel(state, 10) ? linkedRun(state, uid, next) !== null : runs < statusRow(state, uid).openRuns;
+  // The scan may have been cut short. `openRuns` cannot tell: ID collisions in old data left it too high.
+  return linkedRun(state, uid, next) !== null;
 }
 
 /** Returns the job's runs that are in a long wait, newest first. */
@@ -72,11 +68,11 @@ export function* openRuns(state: StateSource, uid: string): Iterable<RunRow> {
 
 // Keeps the waiting runs of a job that forbids overlap from starting together. Several can be waiting, because a run in
 // a long wait lets later ones pass, or because the job allowed overlaps when they were created. The leader checks this
-// when it assigns a run, and `apply` checks it again. Since feature level 10.
+// when it assigns a run, and `apply` checks it again.
 
 /** False for every run that `isAnyRunning` counts, so two runs never wait for each other. */
 export function mustStartAlone(state: StateSource, id: string): boolean {
-  const row = isAtLevel(state, 10) ? jobRow(state, partsOfRun(id)[0]) : undefined;
+  const row = jobRow(state, partsOfRun(id)[0]);
   if (row === undefined || !(forbidsOverlap(row.job) || queuesAllRuns(row.job))) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(id)));
   if (run === undefined) return false;
@@ -111,7 +107,6 @@ function hasStartedRun(state: StateSource, uid: string): boolean {
 
 /** Whether a run triggered by an event is still pending. A later event would only wait for the same nodes. */
 export function isEventWaiting(state: State, uid: string): boolean {
-  if (!isAtLevel(state, 10)) return false;
   for (const run of openRuns(state, uid))
     if (run.state === 'pending' && run.cause === CAUSE.event && !isBootRun(run)) return true;
   return false;

@@ -2,7 +2,6 @@
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { isFinished } from '../../../jobs/run.ts';
 import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -18,7 +17,7 @@ export function runWithKey({ state, loggedMs }: ApplyContext, uid: string, key: 
   if (row === undefined || (row.ended !== undefined && (row.untilMs ?? 0) <= loggedMs)) return undefined;
   const run = state.get<RunRow>(keys.run(uid, row.run));
   // A stopped run will not do the work, although its process may take a while to exit.
-  const isFreed = run?.isStopped === true && (row.untilMs ?? 0) <= loggedMs && isAtLevel(state, 10);
+  const isFreed = run?.isStopped === true && (row.untilMs ?? 0) <= loggedMs;
   return isFreed ? undefined : (run ?? row.ended);
 }
 

@@ -41,27 +41,6 @@ export function hasDueRunQueued(state: State, uid: string): boolean {
   return state.get<SerialQueueRow>(keyOf(uid, ''))?.due !== undefined;
 }
 
-/** Adds a run to its queue. Returns false if it must wait behind others. */
-export function joinBelowLevel10(state: State, id: string, line: string): boolean {
-  const [uid, own] = partsOfRun(id);
-  const row = state.get<SerialQueueRow>(keyOf(uid, line));
-  if (row?.turn === own) return true;
-  state.put(keyOf(uid, line), row === undefined ? { type: 'line', turn: own } : appendRun(state, uid, row, own));
-  return row === undefined;
-}
-
-/** Removes an ended run from its queue. If it had the turn, returns the id of the next run, if any. */
-export function leaveBelowLevel10(state: State, id: string, line: string): readonly string[] {
-  const [uid, own] = partsOfRun(id);
-  const row = state.get<SerialQueueRow>(keyOf(uid, line));
-  if (row === undefined) return [];
-  const next = row.turn === own ? row.first : undefined;
-  if (next !== undefined) state.put(keyOf(uid, line), withTurns(unlinkRun(state, uid, row, next), [next]));
-  else if (row.turn === own) state.delete(keyOf(uid, line));
-  else state.put(keyOf(uid, line), unlinkRun(state, uid, row, own));
-  return next === undefined ? [] : [`${uid}-${next}`];
-}
-
 export function hasRunsBehind(state: State, { id, line }: RunRow): boolean {
   const [uid, own] = partsOfRun(id);
   const row = line === undefined ? undefined : state.get<SerialQueueRow>(keyOf(uid, line));

@@ -10,13 +10,10 @@ import { CAUSE } from '../../../jobs/run.ts';
 import { DEPTH_IN_APPLY } from '../../../jobs/runs/follow-executor.ts';
 import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
 import { type ApplyContext, jobOfRun, runRow, statusRow } from '../core/apply-context.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { type JobRow, NEVER_MS, type RunRow, type WaitRow } from '../model/rows.ts';
 
-/** After waiting this long for a slot, a run causes a notification. Below feature level 9 it is missed instead. */
+/** After waiting this long for a slot, a run causes a notification. */
 export const LONG_WAIT_MS = 600_000;
-/** Deadline for `catch_up: all` runs below feature level 9. */
-const CAUGHT_UP_START_WITHIN_MS = 86_400_000;
 /** A scheduled run that was created late may still wait for at least this share of the schedule's interval. */
 const LATE_SHARE = 0.9;
 
@@ -26,21 +23,17 @@ const LATE_SHARE = 0.9;
  * for unscheduled runs.
  */
 export function startByOf(
-  { state, loggedMs }: ApplyContext,
+  { loggedMs }: ApplyContext,
   { job }: Pick<JobRow, 'job'>,
   scheduledAtMs: number | null,
   nextMs: number | null,
 ): number {
   if (job.startWithinMs !== null) return loggedMs + startWithinMs(job);
-  const isUnbounded = isAtLevel(state, 9);
-  if (scheduledAtMs === null) return isUnbounded ? NEVER_MS : loggedMs + LONG_WAIT_MS;
+  if (scheduledAtMs === null || nextMs === null) return NEVER_MS;
   const isCaughtUp = job.catchUp === 'all' && loggedMs - scheduledAtMs > CATCH_UP_WINDOW_MS;
   // If the job forbids overlap, a waiting run would block later ones.
-  if (isCaughtUp && !forbidsOverlap(job) && isAtLevel(state, 8))
-    return isUnbounded ? NEVER_MS : loggedMs + CAUGHT_UP_START_WITHIN_MS;
-  if (nextMs === null) return isUnbounded ? NEVER_MS : loggedMs + LONG_WAIT_MS;
+  if (isCaughtUp && !forbidsOverlap(job)) return NEVER_MS;
   const intervalMs = nextMs - scheduledAtMs;
-  if (!isUnbounded && (isCaughtUp || intervalMs > LONG_WAIT_MS)) return loggedMs + LONG_WAIT_MS;
   const leastMs = isCaughtUp ? LONG_WAIT_MS : Math.min(LONG_WAIT_MS, Math.floor(LATE_SHARE * intervalMs));
   return Math.max(nextMs, loggedMs + leastMs);
 }
@@ -52,7 +45,7 @@ export function retryUntilMs(
   { cause }: Pick<RunRow, 'cause'>,
   fromMs: number,
 ): number {
-  if (job.startWithinMs !== null || !isAtLevel(state, 9)) return fromMs + startWithinMs(job);
+  if (job.startWithinMs !== null) return fromMs + startWithinMs(job);
   const { nextMs } = statusRow(state, uid);
   return cause !== CAUSE.schedule || nextMs === null ? NEVER_MS : Math.max(nextMs, fromMs + LONG_WAIT_MS);
 }
@@ -71,10 +64,7 @@ export function waitDeadlines(
   endMs: number,
 ): Pick<WaitRow, 'untilMs' | 'endMs'> {
   const recheckMs = applying.loggedMs + RESTART_MS;
-  const mayBeStuck =
-    isAtLevel(applying.state, 9) &&
-    recheckMs < endMs &&
-    (isAllNodesTarget(applying, wait) || isInSerialQueue(applying, wait));
+  const mayBeStuck = recheckMs < endMs && (isAllNodesTarget(applying, wait) || isInSerialQueue(applying, wait));
   return mayBeStuck ? { untilMs: recheckMs, endMs } : { untilMs: endMs };
 }
 

@@ -7,7 +7,6 @@ import { parseRunId, partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap, queuesAllRuns } from '../../../jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../../jobs/placement/placement.ts';
 import { CAUSE, finalRunState, isFinished, type RunState } from '../../../jobs/run.ts';
-import { satisfiesOutcome } from '../../../jobs/triggers.ts';
 import { isRestoring } from '../cluster/restore.ts';
 import {
   type Applied,
@@ -20,14 +19,11 @@ import {
 } from '../core/apply-context.ts';
 import { quarantineOf } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
-import { deferChildren, forChildren, startedBy } from '../dependencies/children.ts';
-import { recordParentEnd } from '../dependencies/parent-runs.ts';
 import { type Decision, decideTrigger, endBackfill, fireTimeOf, recordTrigger, resolveFire } from '../history/fires.ts';
 import { affectsStatus, statusAfterRun } from '../history/job-status.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-run.ts';
 import { releaseUnits } from '../limits/shared-limits.ts';
 import type { Command } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { finishedRun, jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -48,7 +44,6 @@ import { enterWorkflow, startsWorkflow } from '../workflows/membership.ts';
 import { createRun, nextRunOrder, releaseQueued, resumeWait, startWaiting } from './apply-runs.ts';
 import { scheduleRemoval, spendJob } from './ephemeral-jobs.ts';
 import { retainRun } from './retention.ts';
-import { trimRunsBelowLevel10 } from './retention-below-10.ts';
 import { endDelay, markEnded, postponeRun } from './transitions.ts';
 
 /** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
@@ -69,9 +64,7 @@ export function settleTarget(
     succeeded: before.succeeded + (outcome === 'succeeded' ? 1 : 0),
     cancelled: before.cancelled + (outcome === 'cancelled' ? 1 : 0),
     failed: before.failed + (hasFailed ? 1 : 0),
-    ...(hasFailed && last !== undefined && before.targets > 1 && isAtLevel(applying.state, 9)
-      ? { judgedBy: last }
-      : {}),
+    ...(hasFailed && last !== undefined && before.targets > 1 ? { judgedBy: last } : {}),
   };
   if (run.openTargets > 0) applying.state.put(keys.run(...partsOfRun(run.id)), run);
   else if (!run.hasStarted && run.succeeded === 0 && run.cancelled === 0)
@@ -80,7 +73,7 @@ export function settleTarget(
 }
 
 export function endRun(applying: ApplyContext, before: RunRow, end: RunState, reason: FireReason): void {
-  const { state, events, loggedMs } = applying;
+  const { state, events } = applying;
   const { id } = before;
   const [uid] = partsOfRun(id);
   const run = markEnded(applying, withWorkflow(applying, before), end, reason) as Ended;
@@ -89,38 +82,25 @@ export function endRun(applying: ApplyContext, before: RunRow, end: RunState, re
   countInBatch(applying, run);
   recordOutcome(applying, uid, run);
   const job = jobRow(state, uid) as JobRow;
-  if (isAtLevel(state, 10)) retainRun(applying, job, run);
-  const listed = statusRow(state, uid);
-  const status = patchStatus(state, uid, {
-    ...(isAtLevel(state, 10) ? {} : trimRunsBelowLevel10(applying, job, listed)),
-    ...statusAfterRun(applying, job, listed, run),
-  });
+  retainRun(applying, job, run);
+  const status = patchStatus(state, uid, statusAfterRun(applying, job, statusRow(state, uid), run));
   if (status.queued !== null && mayStartQueued(applying, job, status)) releaseQueued(applying, job, status.queued);
   for (const next of leaveKey(applying, job, run)) startNextInQueue(applying, job, runRow(state, next));
   notifyEnd(applying, job, run);
   // Keep the entry cheap: a large run is left out of the event, and waiting clients read its rows instead.
-  const isKept =
-    isAtLevel(state, 9) && !job.job.ephemeral && (isLarge(run) || status.children.length > ATTEMPTS_PER_ENTRY_MAX);
+  const isKept = !job.job.ephemeral && (isLarge(run) || status.children.length > ATTEMPTS_PER_ENTRY_MAX);
   const finished = isKept ? null : finishedRun(state, uid, run);
   events.push({ type: 'run-ended', run: id, job: job.job.name, state: end, reason, finished });
   scheduleRemoval(state, job);
   endStepOfRun(applying, run);
-  if (!satisfiesOutcome(isAtLevel(state, 9) ? 'ended' : 'succeeded', end)) return;
-  // A trial run with an overridden command has not done the work that child jobs depend on.
-  if (isAtLevel(state, 8) && !affectsStatus(state, run)) return;
-  if (!isAtLevel(state, 10) && run.isStopped !== true) {
-    const ended = { job: job.job.name, run: id, state: end, atMs: loggedMs };
-    const children = startChildrenBelowLevel10(applying, ended, startedBy(state, uid));
-    if (children.length > 0) deferChildren(applying, ended, children);
-  }
-  if (end === 'succeeded' && job.job.ephemeral) spendJob(applying, job);
+  if (end === 'succeeded' && job.job.ephemeral && affectsStatus(run)) spendJob(applying, job);
 }
 
 /** A run that was created before an upgrade, or before its job had children, becomes a root when it ends. */
 function withWorkflow(applying: ApplyContext, run: RunRow): RunRow {
   const { state } = applying;
   const [uid] = partsOfRun(run.id);
-  if (run.workflow !== undefined || !isAtLevel(state, 10) || !startsWorkflow(state, uid, run)) return run;
+  if (run.workflow !== undefined || !startsWorkflow(state, uid, run)) return run;
   const backfill = isBackfill(run) ? { isBackfill: true as const } : {};
   const lineage = { type: 'root', logicalMs: run.scheduledAtMs ?? run.createdMs, ...backfill } as const;
   const order = nextRunOrder(applying, uid);
@@ -155,25 +135,12 @@ function mayStartQueued(
   { openRuns, backfills, queued }: StatusRow,
 ): boolean {
   const others = openRuns - 1;
-  if (others === 0 || (isAtLevel(state, 6) && (others === backfills || !forbidsOverlap(job)))) return true;
-  return isAtLevel(state, 9) && !hasBlockingRun(state, uid, (run) => isBackfill(run) || run.id === `${uid}-${queued}`);
+  if (others === 0 || others === backfills || !forbidsOverlap(job)) return true;
+  return !hasBlockingRun(state, uid, (run) => isBackfill(run) || run.id === `${uid}-${queued}`);
 }
 
 function isBackfill({ cause }: RunRow): boolean {
   return cause === CAUSE.backfill;
-}
-
-/** Starts as many children as the entry's budget allows, and returns the rest. */
-export function startChildrenBelowLevel10(
-  applying: ApplyContext,
-  ended: ParentRunEnd,
-  children: readonly string[],
-  isRestored = false,
-): readonly string[] {
-  return forChildren(applying, children, (child) => {
-    const parents = recordParentEnd(applying, child, ended);
-    if (parents !== null) triggerChild(applying, child, { parents, isRestored });
-  });
 }
 
 export interface Trigger {
@@ -197,27 +164,17 @@ export function triggerChild(applying: ApplyContext, child: JobRow, trigger: Tri
   const { uid } = child;
   const { parents, isRestored, lineage } = trigger;
   const isQuarantined = quarantineOf(state, uid) !== null;
-  if (isAtLevel(state, 9) && !isQuarantined) overtakeLongWaits(applying, child);
+  if (!isQuarantined) overtakeLongWaits(applying, child);
   const overlaps = !isQuarantined && isBlockedByOverlap(state, child, statusRow(state, uid));
   const skipsBusyNodes = overlaps && canWaitForFreeNodes(state, child);
   // A disabled job has missed nothing.
-  const isMissed = isRestored && !(child.job.disabled && isAtLevel(state, 10));
+  const isMissed = isRestored && !child.job.disabled;
   const decision = isMissed ? MISSED_BY_RESTORE : decideTrigger(applying, child, overlaps && !skipsBusyNodes);
-  const origin = { cause: CAUSE.parent, key: (parents.at(-1) as ParentRunEnd).run, scheduledAtMs: null } as const;
-  if (!isAtLevel(state, 7)) {
-    if (decision.outcome === 'open')
-      return createRun(applying, child, origin, [], prepareExclusiveRun(applying, child));
-    if (decision.outcome === 'missed') {
-      const run = createRun(applying, child, origin, []);
-      endWait(applying, run, null);
-      endRun(applying, runRow(state, run), 'missed', 'shed');
-    }
-    return decision as NotRun;
-  }
+  const origin = { cause: CAUSE.parent, scheduledAtMs: null } as const;
   const triggeredMs = recordOutcomeOfTrigger(applying, child, decision);
   if (decision.outcome !== 'open') return decision as NotRun;
   const fields = {
-    ...(isAtLevel(state, 9) ? { parents } : {}),
+    parents,
     ...(skipsBusyNodes ? { leftOut: SKIPPED_NODES_PENDING } : {}),
   };
   const isQueued = !skipsBusyNodes && prepareExclusiveRun(applying, child);
@@ -243,7 +200,7 @@ export function isBlockedByOverlap(
   if (queuesAllRuns(job)) return hasDueRunQueued(state, uid);
   if (job.concurrency === 'queue') return queued !== null;
   if (job.concurrency !== 'forbid' || openRuns === backfills) return false;
-  return !isAtLevel(state, 9) || hasBlockingRun(state, uid, isBackfill);
+  return hasBlockingRun(state, uid, isBackfill);
 }
 
 /** Whether `concurrency: forbid` rejects an event that arrives now. */
@@ -263,13 +220,13 @@ export function prepareExclusiveRun(applying: ApplyContext, { uid, job }: JobRow
     for (let stopped = 0; key !== null && stopped < REPLACED_MAX && targets < RUN_TARGETS_MAX; stopped += 1) {
       const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
       if (run === undefined) break;
-      if (isAtLevel(state, 9)) targets += run.targets;
+      targets += run.targets;
       key = run.older;
       if (run.cause !== CAUSE.backfill) cancelActiveRun(applying, run);
     }
   }
   if (!forbidsOverlap(job) || statusRow(state, uid).openRuns === 0) return false;
-  return !isAtLevel(state, 9) || hasBlockingRun(state, uid, () => false);
+  return hasBlockingRun(state, uid, () => false);
 }
 
 /** Cancels a run: waits end now, running attempts are signalled, and no retries or children follow. Idempotent. */
@@ -315,8 +272,7 @@ type Ended = RunRow & { readonly finishedMs: number; readonly reason: FireReason
 /** Resolves the fire of a run that never started. A started run's fire was resolved by its first attempt. */
 function recordOutcome(applying: ApplyContext, uid: string, run: Ended): void {
   const { state: end, hasStarted, reason } = run;
-  const wasCancelledUnstarted =
-    !hasStarted && (end === 'cancelled' || (end !== 'missed' && isAtLevel(applying.state, 5)));
+  const wasCancelledUnstarted = !hasStarted && end !== 'missed';
   const fireMs = fireTimeOf(run);
   if (fireMs !== null && end === 'missed')
     resolveFire(applying, uid, fireMs, { outcome: 'missed', reason, latenessMs: null });

@@ -24,7 +24,6 @@ import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { backlogRefusal } from '../limits/backlog-caps.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome } from '../model/intent.ts';
 import type { BatchRow } from '../model/queue-rows.ts';
 import { jobView, runView } from '../model/reader.ts';
@@ -51,10 +50,7 @@ type RunJobs = Extract<Command, { type: 'run-jobs' }>;
 const EVENTS_PER_SWEEP = 50;
 
 interface RunRequest
-  extends Pick<
-    RunJob,
-    'requestId' | 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent' | 'offsetMs'
-  > {
+  extends Pick<RunJob, 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent' | 'offsetMs'> {
   /** The request's idempotency key, if the request contains only this run. */
   readonly scope?: string;
   readonly batch?: string | undefined;
@@ -88,7 +84,6 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
       ...offsetOf(command),
       batch,
       targets: command.targets?.[place] ?? [],
-      requestId: `${command.requestId} ${place}`,
     });
   if (command.isUnbatched === true) {
     const { unplaceable, nowMs } = command;
@@ -106,13 +101,13 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   const { followUp, batch = newBatch(applying, found, followUp), isLast } = command;
   if (typeof batch !== 'string') return { result: batch, answer: batch };
   // A retried part would have got its stored response, so this part is from a longer list with the same request id.
-  if (isAtLevel(applying.state, 10) && applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
+  if (applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
     return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
   const added: string[] = [];
   const runs = command.runs.map((run, place) => {
     const outcome = submit(run, place, batch);
     if (outcome.type !== 'run') return outcome;
-    const isAwaited = !isFinished(outcome.run.state) && isAtLevel(applying.state, 10);
+    const isAwaited = !isFinished(outcome.run.state);
     const { id } = outcome.run;
     if (outcome.isRepeated !== true || (isAwaited && joinBatch(applying, batch, runRow(applying.state, id), place)))
       added.push(id);
@@ -170,8 +165,7 @@ export function jobToRun(
   if (command.checkedIndex !== undefined && command.checkedIndex !== row.modifiedIndex)
     return refused('conflict', `job '${command.name}' has changed since the request was validated`);
   if (!row.job.disabled || !(command.isEvent === true || triggersOf(row.job).isScheduled)) return row;
-  const remedy = isAtLevel(state, 6) ? 'enable it first' : 'enable it with toggle';
-  return refused('not-found', `job '${command.name}' is disabled: ${remedy}`);
+  return refused('not-found', `job '${command.name}' is disabled: enable it first`);
 }
 
 export function submitRun(applying: ApplyContext, row: JobRow, requested: RunRequest): RunOutcome {
@@ -180,7 +174,7 @@ export function submitRun(applying: ApplyContext, row: JobRow, requested: RunReq
   const terms = isEvent
     ? (requested.terms ?? optionsForEvent(row.job, change))
     : scheduledAtMs === undefined
-      ? optionsForJob(applying, row.job, requested.terms)
+      ? optionsForJob(row.job, requested.terms)
       : (requested.terms ?? {});
   const [missing] = change === undefined && !isEvent ? requiredInputs(row.job.inputs) : [];
   if (missing !== undefined) {
@@ -221,25 +215,20 @@ export function unpurgedRunWithKey(applying: ApplyContext, uid: string, key: str
 
 /** Whether a new run must wait although the leader has chosen nodes for it. It then counts against the backlog cap. */
 function isJobBlocked({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, attempts: number): boolean {
-  if (!isAtLevel(state, 10)) return false;
   if (job.onPause === 'hold' && activePauses(state, uid, loggedMs).length > 0) return true;
   return !hasUnits(state.limits, job.limits, loggedMs, attempts) || (queuesAllRuns(job) && isAnyRunning(state, uid));
 }
 
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
-export function runOnCreate(
-  applying: ApplyContext,
-  row: JobRow,
-  requested: Pick<RunRequest, 'requestId' | 'targets'>,
-): void {
-  const terms = optionsForJob(applying, row.job);
+export function runOnCreate(applying: ApplyContext, row: JobRow, requested: Pick<RunRequest, 'targets'>): void {
+  const terms = optionsForJob(row.job);
   if (terms.key !== undefined && unpurgedRunWithKey(applying, row.uid, terms.key) !== undefined) return;
   createRequestedRun(applying, row, requested, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
 }
 
 /** Applies the job's defaults. Its key is escaped like a caller's, so that it never equals a key of `run again`. */
-function optionsForJob({ state }: ApplyContext, job: Job, given?: EnqueueOptions): EnqueueOptions {
-  const key = isAtLevel(state, 10) ? storedKey(job.key) : job.key;
+function optionsForJob(job: Job, given?: EnqueueOptions): EnqueueOptions {
+  const key = storedKey(job.key);
   return withEnqueueDefaults(key === job.key ? job : { ...job, key }, given);
 }
 
@@ -267,7 +256,7 @@ function createRequestedRun(
   { terms, beginsMs, isQueued }: RunPlan,
 ): RunRow {
   const { state } = applying;
-  const { scheduledAtMs, place, isEvent, requestId, targets, scope, batch } = requested;
+  const { scheduledAtMs, place, isEvent, targets, scope, batch } = requested;
   const change = requested.change && completePayload(applying, row.uid, requested.change);
   const cause = isEvent === true ? CAUSE.event : scheduledAtMs === undefined ? CAUSE.hand : CAUSE.backfill;
   if (place !== undefined && scheduledAtMs !== undefined) {
@@ -276,11 +265,11 @@ function createRequestedRun(
   }
   const { key, keyForMs, concurrencyKey: line, priority } = terms;
   const origin = {
-    ...{ cause, key: requestId, scheduledAtMs: null, beginsMs },
+    ...{ cause, scheduledAtMs: null, beginsMs },
     ...(line === undefined ? {} : { line }),
     ...(priority === undefined ? {} : { priority }),
     fields: {
-      ...(change === undefined ? {} : { change, ...secretsFlag(state, change) }),
+      ...(change === undefined ? {} : { change, ...secretsFlag(change) }),
       ...(requested.afterBatch === undefined ? {} : { afterBatch: requested.afterBatch }),
       ...(requested.parents === undefined ? {} : { parents: requested.parents }),
     },

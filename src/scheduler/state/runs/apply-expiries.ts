@@ -13,7 +13,6 @@ import { type ApplyContext, jobOfRun, jobRow, patchRun, runRow } from '../core/a
 import type { State } from '../core/state.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
@@ -28,7 +27,7 @@ import { resumeWait } from './apply-runs.ts';
 /** Time allowed for assigning a target to a node that has just reconnected. */
 const RECONNECT_GRACE_MS = 1_000;
 /** Refusal reasons of a departing node. Its target moves to another node or is skipped, and is not a failure. */
-export const DEPARTURE_REASONS: ReadonlySet<string> = new Set([
+const DEPARTURE_REASONS: ReadonlySet<string> = new Set([
   'draining',
   'node-gone',
   'storage-low',
@@ -71,14 +70,14 @@ function missReason(applying: ApplyContext, run: RunRow): FireReason {
   if (!hasUnits(state.limits, limits, state.meta.loggedMs)) return 'limit';
   // Free units may be reserved for an older run. If a node was free, the run must have been waiting for the limit.
   const isNodeFree = lack !== undefined && lack.matching > lack.full + lack.drained + (lack.incapable ?? 0);
-  return isAtLevel(state, 8) && limits !== null && isNodeFree ? 'limit' : 'no-target';
+  return limits !== null && isNodeFree ? 'limit' : 'no-target';
 }
 
 /** Extends the wait if possible. Returns false if it has expired. */
 function extendWait(applying: ApplyContext, waiting: WaitRow): boolean {
   const { state } = applying;
   const { run, ordinal } = waiting;
-  const later = isAtLevel(state, 9) ? extendedWait(applying, waiting) : null;
+  const later = extendedWait(applying, waiting);
   if (later === null) return false;
   replaceWait(applying, later);
   if (ordinal === null) patchRun(state, ...partsOfRun(run), { startByMs: later.endMs ?? later.untilMs });
@@ -152,10 +151,7 @@ function isSkippedTarget({ state, loggedMs }: ApplyContext, waiting: WaitRow): b
 function isIneligible(state: State, { run }: WaitRow, last: ExecutionRow, node: NodeRow): boolean {
   const job = jobOfRun(state, run, DEPTH_IN_APPLY);
   if (!node.isOpen || node.isDrained === true || job === undefined) return true;
-  return (
-    !isCandidate(node, job, state.meta.featureLevel) ||
-    (node.session === last.session && DEPARTURE_REASONS.has(last.reason))
-  );
+  return !isCandidate(node, job) || (node.session === last.session && DEPARTURE_REASONS.has(last.reason));
 }
 
 function lastAttempt(state: State, { run, ordinal, attempt }: WaitRow): ExecutionRow | undefined {

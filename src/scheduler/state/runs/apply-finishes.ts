@@ -10,16 +10,14 @@ import { type ApplyContext, jobRow, patchStatus, runRow, statusRow } from '../co
 import type { State } from '../core/state.ts';
 import { fireTimeOf, resolveFire } from '../history/fires.ts';
 import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, OpenRow, RunRow } from '../model/rows.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
 import { addWait, endWait } from '../queue/job-queue.ts';
-import { RESTART_MS, retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
+import { retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
 import { settleTarget } from './apply-ends.ts';
-import { DEPARTURE_REASONS } from './apply-expiries.ts';
 import { acceptsLateResult, freeAttempt, isUndelivered, requeue } from './redelivery.ts';
 
 export function finishExecution(applying: ApplyContext, reported: Finish): void {
@@ -34,15 +32,15 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
     return lateFinish(applying, execution);
   const job = jobRow(state, uid);
   if (job === undefined) endOrphan(state, parts.run, key, row, reported);
-  const mayBeLate = reported.outcome === 'succeeded' && isAtLevel(state, 10);
+  const mayBeLate = reported.outcome === 'succeeded';
   if (row !== undefined && job !== undefined && mayBeLate && acceptsLateResult(state, row))
     return acceptLateResult(applying, job, row, reported);
   if (row === undefined || job === undefined || row.state !== 'assigned')
     return lateFinish(applying, reported.execution);
 
   const before = runRow(state, parts.run);
-  const free = freeAttempt(state, job, before, row, reported);
-  const finish = free?.finish ?? reclassifyFinish(state, before, reported);
+  const free = freeAttempt(job, before, row, reported);
+  const finish = free?.finish ?? reclassifyFinish(before, reported);
   state.put(key, finishedRow(row, finish));
   state.delete(keys.open(finish.execution));
   // An execution that was cancelled before it started reports no start time.
@@ -62,7 +60,7 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   });
   if (hasStarted && job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, run, key);
   if (hasStarted) {
-    if (!wasCancelled(state, run, finish) && free?.finish.outcome !== 'cancelled') countOutcome(state, uid, finish);
+    if (!wasCancelled(run, finish) && free?.finish.outcome !== 'cancelled') countOutcome(state, uid, finish);
     const fireMs = fireTimeOf(run);
     if (fireMs !== null) resolveFire(applying, uid, fireMs, { outcome: 'ran', reason: '', latenessMs });
   }
@@ -71,7 +69,7 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   if (run.isStopped === true) return settleTarget(applying, run, hasStarted ? finish.outcome : 'cancelled', target);
   if (finish.reason === RESTORED) return settleTarget(applying, run, finish.outcome, target);
   const tries = row.tries + (hasStarted && free === null ? 1 : 0);
-  const retry = free?.retry ?? retryAfter(state, job, finish, reported, Math.max(1, tries));
+  const retry = free?.retry ?? retryAfter(job, finish, reported, Math.max(1, tries));
   if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target);
   const isRetry = retry.type === 'retry';
   const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
@@ -87,12 +85,11 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   const runsOnEveryNode =
     finish.outcome !== 'lost' && runsOnAllNodes({ ...job.job, ...run.change }, state.meta.settings.defaultTargets);
   const isPinned = runsOnEveryNode || (isRetry && retry.node === 'same');
-  const isDeparting = isPinned && tries === 0 && DEPARTURE_REASONS.has(finish.reason) && !isAtLevel(state, 9);
   addWait(applying, {
     run: parts.run,
     ordinal: parts.ordinal,
     fromMs,
-    ...(isDeparting ? { untilMs: Math.min(untilMs, loggedMs + RESTART_MS) } : waitDeadlines(applying, parts, untilMs)),
+    ...waitDeadlines(applying, parts, untilMs),
     node: isPinned ? row.node : null,
     ...(isRetry && retry.node === 'other' && !isPinned ? { avoid: row.node } : {}),
     attempt: parts.attempt + 1,
@@ -133,19 +130,19 @@ function acceptLateResult(applying: ApplyContext, job: JobRow, row: ExecutionRow
 }
 
 /**
- * A stopping node kills its executions and reports them as lost, which leaders below feature level 9 expect. They are
+ * A stopping node kills its executions and reports them as lost. They are
  * known to be dead, so they count as failed, or as cancelled if the run was being cancelled.
  */
-function reclassifyFinish(state: State, { isStopped }: RunRow, reported: Finish): Finish {
-  if (reported.outcome !== 'lost' || reported.reason !== NODE_STOPPED || !isAtLevel(state, 9)) return reported;
+function reclassifyFinish({ isStopped }: RunRow, reported: Finish): Finish {
+  if (reported.outcome !== 'lost' || reported.reason !== NODE_STOPPED) return reported;
   return { ...reported, outcome: isStopped === true ? 'cancelled' : 'failed' };
 }
 
-function retryAfter(state: State, { job }: JobRow, finish: Finish, reported: Finish, attempt: number) {
+function retryAfter({ job }: JobRow, finish: Finish, reported: Finish, attempt: number) {
   if (finish.outcome === 'succeeded') return { type: 'none' } as const;
   const { onLost, retry } = job;
-  const retries = isAtLevel(state, 2) ? Math.min(job.retries, RETRIES_MADE_MAX) : job.retries;
-  const { retryInMs } = isAtLevel(state, 9) ? finish : {};
+  const retries = Math.min(job.retries, RETRIES_MADE_MAX);
+  const { retryInMs } = finish;
   const fields = { attempt, retries, onLost, retry, ...(retryInMs === undefined ? {} : { retryInMs }) };
   const decided = decideRetry({ ...fields, outcome: finish.outcome });
   // A job that retries only lost attempts also retries an attempt that its node killed on shutdown.
@@ -173,8 +170,8 @@ function wouldCatchUp({ state, loggedMs }: ApplyContext, { id, cause, scheduledA
   return scheduledAtMs === cursorMs && (nextMs === null || nextMs > loggedMs);
 }
 
-function wasCancelled(state: State, run: RunRow, { outcome }: Finish): boolean {
-  return outcome === 'cancelled' && run.isStopped === true && isAtLevel(state, 4);
+function wasCancelled(run: RunRow, { outcome }: Finish): boolean {
+  return outcome === 'cancelled' && run.isStopped === true;
 }
 
 /** As in Dkron, the counters count executions. Attempts that never started are not counted. */

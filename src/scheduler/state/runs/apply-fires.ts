@@ -15,7 +15,6 @@ import { mustShed } from '../limits/backlog-caps.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
 import { countRun, hasReachedMaxRuns } from '../limits/max-runs.ts';
 import type { FireItem } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
@@ -59,7 +58,7 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
   if (fire.outcome === 'open') {
     const isQueued = !isDelayed && freeNodes === null && prepareExclusiveRun(applying, row);
     const begins = item.beginsMs === undefined ? {} : { beginsMs: item.beginsMs };
-    const origin = { cause: CAUSE.schedule, key: item.firstMs, scheduledAtMs: item.firstMs, ...begins } as const;
+    const origin = { cause: CAUSE.schedule, scheduledAtMs: item.firstMs, ...begins } as const;
     const needs = item.dayStartMs === undefined ? null : parentFieldsOf(state, row, item.dayStartMs);
     const targets = needs?.needsSinceMs === undefined ? (freeNodes?.targets ?? item.targets) : [];
     const fields = { ...(freeNodes === null ? {} : { leftOut: freeNodes.leftOut }), ...needs };
@@ -77,7 +76,7 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
   });
   // Times that a restore has missed may have run, with their children.
   const isMiss = fire.outcome === 'missed' && fire.reason !== RESTORED && !isDiskScarce(state);
-  if (isMiss && status.children.length > 0 && isAtLevel(state, 10))
+  if (isMiss && status.children.length > 0)
     missRoot(applying, row, { time, order: nextRunOrder(applying, row.uid), reason: fire.reason });
 }
 
@@ -87,8 +86,8 @@ export function applyFireItem(applying: ApplyContext, item: FireItem): void {
  */
 function expireLongWaits(applying: ApplyContext, row: JobRow): void {
   const { state } = applying;
-  if (!isAtLevel(state, 9) || !forbidsOverlap(row.job) || row.job.concurrency === 'replace') return;
-  const isScanned = applying.work.scannedJob === row.uid && isAtLevel(state, 10);
+  if (!forbidsOverlap(row.job) || row.job.concurrency === 'replace') return;
+  const isScanned = applying.work.scannedJob === row.uid;
   applying.work.scannedJob = row.uid;
   for (const run of isScanned ? [] : longWaitingRuns(state, row.uid)) {
     if (isRequestedCause(run.cause)) continue;

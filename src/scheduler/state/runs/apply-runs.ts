@@ -18,7 +18,6 @@ import { parentRunsSince } from '../dependencies/parent-runs.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem, Target } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow, type RunRow, type WaitRow } from '../model/rows.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
@@ -30,9 +29,9 @@ import { chargeKeyRate, isKeyBusy, joinKey, revokeTurns } from '../queue/key-tur
 import { queueKeyOfJob } from '../queue/serial-queues.ts';
 import { startByOf, waitDeadlines } from '../queue/start-deadlines.ts';
 import { enterWorkflow, type Lineage } from '../workflows/membership.ts';
-import { behindKeyFields, insertRun, markRunning } from './transitions.ts';
+import { insertRun, markRunning } from './transitions.ts';
 
-/** What caused a run. `key` is the scheduled time, the request id or the parent's run id. */
+/** The cause of a run. */
 export type Origin = (ScheduledOrigin | UnscheduledOrigin) & {
   /** Further fields of the run that decide where and when it may start. */
   readonly fields?: Pick<RunRow, 'change' | 'readsSecrets' | 'leftOut' | 'parents' | 'needsSinceMs' | 'afterBatch'>;
@@ -42,14 +41,12 @@ export type Origin = (ScheduledOrigin | UnscheduledOrigin) & {
 
 interface ScheduledOrigin {
   readonly cause: typeof CAUSE.schedule;
-  readonly key: number;
   readonly scheduledAtMs: number;
   readonly beginsMs?: number;
 }
 
 interface UnscheduledOrigin {
   readonly cause: Exclude<Cause, typeof CAUSE.schedule>;
-  readonly key: string;
   readonly scheduledAtMs: null;
   readonly triggeredMs?: number;
   /** The run is delayed until this time. Absent: no delay. */
@@ -72,7 +69,7 @@ export function createRun(
   const { uid, job } = row;
   const status = statusRow(state, uid);
   const order = nextRunOrder(applying, uid);
-  const id = newRunId(applying, uid, origin, order);
+  const id = newRunId(uid, origin, order);
   const [, key] = partsOfRun(id);
   const wanted: Pick<UnscheduledOrigin, 'line' | 'beginsMs' | 'priority'> = origin;
   const { line = queueKeyOfJob(job) } = wanted;
@@ -82,50 +79,41 @@ export function createRun(
   const lacksUnits = !isDelayed && !hasUnits(state.limits, job.limits, loggedMs, targets.length);
   const nodes = isDelayed || isQueued || lacksUnits ? null : openNodes(state, targets);
   const startByMs = startByOf(applying, row, origin.scheduledAtMs, status.nextMs);
-  const isCurrent = isAtLevel(state, 10);
   const { fields = {}, lineage = { type: 'root', logicalMs: loggedMs } } = origin;
-  const mayBeStep = isCurrent && (lineage.type !== 'root' || status.children.length > 0);
+  const mayBeStep = lineage.type !== 'root' || status.children.length > 0;
   const workflow = mayBeStep ? enterWorkflow(applying, row, { id, ...fields }, { lineage, order }) : undefined;
-  const run = insertRun(
-    applying,
-    {
-      type: 'run',
-      id,
-      job: job.name,
-      cause: origin.cause,
-      state: isDelayed ? 'delayed' : 'pending',
-      reason: isQueued || isBehind ? 'overlap' : lacksUnits ? 'limit' : '',
-      scheduledAtMs: origin.scheduledAtMs,
-      createdMs: loggedMs,
-      finishedMs: null,
-      startByMs,
-      group: `${order.createdMs}${String(order.ordinal).padStart(6, '0')}`,
-      targets: 0,
-      openTargets: 0,
-      succeeded: 0,
-      failed: 0,
-      cancelled: 0,
-      attempts: 0,
-      hasStarted: false,
-      ...(origin.cause === CAUSE.schedule || origin.triggeredMs === undefined
-        ? {}
-        : { triggeredMs: origin.triggeredMs }),
-      // Older levels store the units at this position in the row.
-      ...(nodes === null || isCurrent ? {} : acquireUnits(applying, job, nodes.length)),
-      ...(isRequestedCause(origin.cause) ? signature : {}),
-      ...(isBehind ? behindKeyFields(state) : isDelayed ? { beginsMs } : {}),
-      ...(line === undefined ? {} : { line }),
-      ...(wanted.priority === undefined ? {} : { priority: wanted.priority }),
-      ...(workflow === undefined ? {} : { workflow }),
-    },
-    isCurrent ? fields : {},
-  );
+  const run = insertRun(applying, {
+    type: 'run',
+    id,
+    job: job.name,
+    cause: origin.cause,
+    state: isDelayed ? 'delayed' : 'pending',
+    reason: isQueued || isBehind ? 'overlap' : lacksUnits ? 'limit' : '',
+    scheduledAtMs: origin.scheduledAtMs,
+    createdMs: loggedMs,
+    finishedMs: null,
+    startByMs,
+    group: `${order.createdMs}${String(order.ordinal).padStart(6, '0')}`,
+    targets: 0,
+    openTargets: 0,
+    succeeded: 0,
+    failed: 0,
+    cancelled: 0,
+    attempts: 0,
+    hasStarted: false,
+    ...(origin.cause === CAUSE.schedule || origin.triggeredMs === undefined ? {} : { triggeredMs: origin.triggeredMs }),
+    ...(isRequestedCause(origin.cause) ? signature : {}),
+    ...(isBehind ? { isBehind } : isDelayed ? { beginsMs } : {}),
+    ...(line === undefined ? {} : { line }),
+    ...(wanted.priority === undefined ? {} : { priority: wanted.priority }),
+    ...(workflow === undefined ? {} : { workflow }),
+    ...fields,
+  });
   if (isBehind || !isDelayed) joinKey(applying, row, run);
   if (isQueued && !isDelayed) patchStatus(state, uid, { queued: key });
-  else if (nodes !== null && !(isCurrent && isBlocked(applying, run, nodes.length)))
-    startRun(applying, row, run, nodes, isCurrent ? acquireUnits(applying, job, nodes.length) : {});
+  else if (nodes !== null && !isBlocked(applying, run, nodes.length))
+    startRun(applying, row, run, nodes, acquireUnits(applying, job, nodes.length));
   else if (!isDelayed) waitForSlot(applying, row, id, startByMs);
-  if (!isCurrent) patchRun(state, uid, key, fields);
   return id;
 }
 
@@ -169,7 +157,7 @@ export function releaseQueued(applying: ApplyContext, row: JobRow, key: string):
 export function startWaiting(applying: ApplyContext, row: JobRow, { id, cause, scheduledAtMs }: RunRow): void {
   const { state } = applying;
   // The next scheduled run does not supersede a backfill.
-  const dueMs = cause === CAUSE.backfill && isAtLevel(state, 9) ? null : scheduledAtMs;
+  const dueMs = cause === CAUSE.backfill ? null : scheduledAtMs;
   const startByMs = startByOf(applying, row, dueMs, statusRow(state, row.uid).nextMs);
   const reason = hasUnits(state.limits, row.job.limits, applying.loggedMs) ? '' : 'limit';
   patchRun(state, ...partsOfRun(id), { reason, startByMs });
@@ -178,7 +166,7 @@ export function startWaiting(applying: ApplyContext, row: JobRow, { id, cause, s
 
 function waitForSlot(applying: ApplyContext, job: JobRow, run: string, untilMs: number): void {
   // `fromMs` lets a new leader restore the arrival order.
-  const fromMs = isAtLevel(applying.state, 3) ? applying.loggedMs : 0;
+  const fromMs = applying.loggedMs;
   const row = runRow(applying.state, run);
   const first = row.priority === undefined ? {} : { priority: row.priority };
   const until = waitDeadlines(applying, { run, ordinal: null }, untilMs);
@@ -205,20 +193,9 @@ export function resumeWait(applying: ApplyContext, run: string, untilMs?: number
 }
 
 /** A scheduled time fires once, so it identifies its run. No other id depends on text that a caller supplies. */
-function newRunId(applying: ApplyContext, uid: string, origin: Origin, order: RunOrder): string {
-  if (origin.cause === CAUSE.schedule) return runIdOf(uid, origin.cause, origin.key);
-  if (!isAtLevel(applying.state, 10)) return runIdBelowLevel10(applying, uid, origin);
+function newRunId(uid: string, origin: Origin, order: RunOrder): string {
+  if (origin.cause === CAUSE.schedule) return runIdOf(uid, origin.cause, origin.scheduledAtMs);
   return orderedRunIdOf(uid, origin.cause, order);
-}
-
-/** Derived from the request id or the parent run. Two request ids can yield the same run id. */
-function runIdBelowLevel10({ state, index }: ApplyContext, uid: string, { cause, key }: UnscheduledOrigin): string {
-  const { openRuns, delayedRuns, finishedFirst, finishedNext } = statusRow(state, uid);
-  if (cause === CAUSE.parent || openRuns + delayedRuns + finishedNext === 0) return runIdOf(uid, cause, key);
-  const again = () => runIdOf(uid, cause, `${key} ${index}`);
-  if (finishedFirst > 0) return again();
-  const first = runIdOf(uid, cause, key);
-  return state.has(keys.run(...partsOfRun(first))) ? again() : first;
 }
 
 /** Applies one `assign` item: a whole waiting run, or the retry of one target. */
@@ -280,7 +257,7 @@ function assignTargets(applying: ApplyContext, run: string, nodes: readonly Node
   nodes.forEach(({ node, name, session }, position) => {
     const ordinal = first + position;
     const id = executionIdOf(run, ordinal, attempt);
-    if (attempt > 1 && isAtLevel(state, 9)) countAttempt(state, run, ordinal, attempt);
+    if (attempt > 1) countAttempt(state, run, ordinal, attempt);
     state.create(keys.execution(uid, key, ordinal, attempt), { ...blank, id, node, nodeName: name, session }, isUnique);
     state.create(keys.open(id), { type: 'open', node, session, assignedMs: loggedMs }, isUnique);
     events.push({ type: 'assigned', execution: id, node, session, term: state.meta.appliedTerm });
@@ -288,10 +265,7 @@ function assignTargets(applying: ApplyContext, run: string, nodes: readonly Node
 }
 
 /** Template for all targets. It includes placeholder fields, because property order is part of a row's stored bytes. */
-function blankExecution(
-  { state, index, loggedMs }: ApplyContext,
-  { job, tries = 0, startByMs }: Attempt,
-): ExecutionRow {
+function blankExecution({ index, loggedMs }: ApplyContext, { job, tries = 0, startByMs }: Attempt): ExecutionRow {
   return {
     type: 'execution',
     id: '',
@@ -302,8 +276,8 @@ function blankExecution(
     tries,
     startByMs,
     assignedMs: loggedMs,
-    ...(isAtLevel(state, 4) && tries < job.retries && isRetriedWhenLost(job, tries + 1) ? { isTriedAgain: true } : {}),
-    ...(isAtLevel(state, 10) && job.executor === 'worker' && job.leaseMs !== null ? { leaseMs: job.leaseMs } : {}),
+    ...(tries < job.retries && isRetriedWhenLost(job, tries + 1) ? { isTriedAgain: true } : {}),
+    ...(job.executor === 'worker' && job.leaseMs !== null ? { leaseMs: job.leaseMs } : {}),
     state: 'assigned',
     reason: '',
     startedMs: null,

@@ -4,10 +4,9 @@ import { forbidsOverlap } from '../../../jobs/job.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import { type JobRow, NEVER_MS, type RunRow } from '../model/rows.ts';
+import type { JobRow, RunRow } from '../model/rows.ts';
 import { isBatch, onBatchTimer } from '../queue/batches.ts';
 import { isTurnTimer, joinKey, onTurnTimer } from '../queue/key-turns.ts';
 import { isKey, onKeyTimer } from '../queue/run-keys.ts';
@@ -55,8 +54,6 @@ function releaseDelayed(applying: ApplyContext, id: string): void {
   const job = jobRow(state, uid);
   const found = state.get<RunRow>(keys.run(uid, key));
   const atMs = found?.state === 'delayed' && job !== undefined ? (found.beginsMs ?? null) : null;
-  // The leader proposes this once for each run that was behind its key below feature level 10.
-  if (found !== undefined && atMs === NEVER_MS && isAtLevel(state, 10)) return holdBehindKey(applying, found);
   if (job === undefined || found === undefined || atMs === null || atMs > loggedMs)
     return void events.push({ type: 'later', id, atMs });
   if (settleWithPurge(applying, found)) return;
@@ -73,7 +70,7 @@ function releaseDelayed(applying: ApplyContext, id: string): void {
   if (isScheduled && forbidsOverlap(job.job) && statusRow(state, uid).queued !== null)
     return postponeRun(applying, run, recheckMs);
   // A run that was accepted into a queue waits for its turn there, even if its job has changed to `replace` since.
-  const isInQueue = run.line !== undefined && isAtLevel(state, 10);
+  const isInQueue = run.line !== undefined;
   const isReplacing = isGathered && !isInQueue && job.job.concurrency === 'replace';
   if ((isScheduled || isReplacing) && prepareExclusiveRun(applying, job)) {
     // Reread the row: cancelling a run may have changed this run's list neighbours.

@@ -3,9 +3,8 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import { carriesPayload, mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
-import { type ApplyContext, patchRun, runRow, secretsFlag } from '../core/apply-context.ts';
+import { type ApplyContext, runRow, secretsFlag } from '../core/apply-context.ts';
 import { canGather, gatherPayload } from '../events/stored-payloads.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import { runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -38,7 +37,6 @@ export function deduplicate(
   const run = 'type' in known ? known : undefined;
   if (onSameKey === 'keep') return run === undefined ? (known as RunView) : runView(run);
   if (onSameKey === 'replace' || run === undefined) return undefined;
-  if (!isAtLevel(applying.state, 10)) return updateBelowLevel10(applying, run, request);
   // A started run has already read its payload. Events are gathered only during the delay.
   const isUpdatable = run.state === 'delayed' || (run.state === 'pending' && !isEvent);
   return isUpdatable && canGather(applying.state, run, request.change)
@@ -62,7 +60,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
   const { lack: _lack, ...placeable } = runRow(state, run.id);
   const updated: RunRow = {
     ...((change?.tags ?? change?.node) === undefined ? runRow(state, run.id) : placeable),
-    ...(kept === undefined ? {} : { change: kept, ...secretsFlag(state, kept) }),
+    ...(kept === undefined ? {} : { change: kept, ...secretsFlag(kept) }),
     ...ranked,
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
   };
@@ -97,14 +95,4 @@ function postpone(applying: ApplyContext, job: JobRow, run: RunRow, untilMs: num
   // A scheduled run may have waited for this one.
   overtakeLongWaits(applying, job);
   return true;
-}
-
-/** Only a delayed run is updated, and the request's overrides replace all of its own. */
-function updateBelowLevel10(applying: ApplyContext, run: RunRow, request: Duplicate): RunView | undefined {
-  const { state } = applying;
-  const { change, onSameKey, beginsMs } = request;
-  if (run.state !== 'delayed') return undefined;
-  if (onSameKey === 'postpone' && !isBehindKey(run)) postponeRun(applying, run, beginsMs);
-  const updates = change === undefined ? {} : { change, ...secretsFlag(state, change) };
-  return runView(patchRun(state, ...partsOfRun(run.id), updates));
 }

@@ -6,7 +6,6 @@ import { isRequestedCause } from '../../../jobs/run.ts';
 import { dropVersions } from '../audit/audit.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 import { listAsPurging } from '../queue/purged-runs.ts';
@@ -19,7 +18,7 @@ const VISITED_MAX = 1_000;
 export function spendJob(applying: ApplyContext, row: JobRow): void {
   const { state } = applying;
   if (statusRow(state, row.uid).isSpent) return removeIfSpent(applying, row);
-  if (isAtLevel(state, 10) && hasAcceptedRuns(state, row.uid)) patchStatus(state, row.uid, { isSpent: true });
+  if (hasAcceptedRuns(state, row.uid)) patchStatus(state, row.uid, { isSpent: true });
   else removeEphemeral(applying, row);
 }
 

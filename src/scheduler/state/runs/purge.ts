@@ -15,7 +15,6 @@ import { detachFailures } from '../failures/kept-failures.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, attemptsOfTarget, isLarge } from '../history/large-run.ts';
 import { orphanUnits } from '../limits/shared-limits.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow, RunRow } from '../model/rows.ts';
 import { takeChecks } from '../notifications/checks.ts';
@@ -62,7 +61,7 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
     fireHead: status.fireHead,
     generation: status.generation,
   });
-  if (isAtLevel(state, 10)) trimWorkflows(applying, uid);
+  trimWorkflows(applying, uid);
   reviewWorkflowsOf(applying, status.arrived);
   // A job with inconsistent rows can still be deleted.
   contain(applying, undefined, () => purge(applying, uid));
@@ -165,7 +164,7 @@ function dropWait(applying: ApplyContext, run: string, ordinal: number | null): 
 function shrinkLargeRun(applying: ApplyContext, uid: string, key: string | undefined): number {
   const { state } = applying;
   const run = key === undefined ? undefined : state.get<RunRow>(keys.run(uid, key));
-  if (key === undefined || run === undefined || !isAtLevel(state, 9) || !isLarge(run)) return 0;
+  if (key === undefined || run === undefined || !isLarge(run)) return 0;
   const isOpen = !isFinished(run.state);
   if (isOpen && run.holds !== undefined) return 0;
   const ordinal = run.targets - 1;
@@ -221,7 +220,7 @@ export function dropRun(applying: ApplyContext, uid: string, key: string): RunRo
   const run = state.get<RunRow>(keys.run(uid, key));
   if (run === undefined) return undefined;
   const isOpen = !isFinished(run.state);
-  const mayHold = isOpen && run.holds !== undefined && isAtLevel(state, 7);
+  const mayHold = isOpen && run.holds !== undefined;
   let attempts = 0;
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     // A target's attempts are numbered without gaps, and the targets of a run differ widely in how many they have.

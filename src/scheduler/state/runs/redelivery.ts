@@ -1,6 +1,6 @@
 /**
  * Attempts that do not count against their run: undelivered ones, snoozed ones, those that a closing worker hands back,
- * and those lost together with others. Also decides when a lost attempt can still succeed. Since feature level 10.
+ * and those lost together with others. Also decides when a lost attempt can still succeed.
  */
 import type { Finish, RefusalReason } from '../../../jobs/execution.ts';
 import { parseExecutionId } from '../../../jobs/ids.ts';
@@ -10,7 +10,6 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import { releaseUnits } from '../limits/shared-limits.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
@@ -37,15 +36,9 @@ interface FreeAttempt {
 }
 
 /** Returns null unless the attempt is repeated without using up a retry. */
-export function freeAttempt(
-  state: State,
-  { job }: JobRow,
-  run: RunRow,
-  row: ExecutionRow,
-  finish: Finish,
-): FreeAttempt | null {
+export function freeAttempt({ job }: JobRow, run: RunRow, row: ExecutionRow, finish: Finish): FreeAttempt | null {
   const { excuse } = finish;
-  if (excuse === undefined || !isAtLevel(state, 10)) return null;
+  if (excuse === undefined) return null;
   const { sharedLosses = 0 } = run;
   const freeAttempts = (parseExecutionId(row.id)?.attempt ?? 1) - 1 - row.tries;
   if (!isFreeAttempt(job, { excuse, freeAttempts, sharedLosses, isTriedAgain: row.isTriedAgain === true })) return null;
@@ -57,7 +50,6 @@ export function freeAttempt(
 /** Whether no attempt of a single-target run has started, and the last one did not reach its worker. */
 export function isUndelivered(state: State, { job }: JobRow, run: RunRow, row: ExecutionRow, finish: Finish): boolean {
   return (
-    isAtLevel(state, 10) &&
     !run.hasStarted &&
     run.targets === 1 &&
     UNDELIVERED.has(finish.reason) &&

@@ -129,7 +129,6 @@ export function submitRetry(
     applying,
     { ...row, job: { ...row.job, key: '' } },
     {
-      requestId: '',
       targets: [],
       terms: run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run) : { delayMs: 0 },
       ...(change === undefined ? {} : { change }),

@@ -1,11 +1,12 @@
 /**
  * Passes the end of a step to its job's children, which then wait, start or get an outcome without a run. Such an
- * outcome is passed on in turn, so every descendant of the root gets exactly one. Since feature level 10.
+ * outcome is passed on in turn, so every descendant of the root gets exactly one.
  *
  *   a step ends ─► trigger/<n> ─► each child: advanceStep ─┬─► waiting
  *        ▲                                                 ├─► triggerChild ─► a run
  *        └─────────────────────────────────────────────────┴── upstream failed, skipped, missed, continued
  */
+import { recordParentEnd } from '../dependencies/parent-runs.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { drainTriggers, forChildren } from '../dependencies/children.ts';
@@ -16,7 +17,7 @@ import { endWaitingStep } from '../workflows/end-steps.ts';
 import { afterOf, decideJoin, followsEachParent, parentRunOf } from '../workflows/join.ts';
 import { recordForSchedule } from '../workflows/matching.ts';
 import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
-import { startChildrenBelowLevel10, triggerChild } from './apply-ends.ts';
+import { triggerChild } from './apply-ends.ts';
 import { joinParents } from './join-parents.ts';
 
 /** Notifies the children of ended steps, oldest first, as far as the entry's budget allows. */
@@ -25,7 +26,13 @@ export function notifyChildren(applying: ApplyContext): void {
   drainTriggers(applying, ({ ended, children }) => {
     // The children of a run that ended before a restore may have run, and are recorded as missed.
     const isRestored = ended.atMs < (state.meta.restored?.untilMs ?? 0);
-    if (!('step' in ended)) return startChildrenBelowLevel10(applying, ended, children, isRestored);
+    // Converted or restored data may hold the end of a run that belongs to no workflow run.
+    if (!('step' in ended)) {
+      return forChildren(applying, children, (child) => {
+        const parents = recordParentEnd(applying, child, ended);
+        if (parents !== null) triggerChild(applying, child, { parents, isRestored });
+      });
+    }
     const left = forChildren(applying, children, (child) =>
       notifyChild(applying, child, ended, isRestored || ended.isRestored === true),
     );

@@ -36,9 +36,8 @@ import {
 import { dropUnlistedResponse, relistResponse } from '../core/idempotency.ts';
 import type { State } from '../core/state.ts';
 import { holdPayload, releasePayload } from '../events/stored-payloads.ts';
-import { isAtLevel } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
-import { NEVER_MS, type RunRow } from '../model/rows.ts';
+import type { RunRow } from '../model/rows.ts';
 import { isBehindKey } from '../queue/serial-queues.ts';
 
 const SUCCESSORS: Readonly<Record<RunState, readonly RunState[]>> = {
@@ -59,14 +58,10 @@ const LISTS = {
 } as const;
 type List = keyof typeof LISTS;
 
-/** Stores a new run, which is delayed or pending. `later` are fields that follow the links in its row. */
-export function insertRun(
-  applying: ApplyContext,
-  run: Omit<RunRow, 'newer' | 'older'>,
-  later: Partial<RunRow>,
-): RunRow {
+/** Stores a new run, which is delayed or pending. */
+export function insertRun(applying: ApplyContext, run: Omit<RunRow, 'newer' | 'older'>): RunRow {
   const isDelayed = run.state === 'delayed';
-  const row = { ...run, ...link(applying.state, isDelayed ? 'delayed' : 'active', run), ...later };
+  const row = { ...run, ...link(applying.state, isDelayed ? 'delayed' : 'active', run) };
   applying.state.create(keys.run(...partsOfRun(run.id)), row, hasUniqueId(run));
   if (isDelayed) indexDelay(applying, row, 1);
   holdPayload(applying.state, row);
@@ -77,11 +72,10 @@ export function insertRun(
 export function endDelay(applying: ApplyContext, before: RunRow): RunRow {
   const { state, loggedMs } = applying;
   const { isBehind: _isBehind, ...run } = before;
-  const { beginsMs = 0, request } = run;
+  const { beginsMs = 0 } = run;
   indexDelay(applying, before, -1);
   unlink(state, 'delayed', before);
   const links = link(state, 'active', before);
-  if (request !== undefined && !isAtLevel(state, 10)) relistResponse(applying, request);
   // A run that waited in a serial queue has no start time of its own.
   return move(state, run, { state: 'pending', beginsMs: isBehindKey(before) ? loggedMs : beginsMs, ...links });
 }
@@ -93,13 +87,7 @@ export function postponeRun(applying: ApplyContext, { id }: RunRow, untilMs: num
 
 /** Makes a delayed run that is due wait for a turn of its concurrency key. */
 export function holdBehindKey(applying: ApplyContext, run: RunRow): void {
-  if (!isAtLevel(applying.state, 10)) return postponeRun(applying, run, NEVER_MS);
   changeDelay(applying, run.id, ({ beginsMs: _beginsMs, ...due }) => ({ ...due, isBehind: true }));
-}
-
-/** Returns the fields of a new run that waits for a turn of its concurrency key. */
-export function behindKeyFields(state: State): Pick<RunRow, 'isBehind' | 'beginsMs'> {
-  return isAtLevel(state, 10) ? { isBehind: true } : { beginsMs: NEVER_MS };
 }
 
 /** Makes a pending run delayed again. The caller must have ended its wait. */
@@ -127,12 +115,12 @@ export function markEnded(applying: ApplyContext, before: RunRow, end: RunState,
   const run = move(state, before, { state: end, reason, finishedMs: loggedMs });
   unlink(state, 'active', run);
   const { finishedNext, queued } = statusRow(state, uid);
-  // Such a run exists only at feature level 10, where a number in the list of ended runs is never reused either.
+  // The number of such a run in the list of ended runs is never reused either.
   const isUnique = hasUniqueId(run);
   state.create(keys.finished(uid, finishedNext), { type: 'finished', run: key }, isUnique);
-  if (isAtLevel(state, 4)) state.create(keys.ended(loggedMs, run.id), { type: 'ended', state: end }, isUnique);
+  state.create(keys.ended(loggedMs, run.id), { type: 'ended', state: end }, isUnique);
   patchStatus(state, uid, { finishedNext: finishedNext + 1, queued: queued === key ? null : queued });
-  if (run.request !== undefined && isAtLevel(state, 10)) relistResponse(applying, run.request);
+  if (run.request !== undefined) relistResponse(applying, run.request);
   return run;
 }
 
@@ -166,9 +154,8 @@ function indexDelay(applying: ApplyContext, { id, beginsMs = 0, isBehind }: RunR
   if (state.has(keys.status(uid))) patchStatus(state, uid, { behindRuns: statusRow(state, uid).behindRuns + sign });
 }
 
-/** Below feature level 10, colliding run ids could cause other transitions, and released builds apply them. */
 function move(state: State, before: RunRow, change: Pick<RunRow, 'state'> & Partial<RunRow>): RunRow {
-  if (isAtLevel(state, 10) && !SUCCESSORS[before.state].includes(change.state))
+  if (!SUCCESSORS[before.state].includes(change.state))
     throw new Error(`run ${before.id} is ${before.state}, and cannot become ${change.state}`);
   const run = { ...before, ...change };
   state.put(keys.run(...partsOfRun(run.id)), run);
