@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { JOB_FIELDS } from '../../src/jobs/job-fields.ts';
 import { encodeCommand } from '../../src/scheduler/state/model/command.ts';
 import type { WriteCall } from '../../src/scheduler/state/model/intent.ts';
-import { makeCall, makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
+import { makeCall, makeFinish, makeJob, NEXT_LEVEL, SECOND_MS } from '../scheduler/machine.ts';
 import { leadingServer, Server } from '../scheduler/server.ts';
 
 const RUN = { type: 'run-job', name: 'job' } as const;
@@ -34,14 +35,17 @@ test('without a leader a call is answered before clients that wait five seconds 
   assert.deepEqual(server.proposed, []);
 });
 
-test('while servers may not know the grace of a job, no call leaves with it', () => {
+test('a job field of a higher feature level is proposed only once the cluster has reached it', (context) => {
+ const { graceMs } = JOB_FIELDS;
+ Object.assign(JOB_FIELDS, { graceMs: { ...graceMs, level: NEXT_LEVEL } });
+ context.after(() => Object.assign(JOB_FIELDS, { graceMs }));
   const server = leadingServer();
   const put = { ...PUT, job: makeJob({ graceMs: 3_000 }) };
 
   server.submit(put);
   server.advance(100);
   const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: 2 };
+  state.meta = { ...state.meta, featureLevel: NEXT_LEVEL };
   server.submit(put);
   server.advance(100);
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { MINUTE_MS, makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
 
@@ -298,7 +297,6 @@ test('nobody waits for a node where the job is tried again elsewhere, or another
 
 test('a job that wants retries only since its run has begun gets none before its silent node has surely ended that', () => {
   const server = setup();
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const run = start(server);
   const retrying = { onLost: 'retry', retries: 1 } as const;
   server.submit({ type: 'put-job', job: makeJob(retrying), runOnCreate: false });

@@ -4,18 +4,17 @@ import { test } from 'node:test';
 import { MINUTE_MS, makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
 
-/** An ephemeral job has succeeded on n2, and its other run goes on on n1. Since feature level 10 the job would wait for it. */
+/** An ephemeral job has succeeded on n2, and is deleted although its scheduled run is still running on n1. */
 function setup() {
   const server = new Server();
   server.lead();
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.nowMs, level: 9, version: '' });
-  server.hello('n1');
-  server.hello('n2');
-  server.advance(2 * SECOND_MS, ['n1', 'n2']);
+  server.hello('n1', { slots: 1 });
   server.submit({ type: 'set-limit', name: 'db', units: 2 });
-  const job = makeJob({ name: 'once', ephemeral: true, limits: { db: 1 }, targets: 1 });
+  const job = makeJob({ name: 'once', schedule: '2 * * * * *', ephemeral: true, limits: { db: 1 }, targets: 1 });
   server.submit({ type: 'put-job', job, runOnCreate: false });
-  for (const name of ['once', 'once']) server.submit({ type: 'run-job', name });
+  server.advance(3 * SECOND_MS, ['n1']);
+  server.hello('n2');
+  server.submit({ type: 'run-job', name: 'once' });
   server.settle();
   const executions = ['n1', 'n2'].map((node) => server.told(node, 'execute')[0]?.items[0]?.execution ?? '');
   const [open = '', done = ''] = executions;

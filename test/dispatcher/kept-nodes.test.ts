@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { MINUTE_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { leadingServer, put } from '../scheduler/server.ts';
 
@@ -8,7 +7,6 @@ test('no attempt starts anew elsewhere before the time until which a leader has 
   for (const isReplaced of [false, true]) {
     for (let phaseMs = 0; phaseMs < 2_000; phaseMs += 250) {
       const server = leadingServer();
-      server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level: KNOWN_LEVEL, version: '' });
       server.hello('n2');
       server.advance(SECOND_MS + phaseMs, ['n1', 'n2']);
       put(server, { name: 'dump', retries: 3, onLost: 'retry', targets: 1 });
@@ -31,7 +29,6 @@ test('no attempt starts anew elsewhere before the time until which a leader has 
 
 test('jobs that outlive their node are lost when the time that it gives them is over', () => {
   const server = leadingServer();
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level: KNOWN_LEVEL, version: '' });
   server.hello('n1', { boot: 2, outlivedMs: 5 * MINUTE_MS });
   put(server, { name: 'dump' });
   server.submit({ type: 'run-job', name: 'dump' });

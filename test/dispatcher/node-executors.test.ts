@@ -68,7 +68,7 @@ test('a node that gets or loses an executor while it runs says so with a heartbe
   assert.equal(server.commands('open-session').length, 2);
 });
 
-test('a new cluster knows the executors of its nodes as soon as it can store them', () => {
+test('a new cluster knows the executors of its nodes without a heartbeat', () => {
   const server = new Server();
   server.servers.add('s1');
   server.lead();
@@ -92,15 +92,13 @@ test('a new cluster keeps the executors of a node whose session is opened during
   assert.deepEqual(server.node('s1')?.executors, ['shell', 'nats']);
 });
 
-test('a session from before the upgrade learns its executors once all servers can store them', () => {
+test('a session without recorded executors learns them from a heartbeat', () => {
   const server = new Server();
-  for (const name of ['s1', 's2']) server.servers.add(name);
   server.lead();
-  server.hello('s1', { isServer: true, knownLevel: NEXT_LEVEL, executors: ['shell', 'container'] });
-  assert.equal(server.node('s1')?.executors, undefined);
+  server.hello('n1');
+  assert.equal(server.node('n1')?.executors, undefined);
 
-  server.hello('s2', { isServer: true, knownLevel: NEXT_LEVEL, executors: ['shell'] });
-  server.beat('s1', { executors: ['shell', 'container'] });
+  server.beat('n1', { executors: ['shell', 'container'] });
 
-  assert.deepEqual(server.node('s1')?.executors, ['shell', 'container']);
+  assert.deepEqual(server.node('n1')?.executors, ['shell', 'container']);
 });

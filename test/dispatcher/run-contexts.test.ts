@@ -21,7 +21,6 @@ const batch = { id: 'm1', job: 'resize', runs: 10, succeeded: 4, failed: 3, canc
 
 function orderOf(fields: Partial<RunRow>, prepare = (_machine: Machine) => {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 10, version: '' });
   machine.node('n1');
   machine.put({ targets: 1 });
   const result = machine.submit({ type: 'run-job', name: 'job' });

@@ -9,7 +9,7 @@ const OLD = { index: 2, term: 1, kind: 'command', data: Buffer.from(JSON.stringi
 
 test('a format-1 command after the switch entry is skipped', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: 0, level: 11, version: '' });
+  machine.apply({ type: 'genesis', nowMs: 0, cluster: 'shop', settings: machine.state.meta.settings });
 
   assert.equal(commandOf(machine.state, OLD), null);
   assert.deepEqual(commandOf(machine.state, { ...OLD, data: encodeCommand(COMMAND) }), COMMAND);

@@ -1,18 +1,16 @@
 /** Joins that were half finished at feature level 9, whose rows `log.test.ts` shows to be those of 9c52d5a6. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../src/base/random.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { ownStateOf } from '../../src/scheduler/state/model/workflow-views.ts';
+import { FrozenMachine } from '../scheduler/frozen-machine.ts';
 import { checkState } from '../scheduler/invariants.ts';
-import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
+import { MINUTE_MS } from '../scheduler/machine.ts';
 
 const DIAMOND = { a: {}, b: { after: ['a'] }, c: { after: ['a'] }, d: { after: ['b', 'c'] } };
 
 function atLevel9(jobs: Readonly<Record<string, Partial<Job>>>) {
-  const machine = new Machine();
-  const raise = (level: number) => machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
-  raise(9);
+  const machine = new FrozenMachine(9);
   const target = machine.node('n1');
   for (const [name, changes] of Object.entries(jobs)) machine.put({ name, ...changes });
   const active = (name: string) => machine.openRuns(machine.uid(name) as string).reverse();
@@ -33,11 +31,7 @@ function atLevel9(jobs: Readonly<Record<string, Partial<Job>>>) {
   return {
     ...{ machine, target, active, assign, start, finish },
     finishOldest: (name: string) => finish(active(name)[0]?.id),
-    upgrade() {
-      machine.flush();
-      machine.crash(seededRandom(1), 'prefix');
-      raise(10);
-    },
+    upgrade: () => machine.upgrade(),
     /** The parent runs of each active run, oldest first. */
     parentsOf: (name: string) => active(name).map(({ parents = [] }) => parents.map(({ run }) => run).sort()),
     workflowStates: () =>

@@ -12,7 +12,6 @@ function world() {
   const machine = new Machine();
   const uid = machine.put({ name: 'backup', schedule: '* * * * *', targets: 1 });
   const node = machine.node('n1');
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 9, version: '' });
   const take = (by: Caller, untilMs: number | null = machine.nowMs + 10 * MINUTE_MS) => {
     machine.caller = { by };
     return machine.submit({ type: 'take-job', name: 'backup', untilMs });

@@ -4,7 +4,6 @@ import { seededRandom } from '../../src/base/random.ts';
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from './invariants.ts';
@@ -13,7 +12,6 @@ import { Machine, MINUTE_MS, makeJob } from './machine.ts';
 /** `load` and `extract`, which run by hand, and a job that names them. */
 function setup(changes: Partial<Job>) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const target = machine.node('n1');
   machine.put({ name: 'extract' });
   machine.put({ name: 'load' });

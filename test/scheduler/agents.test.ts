@@ -18,7 +18,6 @@ const idOf = (number: number): string => String(number).padStart(32, 'a');
 
 function start() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const change = (wanted: AgentChange): string => {
     const result = machine.submit({ type: 'change-agents', ...wanted });
     return result.type === 'refused' ? result.code : 'ok';

@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
 /** A job that fired at 12:01, on one node or without a place. */
 function setup(changes: Partial<Job> = {}, isPlaced = true) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const target = machine.node('n1');
   const uid = machine.put({ schedule: '0 * * * * *', ...changes });
   machine.nowMs += MINUTE_MS;
@@ -59,7 +57,6 @@ test('what runs is told to end, once, and is not tried again, however it ends', 
 
 test('a run that one node has refused for good, and that is stopped before the other begins, decides its time', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const targets = [machine.node('n1'), machine.node('n2')];
   const uid = machine.put({ schedule: '0 * * * * *' });
   machine.nowMs += MINUTE_MS;
@@ -109,7 +106,6 @@ test('a run with another command starts no children and deletes no ephemeral job
     [{ payload: 'e30=' }, 1, false],
   ] as const) {
     const machine = new Machine();
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
     machine.node('n1');
     machine.put({ ephemeral: true });
     const child = machine.put({ name: 'child', schedule: '', parentJob: 'job' });

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { ATTEMPTS_PER_ENTRY_MAX } from '../../src/scheduler/state/history/large-run.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { WaitRow } from '../../src/scheduler/state/model/rows.ts';
 import { summarizeRun } from '../../src/scheduler/state/notifications/run-summary.ts';
@@ -14,7 +13,6 @@ const HOUR_MS = 60 * MINUTE_MS;
 /** A run by hand that two nodes were given. */
 function setup(changes: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const targets = [machine.node('n0'), machine.node('n1')] as const;
   machine.put({ targets: 'all', ...changes });
   const completed = machine.completed({ type: 'run-job', name: 'job' });
@@ -92,7 +90,6 @@ test('a part that somebody wants by a time is given up then, however busy its no
 
 test('a run on hundreds of nodes that fails since a retry is given up tells of the attempt before that', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const targets = Array.from({ length: ATTEMPTS_PER_ENTRY_MAX + 1 }, (_, ordinal) => machine.node(`n${ordinal}`));
   const uid = machine.put({ schedule: '0 * * * * *', targets: 'all', retries: 1, startWithinMs: HOUR_MS });
   machine.nowMs += MINUTE_MS;

@@ -3,14 +3,12 @@ import { test } from 'node:test';
 import { NODE_STOPPED } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine } from './machine.ts';
 
 /** A run whose node has ended it, since it was about to stop. */
-function stopped(changes: Partial<Job>, { level = KNOWN_LEVEL, isStopped = false } = {}) {
+function stopped(changes: Partial<Job>, { isStopped = false } = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   machine.node('n1');
   const uid = machine.put({ targets: 1, ...changes });
   machine.submit({ type: 'run-job', name: 'job' });
@@ -36,12 +34,6 @@ test('an attempt that its node has ended has failed, and is tried again as any o
   }
 });
 
-test('below level 9 it is lost', () => {
-  const { outcome, state } = stopped({ retries: 3 }, { level: 8 });
-
-  assert.deepEqual([outcome, state], ['lost', 'failed']);
-});
-
 test('a run that was stopped while its node stops is cancelled', () => {
   const { outcome, state } = stopped({ retries: 3 }, { isStopped: true });
 
@@ -49,15 +41,12 @@ test('a run that was stopped while its node stops is cancelled', () => {
 });
 
 test('work that has failed says whether another attempt follows, and when at the earliest', () => {
-  for (const [retryInMs, level, expected] of [
-    [undefined, KNOWN_LEVEL, 1_000],
-    [300_000, KNOWN_LEVEL, 300_000],
-    [null, KNOWN_LEVEL, null],
-    // Servers of an earlier build do not know it, and must make the same rows.
-    [null, 8, 1_000],
+  for (const [retryInMs, expected] of [
+    [undefined, 1_000],
+    [300_000, 300_000],
+    [null, null],
   ] as const) {
     const machine = new Machine();
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
     machine.node('n1');
     const uid = machine.put({ targets: 1, retries: 3 });
     machine.submit({ type: 'run-job', name: 'job' });

@@ -134,25 +134,21 @@ test('toggling closes a disabled stretch as one row', () => {
   checkState(machine);
 });
 
-test('a job can be disabled and enabled again and again, at every feature level', () => {
-  for (const level of [1, 2]) {
-    const machine = new Machine();
-    if (level > 1) machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '0.2.0' });
-    machine.put();
-    const states = [true, true, false, false, true].map((disabled) => {
-      machine.nowMs += SECOND_MS;
-      const result = machine.submit({ type: 'toggle-job', name: 'job', disabled });
-      return result.type === 'job' && result.job.job.disabled;
-    });
+test('a job can be disabled and enabled again and again', () => {
+  const machine = new Machine();
+  machine.put();
+  const states = [true, true, false, false, true].map((disabled) => {
+    machine.nowMs += SECOND_MS;
+    const result = machine.submit({ type: 'toggle-job', name: 'job', disabled });
+    return result.type === 'job' && result.job.job.disabled;
+  });
 
-    assert.deepEqual(states, [true, true, false, false, true], `level ${level}`);
-    checkState(machine);
-  }
+  assert.deepEqual(states, [true, true, false, false, true]);
+  checkState(machine);
 });
 
 test('of two calls that disable a job at the same time, neither enables it', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 2, version: '0.2.0' });
   const uid = machine.put();
   const first = machine.completed({ type: 'toggle-job', name: 'job', disabled: true }, 'first');
   const second = machine.completed({ type: 'toggle-job', name: 'job', disabled: true }, 'second');

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { type ExecutionOutcome, UNKNOWN_FINISH } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { Target } from '../../src/scheduler/state/model/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { WaitRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from './invariants.ts';
@@ -33,7 +32,6 @@ test('a place that was chosen just before a pause stays free, for a run in the l
     [whole, null],
     [retried, 0],
   ] as const) {
-    machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
     const target = machine.node('n9');
     machine.nowMs += SECOND_MS;
     machine.submit({ type: 'set-pause', of: { type: 'all' }, pause: { untilMs: null, reason: '' } });

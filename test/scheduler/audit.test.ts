@@ -4,14 +4,13 @@ import { AUDIT_LISTS, AUDIT_MAX, type AuditList, type AuditRow } from '../../src
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from './invariants.ts';
-import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL, SECOND_MS } from './machine.ts';
+import { Machine, MINUTE_MS, makeJob, SECOND_MS } from './machine.ts';
 
 const ANN = { door: 'http', name: 'ann', address: '10.0.0.7' } as const;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
 function risen(): Machine {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: NEXT_LEVEL, version: '' });
   machine.caller = { by: ANN };
   return machine;
 }

@@ -3,13 +3,11 @@ import { test } from 'node:test';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Cause, RunOverrides } from '../../src/jobs/run.ts';
 import { priorityOfCause } from '../../src/scheduler/leader/cache/priorities.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
 
 test('a run that makes up for a past time waits for its turn behind all others, and leaves the record of that time alone', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const node = machine.node('n1');
   const uid = machine.put({ schedule: '* * * * *', targets: 1, disabled: true });
   machine.nowMs += 3 * MINUTE_MS;
@@ -33,7 +31,6 @@ test('a run that makes up for a past time waits for its turn behind all others, 
 /** Six times, of which none found a node. */
 function missedTimes() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const uid = machine.put({ schedule: '* * * * *', targets: 1, catchUp: 'none' });
   machine.nowMs += 8 * MINUTE_MS - 1;
   machine.fire(uid);
@@ -109,7 +106,6 @@ test('a run for a moment at which the job was not due leaves its record alone', 
 
 test('a backfill leaves the history intact if several triggers share its millisecond', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.node('n1');
   machine.put({ name: 'parent' });
   const child = machine.put({ name: 'child', schedule: '', parentJob: 'parent' });

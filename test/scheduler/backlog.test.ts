@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine } from './machine.ts';
 
@@ -8,7 +7,6 @@ const DAY_MS = 86_400_000;
 
 test('a job can be edited after its calendar has kept it from running for a year', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.submit({ type: 'set-record', kind: 'calendar', name: 'nights', value: { closed: ['mon-sun 02:00-04:00'] } });
   const job = { timezone: 'Asia/Tokyo', calendars: ['nights'] };
   const uid = machine.put({ ...job, schedule: '0 3 * * *' });

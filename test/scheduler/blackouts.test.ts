@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
 
@@ -12,7 +11,6 @@ const JOB = { timezone: 'Asia/Tokyo', blackout: ['trading'], retries: 1 };
 function setup(changes: Partial<Job> = {}) {
   const server = leadingServer(2);
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   const set = (closed: readonly string[]) =>
     server.submit({ type: 'set-record', kind: 'calendar', name: 'trading', value: { closed } });
   set(TRADING);

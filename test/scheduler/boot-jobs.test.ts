@@ -3,14 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MachineStart } from '../../src/jobs/machine-boot.ts';
 import { BOOT_JOBS_MAX } from '../../src/scheduler/state/jobs/boot-jobs.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { Machine, makeJob } from './machine.ts';
 
 function setup() {
   const machine = new Machine();
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   machine.put({ name: 'mount', schedule: '@reboot', tags: { role: 'web' } });
   let ownBoot = 0;
   /** The node starts, and the runs that this makes are given. */

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Command } from '../../src/scheduler/state/model/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { assertBounded } from './count-rows.ts';
 import { Machine, makeFinish, SECOND_MS } from './machine.ts';
@@ -13,7 +12,6 @@ const ATTEMPTS = 60;
 /** A run on many nodes whose targets have failed again and again, and are all at their last attempt. */
 function setup(): { readonly machine: Machine; readonly run: string; readonly uid: string } {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const wishes = [{ happenings: ['started', 'failed', 'succeeded'], labels: {}, readers: 'people' }] as const;
   machine.apply({ type: 'note-wishes', nowMs: machine.nowMs, wishes });
   const nodes = Array.from({ length: TARGETS }, (_, place) => machine.node(`n${place}`));
@@ -89,7 +87,6 @@ for (const outcome of ['succeeded', 'failed'] as const)
 
 test('what is left of a large run does not make the deletion of its job look for runs that went long ago', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const node = machine.node('n1');
   const uid = machine.put({ retries: 250, keepRuns: 1 });
   const begin = () => {
@@ -121,7 +118,6 @@ test('what is left of a large run does not make the deletion of its job look for
 
 test('times at which a run on many nodes keeps the next one from beginning do not each look at all its parts', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const nodes = Array.from({ length: TARGETS }, (_, place) => machine.node(`n${place}`));
   const uid = machine.put({ schedule: '* * * * * *', concurrency: 'forbid', catchUp: 'all' });
   machine.nowMs += SECOND_MS;

@@ -3,15 +3,13 @@ import { test } from 'node:test';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
 /** A job on three nodes each minute. Its first run goes on at n1, and has ended elsewhere. */
-function setup(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
+function setup(changes: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   const targets = ['n1', 'n2', 'n3'].map((name) => machine.node(name));
   const uid = machine.put({ schedule: '* * * * *', concurrency: 'forbid', ...changes });
   const fire = () => {
@@ -30,7 +28,6 @@ function setup(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
 /** A parent on one node, whose first success has triggered a child on all three. */
 function setupChild() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const targets = ['n1', 'n2', 'n3'].map((name) => machine.node(name));
   const uid = machine.put({ name: 'parent', schedule: '* * * * *', targets: 1 });
   const child = machine.put({ name: 'child', schedule: '', parentJob: 'parent', concurrency: 'forbid' });
@@ -90,12 +87,12 @@ test('a node on which a target is to be tried again is left out too', () => {
   assert.deepEqual(nodesOf(fire()), ['n2', 'n3']);
 });
 
-test('a job that runs on some of the nodes, and every job while a server does not know this, skips the time', () => {
-  for (const { machine, uid, fire } of [setup({ targets: 3 }), setup({}, 6)]) {
-    fire();
+test('a job that runs on some of the nodes skips the time', () => {
+  const { machine, uid, fire } = setup({ targets: 3 });
 
-    assert.equal(machine.ledger(uid).at(-1), 'skipped:overlap 1 12:02:00');
-  }
+  fire();
+
+  assert.equal(machine.ledger(uid).at(-1), 'skipped:overlap 1 12:02:00');
 });
 
 test('a child on all nodes leaves out busy ones too, and its trigger is skipped once the child goes on at all of them', () => {

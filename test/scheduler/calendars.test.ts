@@ -7,7 +7,6 @@ import { closeChain, reopenChain } from '../../src/scheduler/leader/planning/cha
 import { closuresAt, currentVersions } from '../../src/scheduler/state/cluster/records.ts';
 import { isUnchanged } from '../../src/scheduler/state/jobs/apply-jobs.ts';
 import type { Closing } from '../../src/scheduler/state/model/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import { fc } from '../helpers/seed.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
@@ -19,7 +18,6 @@ const DAILY = { schedule: '0 9 * * *', timezone: 'Asia/Tokyo', calendars: ['holi
 
 function setup(closed: readonly string[]): Machine {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   set(machine, closed);
   return machine;
 }
@@ -130,7 +128,6 @@ test('a calendar that is deleted and made again at once is another one to the jo
 test('the leader plans the jobs of a changed calendar anew, and only them', () => {
   const server = leadingServer();
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL, featureVersion: '0.0.0' };
   const change = (closed: readonly string[]) => {
     server.submit({ type: 'set-record', kind: 'calendar', name: 'holidays', value: { closed } });
     server.advance(MINUTE_MS / 4, ['n1']);
@@ -187,9 +184,8 @@ test('a calendar and a job that names it come and go in the order of the log', (
 });
 
 /** A job for 09:00 on 4 January, a Sunday. `change` replaces its calendar and replans it, as the leader does. */
-function monthly(onClosed: Job['onClosed'], closed: readonly string[], level = KNOWN_LEVEL) {
+function monthly(onClosed: Job['onClosed'], closed: readonly string[]) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   set(machine, closed);
   const job = { ...DAILY, schedule: '0 9 4 * *', onClosed };
   const uid = machine.put(job);
@@ -262,17 +258,12 @@ test('a scheduled time has exactly one outcome after any sequence of changes to 
 });
 
 test('a time that was moved to today runs today, after the past day has left the calendar', () => {
-  for (const [level, expected] of [
-    [KNOWN_LEVEL, ['05 open']],
-    [9, []],
-  ] as const) {
-    const { machine, change, finalOutcomes } = monthly('next', ['01-04'], level);
-    machine.nowMs = Date.UTC(2026, 0, 5) - MINUTE_MS;
+  const { machine, change, finalOutcomes } = monthly('next', ['01-04']);
+  machine.nowMs = Date.UTC(2026, 0, 5) - MINUTE_MS;
 
-    change(['12-25']);
+  change(['12-25']);
 
-    assert.deepEqual(finalOutcomes(), expected, `level ${level}`);
-  }
+  assert.deepEqual(finalOutcomes(), ['05 open']);
 });
 
 test('a moved time survives edits of its job and the deletion of its calendar', () => {
@@ -309,7 +300,7 @@ test('a job with a pinned day is unchanged when its file is applied again', () =
 
   const opening = reopenChain(schedules, state, row, row.job, { nowMs, defaultZone: 'UTC' });
 
-  assert.equal(isUnchanged(state, row, row.job, opening), true);
+  assert.equal(isUnchanged(row, row.job, opening), true);
 });
 
 test('a preview of a stored job shows its pinned day', () => {

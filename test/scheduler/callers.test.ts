@@ -11,9 +11,8 @@ import { Machine, makeJob, SECOND_MS } from './machine.ts';
 const ANN: Caller = { door: 'http', name: 'ann@laptop', address: '10.0.0.7' };
 const BOB: Caller = { door: 'nats', name: 'bob' };
 
-function setup(level = 7) {
+function setup() {
   const machine = new Machine();
-  if (level > 1) machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   machine.caller = { by: ANN };
   const node = machine.node('n1');
   const uid = machine.put({ schedule: '* * * * * *' });
@@ -36,12 +35,6 @@ test('a job keeps who changed it last', () => {
   machine.caller = {};
   machine.submit({ type: 'put-job', job: makeJob({ name: 'job' }), runOnCreate: false });
   assert.equal('by' in machine.job(uid), false);
-});
-
-test('nobody is named before all servers know callers', () => {
-  const { machine, uid, run } = setup(6);
-
-  assert.equal('by' in machine.job(uid) || 'by' in (machine.run(run()) as RunRow), false);
 });
 
 test('a job of a list that stays as it is keeps who put it', () => {

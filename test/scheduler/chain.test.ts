@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { closeChain, dueItems, openChain } from '../../src/scheduler/leader/planning/chain.ts';
 import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeJob, NOON_MS, SECOND_MS, schedules } from './machine.ts';
 
@@ -33,7 +32,6 @@ test('times that are old after a downtime miss for want of a slot only once the 
     [{ catchUp: 'all' }, HOUR_MS, ['run 1', 'run 1', 'run 1']],
   ] as const) {
     const machine = new Machine();
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
     const uid = machine.put({ schedule: '0 * * * *', timezone: 'Asia/Tokyo', ...changes });
     const nowMs = NOON_MS + 3 * HOUR_MS + 30 * MINUTE_MS;
 
@@ -85,7 +83,6 @@ test('a zone is that of the prefix, of the job, of the cluster, in this order', 
 
 test("the time of day by which a job has to succeed is one of the job's zone", () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const uid = machine.put({ schedule: '0 22 * * *', timezone: 'Asia/Tokyo', mustSucceedBy: '06:30' });
   machine.nowMs = Date.UTC(2026, 0, 1, 13);
 

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { blockerOf } from '../../src/scheduler/state/queue/blocker.ts';
+import { FrozenMachine } from './frozen-machine.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { keyQueue } from './key-queue.ts';
 import { MINUTE_MS, SECOND_MS } from './machine.ts';
@@ -191,15 +192,24 @@ test('deleting a job removes its keys, their timers and the runs behind them', (
 });
 
 test('runs that were behind their key at feature level 9 keep their order among newer ones', () => {
-  const { machine, setLevel, enqueueMany, running, finish } = keyQueue({}, { level: 9 });
-  const a = enqueueMany('a', 3);
+  const machine = new FrozenMachine(9);
+  const targets = [machine.node('n1')];
+  const uid = machine.put({ targets: 1 });
+  const enqueue = (): string => {
+    const result = machine.submit({ type: 'run-job', name: 'job', terms: { concurrencyKey: 'a' } });
+    assert.ok(result.type === 'run');
+    return result.run.id;
+  };
+  const a = [enqueue(), enqueue(), enqueue()];
 
-  setLevel(10);
-  a.push(...enqueueMany('a', 2));
-  const order = a.map(() => {
-    const now = running(a);
-    finish(now);
-    return now;
+  machine.upgrade();
+  a.push(enqueue(), enqueue());
+  const order = a.map((run) => {
+    const active = machine.openRuns(uid).map(({ id }) => id);
+    machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets }] });
+    machine.finish(`${run}-0-1`, 'succeeded');
+    checkState(machine);
+    return active;
   });
 
   assert.deepEqual(

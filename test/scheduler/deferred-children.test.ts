@@ -1,7 +1,6 @@
 /** A parent may have a thousand children, and its runs may succeed by the hundred: no entry starts all of them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { assertBounded } from './count-rows.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
@@ -12,7 +11,6 @@ const CHILDREN = 300;
 
 function setup(runs: number) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.node('n1', { slots: runs });
   machine.put({ name: 'parent' });
   const children = Array.from({ length: CHILDREN }, (_, place) =>
@@ -58,7 +56,6 @@ test('children that are disabled or deleted before their turn has come do not ru
 
 test('the next leader starts the children that are left', () => {
   const server = leadingServer();
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level: KNOWN_LEVEL, version: '' });
   put(server, { name: 'parent' });
   const children = Array.from({ length: CHILDREN }, (_, place) =>
     put(server, { name: `child-${place}`, schedule: '', parentJob: 'parent' }),
@@ -80,7 +77,6 @@ test('the next leader starts the children that are left', () => {
 
 test('a run that was missed starts none of its children, and each gets an outcome', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const parent = machine.put({ name: 'parent', schedule: '0 * * * * *', startWithinMs: SECOND_MS });
   for (let place = 0; place < CHILDREN; place += 1)
     machine.put({ name: `child-${place}`, schedule: '', parentJob: 'parent' });

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
 import { isFinished } from '../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../src/jobs/runs/enqueue-options.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { ManyRuns, Result } from '../../src/scheduler/state/model/intent.ts';
 import type { BatchRow, TimerRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
@@ -17,7 +16,6 @@ const DAY_MS = 86_400_000;
 
 function setup() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const uid = machine.put({ timezone: 'Asia/Tokyo' });
   const node = machine.node('n1', { slots: 3 });
   return { machine, uid, node };

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { RESPONSE_RETENTION_MS } from '../../src/scheduler/state/core/idempotency.ts';
 import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/model/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { EventRun, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { checkState } from './invariants.ts';
 import { Machine, makeSubmission, SECOND_MS } from './machine.ts';
@@ -22,7 +21,6 @@ function event(payload: string, requestId = payload): EventRun {
 
 function setup(changes: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   const uid = machine.put({ natsSubjects: ['orders.*'], ...changes });
   const submit = (events: readonly EventRun[]) =>
     machine.submit({ type: 'run-jobs', name: 'job', runs: [], isLast: true, events });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
@@ -9,7 +8,6 @@ import { leadingServer, put } from './server.ts';
 function setup(changes: Partial<Job>) {
   const server = leadingServer(4);
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   const uid = put(server, { targets: 1, natsSubjects: ['orders'], ...changes });
   const pass = (ms = SECOND_MS) => server.advance(ms, ['n1']);
   /** Gives the id of the run, or why there is none. */

@@ -2,9 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { State } from '../../src/scheduler/state/core/state.ts';
 import { isAtLevel, KNOWN_LEVEL, neededBuild } from '../../src/scheduler/state/model/feature-level.ts';
-import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { Machine, NEXT_LEVEL } from './machine.ts';
 
 function raised(level = NEXT_LEVEL): Machine {
@@ -40,16 +39,6 @@ test('a server does not open a state above what it knows', async () => {
   assert.throws(() => new State(machine.state.storage, KNOWN_LEVEL), { code: 'newer-directory', message: /0\.2\.0/ });
 
   assert.equal(new State(machine.state.storage, NEXT_LEVEL).meta.featureLevel, NEXT_LEVEL);
-});
-
-test('the grace of a job is stored once every server knows it; the row is that of earlier builds until then', () => {
-  const stored = (machine: Machine, graceMs?: number) => {
-    const uid = machine.put({ ...(graceMs === undefined ? {} : { graceMs }) });
-    return Buffer.from(encodeRow(machine.state.get<JobRow>(keys.job(uid)) as JobRow)).toString();
-  };
-
-  assert.equal(stored(new Machine(), 5_000), stored(new Machine()));
-  assert.match(stored(raised(), 5_000), /"graceMs":5000/);
 });
 
 test('a build of the same or of an unknown version is told what to install', () => {

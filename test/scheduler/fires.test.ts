@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
 import type { ApplyContext } from '../../src/scheduler/state/core/apply-context.ts';
 import { appendFire, resolveFire } from '../../src/scheduler/state/history/fires.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { fc, pick } from '../helpers/seed.ts';
 import { checkLedger } from './invariants.ts';
@@ -131,7 +130,7 @@ test('a job whose outcomes change each time keeps the newest 20,000 of them, als
     }
   };
   append(100);
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  for (const { number: _number, ...old } of machine.fires(uid)) machine.state.put(keys.fire(uid, old.firstMs), old);
 
   append(20_200);
 

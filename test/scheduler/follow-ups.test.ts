@@ -19,7 +19,6 @@ const NO_COUNTS = { job: 'job', runs: 0, succeeded: 0, failed: 0, cancelled: 0, 
 
 function setup(job: Partial<Job> = {}, report: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 10, version: '' });
   const node = machine.node('n1');
   const manual = { schedule: '@manually', targets: 1, startWithinMs: null };
   const uid = machine.put({ ...manual, ...job });

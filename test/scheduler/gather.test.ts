@@ -1,12 +1,10 @@
 /** `gather`: a burst of events has one run. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, SECOND_MS } from './machine.ts';
 
 function setup(gatherMs: number | null) {
   const machine = new Machine();
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   const uid = machine.put({ gatherMs });
   const event = (payload: string): string => {
     const change = { executor: 'shell', executorConfig: { payload } };
@@ -42,9 +40,8 @@ test('without it each event has its own run', () => {
 });
 
 /** The states of two events, accepted under `queue`, after the job has changed to `replace` while the second one was gathering. */
-function statesAfterEdit(featureLevel: number): readonly (string | undefined)[] {
+function statesAfterEdit(): readonly (string | undefined)[] {
   const { machine, event } = setup(null);
-  machine.state.meta = { ...machine.state.meta, featureLevel };
   const job = { gatherMs: SECOND_MS, natsSubjects: ['orders'] };
   const endGathering = (id: string): void => {
     machine.nowMs += SECOND_MS;
@@ -60,9 +57,5 @@ function statesAfterEdit(featureLevel: number): readonly (string | undefined)[] 
 }
 
 test('a gathered run keeps its place in the queue when its job changes to replace', () => {
-  assert.deepEqual(statesAfterEdit(KNOWN_LEVEL), ['pending', 'delayed']);
-});
-
-test('below level 10 that run bypasses the queue, as in the released build', () => {
-  assert.deepEqual(statesAfterEdit(9), ['cancelled', 'pending']);
+  assert.deepEqual(statesAfterEdit(), ['pending', 'delayed']);
 });

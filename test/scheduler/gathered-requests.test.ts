@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import type { Caller } from '../../src/jobs/caller.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import type { AuditRow } from '../../src/scheduler/state/model/audit-rows.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, Result, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from './invariants.ts';
@@ -13,9 +12,8 @@ import { leadingServer, put, type Server } from './server.ts';
 
 type Request = Intent & { readonly requestId?: string; readonly by?: Caller };
 
-function setup({ slots = 8, level = KNOWN_LEVEL, job = {} } = {}) {
+function setup({ slots = 8, job = {} } = {}) {
   const server = leadingServer(slots);
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level, version: '' });
   const uid = put(server, { name: 'mail', ...job });
   server.proposed.length = 0;
   /** Submits the requests in one turn, and returns the outcomes of all their runs. */
@@ -91,18 +89,16 @@ test('an entry is bounded by its number of requests and by its size', () => {
   assert.deepEqual(entries(), [4, 4]);
 });
 
-test('batches, runs of a parent job, and requests below feature level 10 have entries of their own', () => {
-  const [batches, parent, old] = [setup({ slots: 1 }), setup(), setup({ level: 9 })];
+test('batches and runs of a parent job have entries of their own', () => {
+  const [batches, parent] = [setup({ slots: 1 }), setup()];
   put(parent.server, { name: 'child', parentJob: 'mail' });
   parent.server.proposed.length = 0;
 
   batches.together(BATCH, BATCH);
   parent.together(RUN, RUN);
-  old.together(RUN, RUN);
 
   assert.deepEqual(batches.entries(), ['run-jobs', 'run-jobs', 'assign']);
   assert.deepEqual(parent.entries(), ['run-job', 'run-job']);
-  assert.deepEqual(old.entries(), ['run-job', 'run-job']);
 });
 
 test('the entry that enqueues runs assigns them while slots are free, and creates no batch', () => {

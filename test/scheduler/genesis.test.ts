@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
-import { makeJob, SECOND_MS } from './machine.ts';
+import { makeJob, NEXT_LEVEL, SECOND_MS } from './machine.ts';
 import { Server } from './server.ts';
 
 test("a request that precedes a new cluster's first command is applied at the current level, with all its fields", () => {
-  const server = new Server({ firstLevel: KNOWN_LEVEL });
+  const server = new Server({ firstLevel: NEXT_LEVEL });
   const answers = server.submit({ type: 'put-job', job: makeJob({ graceMs: 5_000 }), runOnCreate: false });
 
   server.lead();
@@ -15,11 +14,11 @@ test("a request that precedes a new cluster's first command is applied at the cu
   assert.deepEqual([...order.slice(0, 2), order.at(-1)], ['raise-level', 'genesis', 'put-job']);
   const [answer] = answers;
   assert.ok(answer?.type === 'done' && answer.result.type === 'job');
-  assert.deepEqual([server.machine.state.meta.featureLevel, answer.result.job.job.graceMs], [KNOWN_LEVEL, 5_000]);
+  assert.deepEqual([server.machine.state.meta.featureLevel, answer.result.job.job.graceMs], [NEXT_LEVEL, 5_000]);
 });
 
 test('a cluster is not created until its level is in the log', () => {
-  const server = new Server({ firstLevel: KNOWN_LEVEL });
+  const server = new Server({ firstLevel: NEXT_LEVEL });
   server.refuse = ({ type }) => (type === 'raise-level' ? 'overloaded' : null);
   server.lead();
   server.advance(SECOND_MS);
@@ -29,5 +28,5 @@ test('a cluster is not created until its level is in the log', () => {
   server.advance(SECOND_MS);
 
   const { cluster, featureLevel } = server.machine.state.meta;
-  assert.deepEqual([cluster, featureLevel], ['test', KNOWN_LEVEL]);
+  assert.deepEqual([cluster, featureLevel], ['test', NEXT_LEVEL]);
 });

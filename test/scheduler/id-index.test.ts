@@ -5,7 +5,7 @@ import { EMPTY_META } from '../../src/scheduler/state/core/state.ts';
 import type { MetaRow } from '../../src/scheduler/state/model/rows.ts';
 import { MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 
-const COPIED: MetaRow = { ...EMPTY_META, featureLevel: 9, appliedIndex: 100, loggedMs: NOON_MS, ledTerm: 3 };
+const COPIED: MetaRow = { ...EMPTY_META, appliedIndex: 100, loggedMs: NOON_MS, ledTerm: 3 };
 
 /** The first id of a cluster that begins with the copy. */
 function firstId(copy: MetaRow, afterMs: number, term = 4): number {
@@ -31,18 +31,9 @@ test('fences fit into 32 bits, for the columns of users, though the cluster stan
   assert.ok(365 * perNight < 2 ** 31);
 });
 
-test('ids go on one by one under one leader, in a cluster that has just begun, and below feature level 9', () => {
+test('ids go on one by one under one leader, and in a new cluster', () => {
   const begun = { ...COPIED, loggedMs: 0, ledTerm: 0 };
-  const { ledTerm: _, ...old } = { ...COPIED, featureLevel: 8 };
 
   assert.equal(firstId(COPIED, 600 * MINUTE_MS, 3), 100);
   assert.equal(firstId(begun, NOON_MS), 100);
-  assert.deepEqual(newLeaderMeta(old, { term: 4, loggedMs: NOON_MS + 600 * MINUTE_MS }), {});
-});
-
-test('a copy of an older build is told from the original when the feature level rises', () => {
-  const raised = { ...COPIED, loggedMs: NOON_MS + 600 * MINUTE_MS };
-  const led = newLeaderMeta(raised, { term: 4, loggedMs: raised.loggedMs, sinceMs: NOON_MS });
-
-  assert.equal(idIndex({ ...raised, ...led }), firstId(COPIED, 600 * MINUTE_MS));
 });

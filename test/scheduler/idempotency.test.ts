@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeJob, NOON_MS } from './machine.ts';
 
@@ -98,7 +97,6 @@ test('old answers go faster than new ones come', () => {
 
 test('an id counts while its run goes on, and for ten minutes after its end', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.node('n1');
   const uid = machine.put();
   const run = () => machine.submit({ type: 'run-job', name: 'job' }, 'one');
@@ -127,7 +125,6 @@ test('an id counts while its run goes on, and for ten minutes after its end', ()
 
 test('an id that is used each quarter of an hour runs the job each time', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.node('n1');
   const uid = machine.put({ keepRuns: 1 });
 
@@ -147,7 +144,6 @@ test('an id that is used each quarter of an hour runs the job each time', () => 
 
 test('a copy of a refused call is refused, also where an old answer to the same id is still there', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.node('n1');
   machine.put();
   const intent = { type: 'run-job', name: 'job' } as const;
@@ -208,7 +204,6 @@ test('an id that is used again runs the job anew also where its first run is kep
 
 test('an id that is used again after many calls at once and a silence runs the job again', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.node('n1');
   for (let number = 0; number < 50; number += 1) machine.put({ name: `job-${number}` });
   const run = { type: 'run-job', name: 'job-0' } as const;
@@ -224,16 +219,15 @@ test('an id that is used again after many calls at once and a silence runs the j
   checkState(machine);
 });
 
-function atNextLevel(): Machine {
+function withJob(): Machine {
   const machine = new Machine();
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   machine.node('n1');
   machine.put();
   return machine;
 }
 
 test('a repeat says so; the copies of one call do not', () => {
-  const machine = atNextLevel();
+  const machine = withJob();
   const intent = { type: 'run-job', name: 'job' } as const;
   const first = machine.submit(intent, 'one', 'call');
 
@@ -245,7 +239,7 @@ test('a repeat says so; the copies of one call do not', () => {
 });
 
 test('a run that has failed is tried again once, by whoever names it, and one that goes on or succeeds is not', () => {
-  const machine = atNextLevel();
+  const machine = withJob();
   const intent = { type: 'run-job', name: 'job' } as const;
   const begin = (call: string, again?: string) => {
     const result = machine.submit(intent, 'one', call, again);
@@ -275,7 +269,7 @@ test('a run that has failed is tried again once, by whoever names it, and one th
 });
 
 test('a further try that was refused is refused for all copies of its call', () => {
-  const machine = atNextLevel();
+  const machine = withJob();
   const intent = { type: 'run-job', name: 'job' } as const;
   const first = machine.submit(intent, 'one', 'call-1');
   assert.ok(first.type === 'run');

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS, makeFinish, NOON_MS, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
 
@@ -9,7 +8,6 @@ const HOUR_MS = 60 * MINUTE_MS;
 test('runs of jobs with a jitter start later, each job by its own delay, and before the next time', () => {
   const server = leadingServer(100);
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL, featureVersion: '0.0.0' };
   const uids = Array.from({ length: 8 }, (_, n) =>
     put(server, { name: `job-${n}`, schedule: '*/2 * * * *', jitterMs: 60 * MINUTE_MS, catchUp: 'none' }),
   );
@@ -29,7 +27,6 @@ test('runs of jobs with a jitter start later, each job by its own delay, and bef
 
 test('a job that is disabled before its delay is over skips that time', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const [delayed, due] = [10 * MINUTE_MS, 1].map((jitterMs, at) =>
     machine.put({ name: `job-${at}`, schedule: '@hourly', jitterMs }),
   ) as [string, string];
@@ -44,7 +41,6 @@ test('a job that is disabled before its delay is over skips that time', () => {
 test('a job that is edited before its delay is over runs when it is over, as it is by then', () => {
   const server = leadingServer();
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL, featureVersion: '0.0.0' };
   const job = { name: 'job-0', schedule: '@hourly', jitterMs: 30 * MINUTE_MS };
   const uid = put(server, job);
   server.advance(60 * MINUTE_MS - 10 * SECOND_MS, ['n1']);
@@ -64,7 +60,6 @@ test('a job that is edited before its delay is over runs when it is over, as it 
 test('a run that an edit has made waits behind others for hours, and costs few entries meanwhile', () => {
   const server = leadingServer();
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL, featureVersion: '0.0.0' };
   const job = { schedule: '@hourly', jitterMs: 30 * MINUTE_MS, concurrency: 'queue' } as const;
   const uid = put(server, job);
   const pass = (minutes: number) => server.advance(minutes * MINUTE_MS, ['n1']);

@@ -7,7 +7,6 @@ import { Machine } from './machine.ts';
 
 test('a run by hand keeps what it was given, for its retries too, whatever becomes of its job', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const node = machine.node('n1', { tags: { role: 'db' } });
   const other = machine.node('n2');
   const uid = machine.put({ targets: 1, retries: 1 });

@@ -1,4 +1,4 @@
-/** Each job's queue on a leader: order, fairness, caps, and the migration from feature level 9. */
+/** Each job's queue on a leader: order, fairness and caps. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readBlocker } from '../../src/api/reads/run-blocker.ts';
@@ -7,7 +7,6 @@ import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
@@ -20,14 +19,8 @@ interface Wanted {
   readonly terms?: EnqueueOptions;
 }
 
-function raise(server: Server, level: number): void {
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level, version: '' });
-}
-
-function setup({ slots = 1, level = KNOWN_LEVEL } = {}): Server {
-  const server = leadingServer(slots);
-  raise(server, level);
-  return server;
+function setup({ slots = 1 } = {}): Server {
+  return leadingServer(slots);
 }
 
 function submit(server: Server, name: string, runs: readonly Wanted[]): RunOutcome[] {
@@ -77,76 +70,74 @@ function blocker({ machine }: Server, run: string | undefined): string | null {
   return readBlocker(machine.state, run ?? '', { schedules: machine.schedules, nodes, nowMs: machine.clock.now() });
 }
 
-for (const level of [9, KNOWN_LEVEL]) {
-  test(`jobs take turns, so a backlog does not delay another job (level ${level})`, () => {
-    const server = setup({ level });
-    put(server, { name: 'flood' });
-    put(server, { name: 'other' });
-    const flood = enqueue(server, 'flood', 500);
-    const other = enqueue(server, 'other', 2);
+test('jobs take turns, so a backlog does not delay another job', () => {
+  const server = setup();
+  put(server, { name: 'flood' });
+  put(server, { name: 'other' });
+  const flood = enqueue(server, 'flood', 500);
+  const other = enqueue(server, 'other', 2);
 
-    finish(server, 4);
+  finish(server, 4);
 
-    assert.deepEqual(started(server), [flood[0], flood[1], other[0], flood[2], other[1]]);
-    checkState(server.machine);
-  });
+  assert.deepEqual(started(server), [flood[0], flood[1], other[0], flood[2], other[1]]);
+  checkState(server.machine);
+});
 
-  test(`a run that can start is not starved by a thousand that each wait for another node (level ${level})`, () => {
-    const server = setup({ level });
-    put(server, { name: 'sync' });
-    const onDevice = (device: string) => ({ change: { tags: { device } } });
-    enqueue(
-      server,
-      'sync',
-      Array.from({ length: 1_200 }, (_, number) => onDevice(`offline-${number}`)),
-    );
-    const online = enqueue(server, 'sync', [onDevice('online')]);
+test('a run that can start is not starved by a thousand that each wait for another node', () => {
+  const server = setup();
+  put(server, { name: 'sync' });
+  const onDevice = (device: string) => ({ change: { tags: { device } } });
+  enqueue(
+    server,
+    'sync',
+    Array.from({ length: 1_200 }, (_, number) => onDevice(`offline-${number}`)),
+  );
+  const online = enqueue(server, 'sync', [onDevice('online')]);
 
-    server.hello('n2', { tags: { device: 'online' } });
-    server.advance(SECOND_MS, ['n1', 'n2']);
+  server.hello('n2', { tags: { device: 'online' } });
+  server.advance(SECOND_MS, ['n1', 'n2']);
 
-    assert.deepEqual(started(server), online);
-  });
+  assert.deepEqual(started(server), online);
+});
 
-  test(`each level of priority is worth a minute of waiting (level ${level})`, () => {
-    const server = setup({ level });
-    put(server, { name: 'mail' });
-    const [first, old] = enqueue(server, 'mail', 2);
-    server.advance(3 * MINUTE_MS, ['n1']);
-    const [low, high] = enqueue(server, 'mail', [{ terms: { priority: 2 } }, { terms: { priority: 4 } }]);
+test('each level of priority is worth a minute of waiting', () => {
+  const server = setup();
+  put(server, { name: 'mail' });
+  const [first, old] = enqueue(server, 'mail', 2);
+  server.advance(3 * MINUTE_MS, ['n1']);
+  const [low, high] = enqueue(server, 'mail', [{ terms: { priority: 2 } }, { terms: { priority: 4 } }]);
 
-    finish(server, 3);
+  finish(server, 3);
 
-    assert.deepEqual(started(server), [first, high, old, low]);
-  });
+  assert.deepEqual(started(server), [first, high, old, low]);
+});
 
-  test(`a retry starts when its backoff ends, also under a new leader (level ${level})`, () => {
-    const server = setup({ level });
-    put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: 20 * SECOND_MS } });
-    const [run] = enqueue(server, 'mail', 1);
-    finish(server, 1, 'failed');
-    failOver(server);
+test('a retry starts when its backoff ends, also under a new leader', () => {
+  const server = setup();
+  put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: 20 * SECOND_MS } });
+  const [run] = enqueue(server, 'mail', 1);
+  finish(server, 1, 'failed');
+  failOver(server);
 
-    server.advance(19 * SECOND_MS, ['n1']);
-    assert.deepEqual([started(server), blocker(server, run)], [[run], 'backoff']);
-    server.advance(SECOND_MS, ['n1']);
+  server.advance(19 * SECOND_MS, ['n1']);
+  assert.deepEqual([started(server), blocker(server, run)], [[run], 'backoff']);
+  server.advance(SECOND_MS, ['n1']);
 
-    assert.deepEqual(started(server), [run, run]);
-  });
+  assert.deepEqual(started(server), [run, run]);
+});
 
-  test(`a manual run started during a pause passes the runs that the pause holds (level ${level})`, () => {
-    const server = setup({ level });
-    put(server, { name: 'mail' });
-    const [first] = enqueue(server, 'mail', 300);
-    server.advance(SECOND_MS, ['n1']);
-    server.submit({ type: 'set-pause', of: { type: 'job', name: 'mail' }, pause: { untilMs: null, reason: '' } });
-    const [manual] = enqueue(server, 'mail', 1);
+test('a manual run started during a pause passes the runs that the pause holds', () => {
+  const server = setup();
+  put(server, { name: 'mail' });
+  const [first] = enqueue(server, 'mail', 300);
+  server.advance(SECOND_MS, ['n1']);
+  server.submit({ type: 'set-pause', of: { type: 'job', name: 'mail' }, pause: { untilMs: null, reason: '' } });
+  const [manual] = enqueue(server, 'mail', 1);
 
-    finish(server, 2);
+  finish(server, 2);
 
-    assert.deepEqual(started(server), [first, manual]);
-  });
-}
+  assert.deepEqual(started(server), [first, manual]);
+});
 
 test('the runs of one request start in their order, although they are in different lanes', () => {
   const server = setup();
@@ -315,39 +306,8 @@ test('runs expire at their start deadline however deep in the queue they are, an
   checkState(server.machine);
 });
 
-test('runs from feature level 9 keep their order and their backoffs, and are counted, once the level is raised', () => {
-  const server = setup({ level: 9 });
-  const uid = put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: 30 * SECOND_MS } });
-  const old = enqueue(server, 'mail', 450);
-  finish(server, 1, 'failed');
-
-  raise(server, KNOWN_LEVEL);
-  const added = enqueue(server, 'mail', 1);
-  failOver(server);
-
-  assert.deepEqual(runCounts(server.machine.status(uid)), { waiting: 449, delayed: 0, retrying: 1, running: 1 });
-  checkState(server.machine);
-  finish(server, 450);
-  assert.deepEqual(started(server), [...old, ...added, old[0]]);
-});
-
-test('runs that were behind a concurrency key at feature level 9 count as waiting once the level is raised', () => {
-  const server = setup({ level: 9 });
-  const uid = put(server, { name: 'mail' });
-  const keyed = enqueue(server, 'mail', Array(450).fill({ terms: { concurrencyKey: 'a' } }));
-  enqueue(server, 'mail', [{ terms: { delayMs: 10 * MINUTE_MS } }]);
-
-  raise(server, KNOWN_LEVEL);
-  server.advance(6 * SECOND_MS, ['n1']);
-
-  assert.deepEqual(runCounts(server.machine.status(uid)), { waiting: 449, delayed: 1, retrying: 0, running: 1 });
-  checkState(server.machine);
-  finish(server, 2);
-  assert.deepEqual(started(server), keyed.slice(0, 3));
-});
-
 test('the leader passes over a wait whose run is gone, which colliding run ids could cause', () => {
-  const server = setup({ level: 9 });
+  const server = setup();
   put(server, { name: 'mail' });
   put(server, { name: 'other' });
   const [first, gone = '', next] = ['mail', 'other', 'mail'].flatMap((name) => enqueue(server, name, 1));
@@ -416,22 +376,20 @@ test('blocked_by changes from limit to slot once the limit has free units', () =
   assert.equal(blocker(server, run), 'slot');
 });
 
-for (const level of [9, KNOWN_LEVEL]) {
-  test(`a due retry without a free slot does not make the scheduler spin (level ${level})`, () => {
-    const server = setup({ level });
-    const { clock } = server.machine;
-    put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: SECOND_MS } });
-    const [retried] = enqueue(server, 'mail', 300);
-    finish(server, 1, 'failed');
-    assert.equal(blocker(server, retried), 'backoff');
-    const untilMs = clock.monotonic() + 2 * SECOND_MS;
+test('a due retry without a free slot does not make the scheduler spin', () => {
+  const server = setup();
+  const { clock } = server.machine;
+  put(server, { name: 'mail', retries: 1, retry: { ...DEFAULT_RETRY, delayMs: SECOND_MS } });
+  const [retried] = enqueue(server, 'mail', 300);
+  finish(server, 1, 'failed');
+  assert.equal(blocker(server, retried), 'backoff');
+  const untilMs = clock.monotonic() + 2 * SECOND_MS;
 
-    for (let timers = 0; timers < 200 && clock.monotonic() < untilMs; timers += 1) {
-      clock.runNext();
-      server.settle();
-    }
+  for (let timers = 0; timers < 200 && clock.monotonic() < untilMs; timers += 1) {
+    clock.runNext();
+    server.settle();
+  }
 
-    assert.ok(clock.monotonic() >= untilMs, '200 timers fired within two seconds');
-    assert.equal(blocker(server, retried), 'slot');
-  });
-}
+  assert.ok(clock.monotonic() >= untilMs, '200 timers fired within two seconds');
+  assert.equal(blocker(server, retried), 'slot');
+});

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { statusRow } from '../../src/scheduler/state/core/apply-context.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { ImportedResults } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState, rowsOf } from './invariants.ts';
@@ -19,7 +18,6 @@ const EARLIER: ImportedResults = {
 /** A job with so many runs that have ended, every third with a failure. */
 function withRuns(runs: number, keepRuns = 1_000) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const node = machine.node('n1');
   const uid = machine.put({ schedule: '0 * * * * *', keepRuns });
   for (let run = 0; run < runs; run += 1) {

@@ -3,14 +3,13 @@ import { test } from 'node:test';
 import { executeItem } from '../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { Machine } from './machine.ts';
 
 const JOB = { targets: 1, executorConfig: { command: 'true', env: 'A=secret:set,B=secret:missing' } };
 
-function setup(level: number, knownLevel = 8) {
+function setup(knownLevel = 8) {
   const machine = new Machine();
-  const raise = (to: number) => machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: to, version: '' });
-  raise(level);
   machine.node('n1', { knownLevel });
   const value = { sealed: 'as sealed' };
   machine.submit({ type: 'set-record', kind: 'secret', name: 'set', value });
@@ -20,11 +19,11 @@ function setup(level: number, knownLevel = 8) {
     assert.ok(result.type === 'run');
     return executeItem(machine.state, executionIdOf(result.run.id, 0, 1));
   };
-  return { machine, raise, orderOf };
+  return { machine, orderOf };
 }
 
 test('the order for an attempt carries the sealed secrets that its job names, as far as there are any', () => {
-  const { machine, orderOf } = setup(8);
+  const { machine, orderOf } = setup();
   machine.put(JOB);
 
   assert.deepEqual(orderOf()?.secrets, { set: 'as sealed' });
@@ -33,9 +32,9 @@ test('the order for an attempt carries the sealed secrets that its job names, as
 });
 
 test('a job that was put before servers knew secrets keeps its texts until it is put again', () => {
-  const { machine, raise, orderOf } = setup(7);
-  machine.put(JOB);
-  raise(8);
+  const { machine, orderOf } = setup();
+  const { readsSecrets: _readsSecrets, ...old } = machine.job(machine.put(JOB));
+  machine.state.put(keys.job(old.uid), old);
 
   assert.equal(orderOf()?.secrets, undefined);
   machine.put(JOB);
@@ -43,7 +42,7 @@ test('a job that was put before servers knew secrets keeps its texts until it is
 });
 
 test('a node of an earlier build does not take the names of secrets for their values', () => {
-  const { machine, orderOf } = setup(8, 7);
+  const { machine, orderOf } = setup(7);
   machine.put(JOB);
   assert.equal(orderOf()?.executor, 'shell with secrets');
 
@@ -52,7 +51,7 @@ test('a node of an earlier build does not take the names of secrets for their va
 });
 
 test('one run can name secrets too', () => {
-  const { machine, orderOf } = setup(8);
+  const { machine, orderOf } = setup();
   machine.put({ targets: 1 });
 
   const order = orderOf({ executor: 'shell', executorConfig: { env: 'A=secret:set' } });
@@ -62,7 +61,7 @@ test('one run can name secrets too', () => {
 });
 
 test('a secret that is encrypted anew stays as it is if somebody has set it meanwhile', () => {
-  const { machine } = setup(8);
+  const { machine } = setup();
   const seal = (sealed: string, instead?: string) => {
     const change = {
       kind: 'secret',

@@ -3,13 +3,11 @@ import { test } from 'node:test';
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import { withInput } from '../../src/jobs/values/raw-input.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, makeFinish } from './machine.ts';
 
 /** A job that is paused after its second failure in a row. */
-function setup(level: number) {
+function setup() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   machine.node('n1', { tags: { role: 'db' } });
   const uid = machine.put({ pauseAfter: 2 });
   const run = (outcome: ExecutionOutcome, change?: RunOverrides, isStopped = false) => {
@@ -43,7 +41,7 @@ test('a run counts for the status and the failures of its job if it does the wor
     ['a command', COMMAND, false],
     ['a command and variables', withOptions({ command: 'false', env: 'A=1' }), false],
   ] as const) {
-    const { run, said } = setup(KNOWN_LEVEL);
+    const { run, said } = setup();
 
     run('failed', change);
     const failed = said();
@@ -66,7 +64,7 @@ test('a run counts for the status and the failures of its job if it does the wor
 });
 
 test('a run that was stopped counts for neither, unless it has succeeded all the same', () => {
-  const { run, said } = setup(KNOWN_LEVEL);
+  const { run, said } = setup();
 
   run('failed');
   run('failed', undefined, true);
@@ -80,12 +78,4 @@ test('a run that was stopped counts for neither, unless it has succeeded all the
       ['success', 0],
     ],
   );
-});
-
-test('below level 7 a run that was given anything counts for the failures alone', () => {
-  const { run, said } = setup(6);
-
-  run('failed', withOptions({ payload: 'e30=' }));
-
-  assert.deepEqual(said(), ['', 1]);
 });

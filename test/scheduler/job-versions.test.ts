@@ -3,14 +3,13 @@ import { test } from 'node:test';
 import { lastChangeOf } from '../../src/scheduler/state/audit/audit.ts';
 import type { VersionRow, VersionsRow } from '../../src/scheduler/state/model/audit-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL } from './machine.ts';
+import { Machine, MINUTE_MS } from './machine.ts';
 
 const ANN = { door: 'http', name: 'ann' } as const;
 const BOB = { door: 'nats', name: 'bob' } as const;
 
 function risen(): Machine {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: NEXT_LEVEL, version: '' });
   return machine;
 }
 
@@ -93,13 +92,4 @@ test('an ephemeral job that has done its work leaves no versions', () => {
 
   assert.equal(machine.uid('job'), undefined);
   assert.equal(machine.state.has(keys.versions('job')), false);
-});
-
-test('below level 8 a put keeps no version', () => {
-  const machine = new Machine();
-
-  machine.put({ retries: 1 });
-  machine.submit({ type: 'put-job', job: makeJob({ retries: 2 }), runOnCreate: false });
-
-  assert.deepEqual(versions(machine), []);
 });

@@ -6,16 +6,15 @@ import { GROUPS_MAX, groupsOf } from '../../src/scheduler/state/failures/error-g
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { FailureAction, SettleOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { FrozenMachine } from './frozen-machine.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-function setup(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
-  const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
-  const node = machine.node('n1', { knownLevel: level, slots: 10_000 });
+function setup(changes: Partial<Job> = {}, machine = new Machine()) {
+  const node = machine.node('n1', { knownLevel: KNOWN_LEVEL, slots: 10_000 });
   const put = (more: Partial<Job>) => machine.put({ timezone: 'Asia/Tokyo', ...more });
   const uid = put(changes);
   const enqueue = (payload: string | null, terms: EnqueueOptions = {}): string => {
@@ -211,10 +210,11 @@ test("a retry takes over the failed run's reservation of its key", () => {
 });
 
 test('a run that was replayed below feature level 10 is not replayed again after the upgrade', () => {
-  const { machine, enqueue, end, settle } = setup({}, 9);
+  const machine = new FrozenMachine(9);
+  const { enqueue, end, settle } = setup({}, machine);
   const failed = end(enqueue('a'), 'failed');
   const replay = end(enqueue('a', { key: `again ${failed}`, keyForMs: 7 * DAY_MS }), 'failed');
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  machine.upgrade();
 
   const outcomes = settle('replay', [failed]);
   const next = retryOf(settle('replay', [replay]));

@@ -4,19 +4,14 @@ import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, Result } from '../../src/scheduler/state/model/intent.ts';
 import { checkState } from './invariants.ts';
 import { makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
 
-export function keyQueue(fields: Partial<Job> = {}, { slots = 8, level = KNOWN_LEVEL } = {}) {
+export function keyQueue(fields: Partial<Job> = {}, { slots = 8 } = {}) {
   const server = leadingServer(slots);
   const { machine } = server;
-  const setLevel = (featureLevel: number): void => {
-    machine.state.meta = { ...machine.state.meta, featureLevel };
-  };
-  setLevel(level);
   const pass = (ms = SECOND_MS): void => server.advance(ms, ['n1']);
   const edit = (changes: Partial<Job>): string => put(server, { name: 'job', targets: 1, ...changes });
   const uid = edit(fields);
@@ -47,5 +42,5 @@ export function keyQueue(fields: Partial<Job> = {}, { slots = 8, level = KNOWN_L
     server.from({ type: 'finish', node: 'n1', boot: 1, finishes: ended.map((one) => makeFinish(one, outcome)) });
     pass(100);
   };
-  return { server, machine, uid, setLevel, pass, edit, submit, enqueue, enqueueMany, running, finish };
+  return { server, machine, uid, pass, edit, submit, enqueue, enqueueMany, running, finish };
 }

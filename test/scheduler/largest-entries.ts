@@ -9,10 +9,9 @@ import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { CHILDREN_MAX } from '../../src/scheduler/state/jobs/apply-jobs.ts';
 import { JOIN_TOKENS_MAX } from '../../src/scheduler/state/model/agent-rows.ts';
 import { COMMAND_ITEMS_MAX, type Command, FINISHES_MAX, type Target } from '../../src/scheduler/state/model/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
-import { Machine, MINUTE_MS, makeFinish, makeJob } from './machine.ts';
+import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL } from './machine.ts';
 import { settle } from './workflow-graph.ts';
 
 type Entries = { readonly [Type in Command['type']]: (machine: Machine) => Extract<Command, { readonly type: Type }> };
@@ -193,13 +192,6 @@ export const LARGEST: Entries = {
     for (const { run } of waits) machine.finish(`${run}-0-1`, 'failed');
     return { type: 'end-backoffs', nowMs: machine.nowMs + 60_000, waits };
   },
-  'index-waits': (machine) => {
-    const { featureLevel } = machine.state.meta;
-    machine.state.meta = { ...machine.state.meta, featureLevel: 9 };
-    const waits = waiting(machine).map((run) => ({ run, ordinal: null }));
-    machine.state.meta = { ...machine.state.meta, featureLevel };
-    return { type: 'index-waits', nowMs: machine.nowMs, waits };
-  },
   expire: (machine) => {
     const waits = waiting(machine).map((run) => ({ run, ordinal: null }));
     return { type: 'expire', nowMs: machine.nowMs, waits, isRestored: true };
@@ -234,7 +226,7 @@ export const LARGEST: Entries = {
     for (const target of gone) machine.apply({ type: 'close-session', nowMs: machine.nowMs, ...target, hasLeft: true });
     return { type: 'forget-nodes', nowMs: machine.nowMs, nodes: gone };
   },
-  'raise-level': ({ nowMs }) => ({ type: 'raise-level', nowMs, level: KNOWN_LEVEL, version: '' }),
+  'raise-level': ({ nowMs }) => ({ type: 'raise-level', nowMs, level: NEXT_LEVEL, version: '' }),
   'note-shortage': ({ nowMs }) => ({ type: 'note-shortage', nowMs, shortage: { isScarce: true, servers: [] } }),
   'note-wishes': ({ nowMs }) => ({ type: 'note-wishes', nowMs, wishes: WISHES }),
   'settle-messages': (machine) => {
@@ -270,7 +262,6 @@ const WISHES = many(100, () => ({
 
 export function largeMachine(): Machine {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   return machine;
 }
 

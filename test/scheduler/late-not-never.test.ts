@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import type { Finish } from '../../src/jobs/execution.ts';
 import { runIdOf } from '../../src/jobs/ids.ts';
 import { CAUSE, type RunOverrides } from '../../src/jobs/run.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { PauseChange } from '../../src/scheduler/state/model/intent.ts';
 import { checkState } from './invariants.ts';
 import { MINUTE_MS, makeFinish, NOON_MS, SECOND_MS } from './machine.ts';
@@ -16,7 +15,6 @@ const HOUR_MS = 60 * MINUTE_MS;
 function setup(slots = 1) {
   const server = leadingServer(slots);
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   const pass = (ms: number, nodes: readonly string[] = ['n1']) => server.advance(ms, nodes);
   const run = (name: string) => {
     const [answer] = server.submit({ type: 'run-job', name });

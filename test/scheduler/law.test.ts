@@ -5,7 +5,6 @@ import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import { HAPPENINGS, type Happening } from '../../src/jobs/happening.ts';
 import { countInstants } from '../../src/jobs/schedule/next.ts';
 import { LeaderCache } from '../../src/scheduler/leader/cache/leader-cache.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { waitsOfLane } from '../../src/scheduler/state/queue/lanes.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
@@ -108,9 +107,7 @@ function tellSome(machine: Machine, random: Random): void {
   machine.apply({ type: 'check-times', nowMs, checks, slow });
 }
 
-/** From here on jobs can share a limit, and all that happens to them is told. */
-function raiseLevel(machine: Machine): void {
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+function addLimitAndSubscriptions(machine: Machine): void {
   machine.submit({ type: 'set-limit', name: 'db', units: 3 });
   const happenings = Object.keys(HAPPENINGS) as Happening[];
   const wishes = [{ happenings, labels: {}, readers: 'people' }] as const;
@@ -155,7 +152,7 @@ test('whatever happens, in whatever order, the rows stay whole', () => {
       const machine = new Machine();
       machine.node('n1');
       for (let at = 0; at < 100; at += 1) {
-        if (at === 20) raiseLevel(machine);
+        if (at === 20) addLimitAndSubscriptions(machine);
         step(machine, random);
         if (random() < 0.1) machine.flush();
         checkState(machine);
@@ -171,7 +168,7 @@ test('a cache that follows the events is the one that a new leader would read fr
       const random = seededRandom(storySeed);
       const machine = new Machine();
       machine.node('n1');
-      if (random() < 0.7) raiseLevel(machine);
+      if (random() < 0.7) addLimitAndSubscriptions(machine);
       for (let at = 0; at < 20; at += 1) step(machine, random);
       const followed = pictureOf(machine);
       const replayNext = machine.replayNext.bind(machine);
@@ -205,7 +202,7 @@ function contentsOf({ roster, open, waiting, due }: LeaderCache, machine: Machin
     waits: waiting
       .priorities(Number.MAX_SAFE_INTEGER)
       .flatMap((priority) => [...waiting.heads(priority)])
-      .flatMap(({ lane }) => [...waiting.old.waitsOf(lane), ...waitsOfLane(machine.state, lane.uid, lane.id)])
+      .flatMap(({ lane }) => [...waitsOfLane(machine.state, lane.uid, lane.id)])
       .filter(({ run }) => machine.state.has(keys.job(run.slice(0, run.lastIndexOf('-')))))
       .map(({ run, ordinal, attempt }) => `${run} ${ordinal} ${attempt}`)
       .sort(),

@@ -17,7 +17,7 @@ function setup(slots: number) {
     with: () => log,
     error: (_message, fields) => void errors.push(`${fields?.['step']} ${fields?.['job']}`),
   };
-  const server = new Server({ log, firstLevel: KNOWN_LEVEL });
+  const server = new Server({ log });
   server.lead();
   server.hello('n1', { slots, knownLevel: KNOWN_LEVEL });
   const pass = (delayMs: number) => server.advance(delayMs, ['n1']);

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
@@ -9,7 +8,6 @@ const EACH_MINUTE = { schedule: '0 * * * * *', maxRuns: 3 };
 
 function setup(changes: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   return { machine, uid: machine.put({ ...EACH_MINUTE, ...changes }) };
 }
 

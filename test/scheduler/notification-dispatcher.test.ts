@@ -5,10 +5,9 @@ import { describeMiss } from '../../src/jobs/runs/describe-wait.ts';
 import type { JobNotification } from '../../src/messages/notification.ts';
 import type { NotificationSubscription } from '../../src/messages/subscriptions.ts';
 import { SlowRuns } from '../../src/scheduler/leader/slow-runs.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { OpenRow } from '../../src/scheduler/state/model/rows.ts';
-import { Machine, makeFinish, NEXT_LEVEL, SECOND_MS } from './machine.ts';
+import { Machine, makeFinish, SECOND_MS } from './machine.ts';
 import { put, Server } from './server.ts';
 
 const MINUTE_MS = 60 * SECOND_MS;
@@ -18,8 +17,6 @@ function setup(changes: Partial<Job> = {}, whoReads: readonly NotificationSubscr
   const server = new Server();
   server.wishes = whoReads.map((readers) => ({ happenings: ['failed', 'slow'], labels: {}, readers }));
   server.lead();
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: NEXT_LEVEL, featureVersion: '0.0.0' };
   server.hello('n1');
   server.advance(6 * SECOND_MS, ['n1']);
   put(server, { name: 'backup', ...changes });
@@ -351,7 +348,6 @@ test('with very many rules people and programs each get what some of them want',
   server.wishes = [...rules, { happenings: ['started', 'succeeded'], labels: {}, readers: 'programs' }];
 
   server.lead();
-  server.machine.state.meta = { ...server.machine.state.meta, featureLevel: NEXT_LEVEL, featureVersion: '0.0.0' };
   server.advance(6 * SECOND_MS);
 
   assert.deepEqual(server.machine.state.meta.wishes, [
@@ -390,7 +386,6 @@ test('all promises whose time has come are looked at with one sweep', () => {
 
 test('many long runs are looked at in turn, a few at a time', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const target = machine.node('n1', { slots: 1_000 });
   const notify = { to: ['ops@example.org'], slowerThanMs: 10 * SECOND_MS };
   const open = new Map<string, OpenRow>();

@@ -5,8 +5,8 @@ import type { Happening } from '../../src/jobs/happening.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { Undelivered } from '../../src/messages/notification.ts';
 import type { NotificationSubscription } from '../../src/messages/subscriptions.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { MessageRow, NotifiedEvent } from '../../src/scheduler/state/model/notification-rows.ts';
+import { FrozenMachine } from './frozen-machine.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
 
@@ -17,9 +17,7 @@ function wish(...happenings: readonly Happening[]): NotificationSubscription {
 }
 
 /** A job that is due each minute from 12:01 on. */
-function setup(wishes: readonly NotificationSubscription[], changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
-  const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
+function setup(wishes: readonly NotificationSubscription[], changes: Partial<Job> = {}, machine = new Machine()) {
   machine.apply({ type: 'note-wishes', nowMs: machine.nowMs, wishes });
   const target = machine.node('n1');
   const uid = machine.put({ name: 'backup', schedule: '0 * * * * *', ...changes });
@@ -278,21 +276,15 @@ test('a receiver that refuses a message for good is not tried again, and others 
     { receiver: 'gone@example.org', error: '550 no such user', isFinal: true },
     { receiver: 'ops', error: 'refused' },
   ];
-  const left = [8, KNOWN_LEVEL].map((level) => {
-    const { machine, run } = setup([wish('failed')], {}, level);
-    run('failed');
+  const { machine, run } = setup([wish('failed')]);
+  run('failed');
 
-    settle(machine, undelivered);
+  settle(machine, undelivered);
 
-    return ['message/', 'undelivered/'].map((prefix) =>
-      rowsOf(machine, prefix).flatMap(([, row]) => row.undelivered?.map(({ receiver }) => receiver) ?? []),
-    );
-  });
-
-  assert.deepEqual(left, [
-    [['gone@example.org', 'ops'], []],
-    [['ops'], ['gone@example.org']],
-  ]);
+  const left = ['message/', 'undelivered/'].map((prefix) =>
+    rowsOf(machine, prefix).flatMap(([, row]) => row.undelivered?.map(({ receiver }) => receiver) ?? []),
+  );
+  assert.deepEqual(left, [['ops'], ['gone@example.org']]);
 });
 
 test('messages that cannot be delivered leave room for those that can', () => {
@@ -454,15 +446,16 @@ test('servers have the same state when a child is triggered twice in one moment,
 
 test('processors get the output of each execution of jobs that were put since level 7', () => {
   const processors = { log: { forward: 'true' } };
-  for (const level of [6, KNOWN_LEVEL]) {
-    const { machine, run, uid } = setup([], { processors }, level);
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  for (const machine of [new FrozenMachine(6), new Machine()]) {
+    const isOld = machine instanceof FrozenMachine;
+    const { run, uid } = setup([], { processors }, machine);
+    if (isOld) machine.upgrade();
 
     run('failed', 'one\n');
 
     const outputs = rowsOf(machine).map(([, { about }]) => about);
-    assert.equal(outputs.length, level === 6 ? 0 : 1);
-    if (level === 6) continue;
+    assert.equal(outputs.length, isOld ? 0 : 1);
+    if (isOld) continue;
     const [output] = outputs;
     assert.ok(output?.type === 'output');
     assert.equal(output.id, `${uid}-s${machine.nowMs}-0-1`);
@@ -471,8 +464,9 @@ test('processors get the output of each execution of jobs that were put since le
 });
 
 test('a job of an earlier level gets its processors when it is put again, even as it is', () => {
-  const { machine, run } = setup([], { processors: { log: {} } }, 6);
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  const machine = new FrozenMachine(6);
+  const { run } = setup([], { processors: { log: {} } }, machine);
+  machine.upgrade();
   machine.submit({ type: 'toggle-job', name: 'backup', disabled: true });
   machine.submit({ type: 'toggle-job', name: 'backup', disabled: false });
   run('succeeded');

@@ -2,17 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState } from './invariants.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
 
 const LONG_MS = 11 * MINUTE_MS;
 
-function setup(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
+function setup(changes: Partial<Job> = {}) {
   const server = leadingServer(4);
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: level };
   const pass = (ms = 3 * SECOND_MS): void => {
     server.advance(ms, ['n1']);
     checkState(machine);
@@ -83,18 +81,6 @@ test('a second event is refused however long the first has been held', () => {
 
     assert.deepEqual([second, executing()], ['conflict', [`${first}-0-1`]], kind);
   }
-});
-
-test('below level 10 both events are accepted and run at once, as in the released build', () => {
-  const { holds, pass, send, drain } = setup({}, 9);
-  holds.pause(true);
-  send();
-  pass(LONG_MS);
-  send();
-
-  holds.pause(false);
-
-  assert.deepEqual(drain(), [2]);
 });
 
 test('gathered events wait for the run that is held', () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { PauseChange } from '../../src/scheduler/state/model/intent.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
@@ -12,8 +11,6 @@ const LABELLED = { metadata: { team: 'db' }, startWithinMs: 60 * MINUTE_MS };
 /** A leader with one node, whose slots `busy` takes. */
 function setup(slots = 1) {
   const server = leadingServer(slots);
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
   const pause = (of: PauseChange['of'], untilMs: number | null = null) =>
     server.submit({ type: 'set-pause', of, pause: { untilMs, reason: '' } });
   const resume = (of: PauseChange['of']) => server.submit({ type: 'set-pause', of, pause: null });

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
 import { Roster } from '../../src/scheduler/leader/cache/roster.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { MINUTE_MS, makeFinish, NOON_MS, SECOND_MS } from './machine.ts';
 import { put, leadingServer as setup } from './server.ts';
 
@@ -140,8 +139,6 @@ test('a retry whose node has gone runs on another one; for a run on all nodes it
 
 test('a retry goes to no node on which a later run of its job goes on, where runs must not overlap', () => {
   const server = setup();
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
   const job = { schedule: '10 * * * * *', targets: 'all', concurrency: 'forbid' } as const;
   const uid = put(server, { ...job, retries: 1, startWithinMs: 10 * MINUTE_MS });
   server.advance(9 * SECOND_MS, ['n1']);
@@ -258,7 +255,6 @@ test('a child that starts at once or never does start', () => {
 test('a child that hangs on one node goes on at the others; while those are away it waits, without an entry in the log', () => {
   const server = setup();
   const { machine } = server;
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   server.hello('n2', { tags: { role: 'web' } });
   server.submit({ type: 'set-limit', name: 'db', units: 2 });
   const parent = put(server, { targets: 1 });
@@ -303,8 +299,6 @@ test('a child that hangs on one node goes on at the others; while those are away
 
 test('a run that needs several units of a shared limit gets them, however many that need one come after it', () => {
   const server = setup();
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
   server.submit({ type: 'set-limit', name: 'db', units: 2 });
   const small = [5, 15, 25, 35].map((second) =>
     put(server, { name: `small-${second}`, schedule: `${second} * * * * *`, targets: 1, limits: { db: 1 } }),
@@ -329,8 +323,6 @@ test('a run that needs several units of a shared limit gets them, however many t
 
 test('a run that waits for one shared limit takes no units of another that has enough', () => {
   const server = setup();
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
   for (const name of ['db', 'mail']) server.submit({ type: 'set-limit', name, units: 1 });
   const job = (name: string, second: number, limits: Readonly<Record<string, number>>) =>
     put(server, { name, schedule: `${second} * * * * *`, targets: 1, limits });
@@ -357,8 +349,6 @@ test('a job that starts at once or never is tried again all the same', () => {
 test('a retry that shall go to another node goes there, or back to its own if that is the only one', () => {
   for (const others of [['n2'], []]) {
     const server = setup();
-    const { state } = server.machine;
-    state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
     for (const node of others) server.hello(node);
     const job = { schedule: '@manually', targets: 1, retries: 1, retry: { ...DEFAULT_RETRY, node: 'other' } } as const;
     const uid = put(server, job);
@@ -377,8 +367,6 @@ test('a retry that shall go to another node goes there, or back to its own if th
 
 test('of runs that wait with payloads of their own one is tried for a place, and runs for another node beside it', (context) => {
   const server = setup();
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
   server.hello('n2');
   server.advance(SECOND_MS, ['n1', 'n2']);
   const uid = put(server, { schedule: '@manually', targets: 1, tags: { role: 'nobody' } });
@@ -395,8 +383,6 @@ test('of runs that wait with payloads of their own one is tried for a place, and
 
 test('units stay kept for a run behind many others that find no place', () => {
   const server = setup();
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
   server.hello('n2', { slots: 1 });
   server.advance(SECOND_MS, ['n1', 'n2']);
   server.submit({ type: 'set-limit', name: 'db', units: 2 });

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ATTEMPTS_PER_ENTRY_MAX } from '../../src/scheduler/state/history/large-run.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 
@@ -124,7 +123,6 @@ test('dropping a run costs what it has, not its targets times its highest attemp
 
 test('a run with too many attempts for one entry loses the newest first, and the others stay whole until they go', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const node = machine.node('n1');
   const uid = machine.put({ retries: ATTEMPTS_PER_ENTRY_MAX });
   machine.submit({ type: 'run-job', name: 'job' });

@@ -3,21 +3,17 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
 import { seededRandom } from '../../src/base/random.ts';
-import { quarantineOf } from '../../src/scheduler/state/core/quarantine.ts';
 import { State } from '../../src/scheduler/state/core/state.ts';
 import type { Command } from '../../src/scheduler/state/model/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
-import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, SECOND_MS } from './machine.ts';
 import { leadingServer, put, type Server } from './server.ts';
 
 function newMachine(): Machine {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.node('n1');
   machine.expectsFailures = true;
   return machine;
@@ -25,7 +21,6 @@ function newMachine(): Machine {
 
 function newServer(slots?: number): Server {
   const server = leadingServer(slots);
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level: KNOWN_LEVEL, version: '' });
   server.machine.expectsFailures = true;
   return server;
 }
@@ -171,25 +166,6 @@ test('waiting and delayed runs stay out of the log during a quarantine, and star
   }
 
   assert.deepEqual(states(held), ['succeeded', 'succeeded', 'succeeded']);
-});
-
-test('the runs of a job that is quarantined during the upgrade from level 9 count as waiting', (context) => {
-  const server = leadingServer(1);
-  const raise = (level: number) =>
-    server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level, version: '' });
-  raise(9);
-  server.machine.expectsFailures = true;
-  const uid = put(server, { name: 'faulty' });
-  for (let run = 0; run < 3; run += 1) start(server, 'faulty');
-  raise(KNOWN_LEVEL);
-  const fix = plantBug(context, runOf('faulty'));
-  server.submit(RUN_FAULTY);
-  fix();
-
-  server.advance(6 * SECOND_MS, ['n1']);
-
-  assert.notEqual(quarantineOf(server.machine.state, uid), null);
-  assert.deepEqual(runCounts(server.machine.status(uid)), { waiting: 2, delayed: 0, retrying: 0, running: 1 });
 });
 
 test('a result that cannot be recorded stays on its node until the release', (context) => {

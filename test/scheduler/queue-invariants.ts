@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { partsOfRun } from '../../src/jobs/ids.ts';
+import { FORMAT_2_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow, RunRow, StateRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
 import { deadlineOf } from '../../src/scheduler/state/queue/job-queue.ts';
@@ -10,7 +11,7 @@ export function checkQueues(meta: MetaRow, rows: ReadonlyMap<string, StateRow>):
   const source = { get: <Row>(key: string) => rows.get(key) as Row | undefined };
   const keysOf = (type: StateRow['type']) => [...rows].flatMap(([key, row]) => (row.type === type ? [key] : [])).sort();
   const waits = [...rows.values()].filter((row): row is WaitRow => row.type === 'wait' && row.phase !== undefined);
-  assert.equal(meta.indexedWaits ?? 0, waits.length, 'indexed waits are counted');
+  if (meta.featureLevel >= FORMAT_2_LEVEL) assert.equal(meta.waits, waits.length, 'every wait is indexed');
   assert.equal(meta.lanes ?? 0, keysOf('lane').length, 'lanes are counted');
 
   let linked = 0;

@@ -4,7 +4,6 @@ import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import type { PurgedKind } from '../../src/jobs/runs/queue-purge.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { BatchRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
@@ -20,9 +19,8 @@ const LATER = { delayMs: MINUTE_MS };
 /** More than one entry cancels. */
 const MANY = 250;
 
-function setup(job: Partial<Job> = {}, level = KNOWN_LEVEL) {
+function setup(job: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   const node = machine.node('n1');
   const uid = machine.put({ targets: 1, keepRuns: 1_000, ...job });
   const enqueue = (count: number, terms: EnqueueOptions = {}) => {
@@ -181,7 +179,7 @@ test('a second purge may widen the first, but not replace it with another kind',
 });
 
 function serverWithBacklog(runs: number) {
-  const server = new Server({ firstLevel: KNOWN_LEVEL });
+  const server = new Server();
   server.lead();
   const uid = put(server, { executor: 'worker', executorConfig: {} });
   for (let made = 0; made < runs; made += 200)
@@ -302,13 +300,4 @@ test('an ephemeral job that is saved again while it waits follows its schedule a
   machine.nowMs += 10 * SECOND_MS;
   machine.fire(uid);
   assert.equal(machine.status(uid).openRuns, 1);
-});
-
-test('below feature level 10 an ephemeral job is deleted with its first success', () => {
-  const { machine, one, start, end } = setup({ ephemeral: true }, 9);
-  one();
-
-  end(start(one()), 'succeeded');
-
-  assert.equal(machine.uid('job'), undefined);
 });

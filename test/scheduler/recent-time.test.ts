@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { writeInstant } from '../../src/jobs/schedule/time/instant.ts';
-import { NEXT_LEVEL, SECOND_MS } from './machine.ts';
+import { SECOND_MS } from './machine.ts';
 import { leadingServer, put, type Server } from './server.ts';
 
 function setup(): Server {
   const server = leadingServer();
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: NEXT_LEVEL, featureVersion: '0.0.0' };
   return server;
 }
 

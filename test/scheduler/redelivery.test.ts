@@ -4,7 +4,6 @@ import { abandonedFinish } from '../../src/dispatcher/orders.ts';
 import type { ExecutionOutcome, Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { FREE_ATTEMPTS_MAX } from '../../src/jobs/runs/retry.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
@@ -16,10 +15,9 @@ const UNDELIVERED = { reason: 'undelivered' };
 const SNOOZE = { reason: 'snoozed', excuse: 'snooze', retryInMs: 0 } as const;
 
 /** A run whose first attempt is assigned to a worker. */
-function assigned(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
+function assigned(changes: Partial<Job> = {}) {
   const machine = new Machine();
   const { nowMs } = machine;
-  machine.apply({ type: 'raise-level', nowMs, level, version: '' });
   machine.submit({ type: 'set-limit', name: 'smtp', units: 1 });
   const facts = { node: 'w', boot: 1, name: 'w', isServer: false, tags: {}, slots: 8, version: '', address: '' };
   machine.apply({ type: 'open-session', nowMs, ...facts, via: 's1' });
@@ -131,18 +129,6 @@ test('a late success replaces the retry, but a late failure does not', () => {
   checkState(machine);
   assert.deepEqual([machine.run(run)?.state, machine.execution(run, 0, 1)?.result], ['succeeded', '7']);
   assert.equal(machine.state.limits[0]?.used, 0);
-});
-
-test('below feature level 10 a refusal, a snooze and a late result are applied as before', () => {
-  const [refused, snoozed, late] = [assigned({}, 9), assigned({}, 9), assigned(AT_LEAST_ONCE, 9)];
-
-  refused.finish(1, 'refused', UNDELIVERED);
-  snoozed.finish(1, 'failed', SNOOZE);
-  late.finish(1, 'lost');
-  late.finish(1, 'succeeded');
-
-  const states = [refused, snoozed, late].map(({ machine, run }) => machine.run(run)?.state);
-  assert.deepEqual(states, ['running', 'failed', 'running']);
 });
 
 test("after its server has died, a worker's attempt is kept for the lease that it was assigned with", () => {

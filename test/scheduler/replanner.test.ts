@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Log, silentLog } from '../../src/base/telemetry.ts';
 import type { Zones, ZoneTable } from '../../src/jobs/schedule/time/zone.ts';
 import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
-import { NEXT_LEVEL, NOON_MS, SECOND_MS, schedules } from './machine.ts';
+import { NOON_MS, SECOND_MS, schedules } from './machine.ts';
 import { put, Server } from './server.ts';
 
 const HOUR_MS = 3_600_000;
@@ -11,7 +11,7 @@ const DAILY = '0 0 15 * * *';
 const ZONE = 'Test/Island';
 
 /** Data of an island that lies west of Greenwich, by so many hours, and may be renewed while the server runs. */
-function setup({ level = NEXT_LEVEL } = {}) {
+function setup() {
   const data = { version: '2026a', hours: -1 };
   const zones: Zones = {
     ...schedules.zones,
@@ -34,8 +34,6 @@ function setup({ level = NEXT_LEVEL } = {}) {
   });
   server.lead();
   server.machine.nowMs = NOON_MS;
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: level, featureVersion: '0.0.0' };
   server.hello('n1');
   server.advance(10 * SECOND_MS, ['n1']);
   /** Another leader, with these data. */
@@ -185,16 +183,6 @@ test('a server that leads no longer plans nothing anew, at whatever point it los
 
     assert.equal(server.commands('renew-zones').length, proposed, `after ${steps} steps`);
   }
-});
-
-test('while a server does not know how, no job is planned anew', () => {
-  const { server, renew } = setup({ level: 6 });
-  const uid = put(server, { schedule: DAILY, timezone: ZONE });
-
-  renew('2026b', -2);
-
-  assert.equal(nextOf(server, uid), '16:00');
-  assert.equal(server.commands('renew-zones').length, 0);
 });
 
 /** A calendar that the job of the test names. */

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { partsOfRun } from '../../src/jobs/ids.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { INDEX_GAP, idIndex } from '../../src/scheduler/state/cluster/id-index.ts';
 import { beginRecovery, type Recovery, restore } from '../../src/scheduler/state/cluster/restore.ts';
 import type { ApplyContext } from '../../src/scheduler/state/core/apply-context.ts';
@@ -7,13 +9,15 @@ import { KNOWN_LEVEL, type WrittenRow } from '../../src/scheduler/state/model/fe
 import type { RestoreStep } from '../../src/scheduler/state/model/meta-fields.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { MetaRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { type MetaRow, NEVER_MS, type StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
+import { FrozenMachine } from './frozen-machine.ts';
 import { checkState } from './invariants.ts';
-import { Machine, MINUTE_MS, makeFinish, makeJob, NOON_MS, SECOND_MS } from './machine.ts';
+import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL, NOON_MS, SECOND_MS } from './machine.ts';
 import { leadingServer, put, Server } from './server.ts';
 
 /** As a backup has them. */
-function rowsOf({ machine }: Server): [string, WrittenRow][] {
+function rowsOf({ machine }: Pick<Server, 'machine'>): [string, WrittenRow][] {
   return [...machine.rows(), [keys.meta, machine.state.meta] as const]
     .map(([key, row]): [string, WrittenRow] => [key, JSON.parse(Buffer.from(encodeRow(row)).toString('utf8'))])
     .sort(([left], [right]) => (left < right ? -1 : 1));
@@ -34,18 +38,12 @@ function formedAt(ms: number): Server {
   server.machine.clock.advance(ms - server.machine.clock.now());
   server.lead();
   server.hello('n2');
-  raise(server);
   server.advance(2 * SECOND_MS, ['n2']);
   return server;
 }
 
-function raise({ machine }: Server): void {
-  machine.apply({ type: 'raise-level', nowMs: machine.clock.now(), level: KNOWN_LEVEL, version: '' });
-}
-
 test('a new cluster takes over a backup: what was open is lost, what was due since is missed, and ids go on far above', () => {
   const old = leadingServer();
-  raise(old);
   const uid = put(old, { name: 'minutely', schedule: '0 * * * * *' });
   const waiting = put(old, { name: 'waits', schedule: '0 * * * * *', tags: { none: 'x' } });
   old.advance(MINUTE_MS, ['n1']);
@@ -83,7 +81,6 @@ test('a new cluster takes over a backup: what was open is lost, what was due sin
 
 test('one backup is restored a second time: fences grow, and no new job has the uid of another', () => {
   const old = leadingServer();
-  raise(old);
   const uid = put(old, { name: 'minutely', schedule: '0 * * * * *' });
   const rows = rowsOf(old);
   const lives = [10, 20].map((minutes) => {
@@ -105,7 +102,6 @@ test('one backup is restored a second time: fences grow, and no new job has the 
 
 test('jobs that were paused by a label are still held back after a restore', () => {
   const old = leadingServer();
-  raise(old);
   const uid = put(old, { name: 'held', schedule: '0 * * * * *', metadata: { team: 'db' } });
   const pause = { untilMs: null, reason: 'the database moves' };
   old.submit({ type: 'set-pause', of: { type: 'label', label: ['team', 'db'] }, pause });
@@ -150,7 +146,7 @@ test('a new cluster takes over rows of every kind, but for nodes, answers to req
   ];
 
   const here = [...taken, 'node', 'request', 'message'].filter((type) =>
-    stateWith(`${type}/a`, { type, job: makeJob() }).has(`${type}/a`),
+    stateWith(`${type}/a`, { type, job: makeJob(), run: 'a', ordinal: null, phase: 'ready' }).has(`${type}/a`),
   );
 
   assert.deepEqual(here, taken);
@@ -158,13 +154,13 @@ test('a new cluster takes over rows of every kind, but for nodes, answers to req
 
 test('a new cluster takes over settings and what is counted of jobs, and keeps what it knows of itself', () => {
   const taken: (keyof MetaRow)[] = [
-    ...(['settings', 'jobs', 'waits', 'lateFinishes', 'orphans', 'triggers', 'later', 'zoneVersion'] as const),
+    ...(['settings', 'jobs', 'lanes', 'lateFinishes', 'orphans', 'triggers', 'later', 'zoneVersion'] as const),
     ...(['pauses', 'limits', 'goneLimits', 'calendarJobs', 'subjectsIndex', 'audit'] as const),
   ];
   const own: (keyof MetaRow)[] = [
     ...(['appliedIndex', 'appliedTerm', 'featureLevel', 'featureVersion', 'cluster', 'namesIndex'] as const),
     ...(['requests', 'refusals', 'requestOldest', 'requestNewest', 'shortage', 'wishes', 'messages'] as const),
-    ...(['records', 'calendarsChanged', 'calendarsPlanned', 'ledTerm', 'restored'] as const),
+    ...(['records', 'calendarsChanged', 'calendarsPlanned', 'ledTerm', 'restored', 'waits'] as const),
   ];
   const marked = Object.fromEntries([...taken, ...own].map((field) => [field, 4711]));
 
@@ -178,7 +174,6 @@ test('a new cluster takes over settings and what is counted of jobs, and keeps w
 
 test('a restore that was cut off goes on where it was, and no other backup comes between', () => {
   const old = leadingServer();
-  raise(old);
   put(old, { name: 'one' });
   const rows = rowsOf(old);
   const server = formedAt(old.machine.clock.now());
@@ -197,7 +192,6 @@ test('a restore that was cut off goes on where it was, and no other backup comes
 
 test('a backup of a cluster that was itself being restored is refused whole, and another one takes its place', () => {
   const old = leadingServer();
-  raise(old);
   put(old, { name: 'minutely', schedule: '0 * * * * *' });
   const rows = rowsOf(old);
   const half = formedAt(old.machine.clock.now());
@@ -223,7 +217,6 @@ test('a backup of a cluster that was itself being restored is refused whole, and
 
 test('a backup in which a job was being deleted is restored, with what was left of the job', () => {
   const old = leadingServer();
-  raise(old);
   const uid = put(old, { name: 'gone', schedule: '0 * * * * *', tags: { none: 'x' } });
   old.advance(MINUTE_MS, ['n1']);
   const run = old.machine.openRuns(uid)[0]?.id ?? '';
@@ -242,15 +235,15 @@ test('a backup in which a job was being deleted is restored, with what was left 
 
 test('a backup from any lower feature level goes on at the level of the new cluster', () => {
   for (const level of [1, 4, 6, 7]) {
-    const old = leadingServer();
-    old.machine.apply({ type: 'raise-level', nowMs: old.machine.clock.now(), level, version: '' });
-    const uid = put(old, { name: 'minutely', schedule: '0 * * * * *', concurrency: 'forbid' });
-    put(old, { name: 'gone', schedule: '0 * * * * *' });
-    old.advance(MINUTE_MS, ['n1']);
+    const old = new FrozenMachine(level);
+    const target = old.node('n1');
+    const uid = old.put({ name: 'minutely', schedule: '0 * * * * *', concurrency: 'forbid' });
+    const gone = old.put({ name: 'gone', schedule: '0 * * * * *' });
+    old.nowMs += MINUTE_MS;
+    for (const job of [uid, gone]) old.fire(job, [target]);
     old.submit({ type: 'delete-job', name: 'gone' });
-    old.advance(0);
-    const rows = rowsOf(old);
-    const server = formedAt(old.machine.clock.now() + MINUTE_MS);
+    const rows = rowsOf({ machine: old });
+    const server = formedAt(old.nowMs + MINUTE_MS);
 
     for (const step of [
       { ...BEGIN, level },
@@ -267,6 +260,61 @@ test('a backup from any lower feature level goes on at the level of the new clus
     assert.equal(run?.state, 'running', `level ${level}`);
     checkState(server.machine);
   }
+});
+
+function enqueue(machine: Machine, ...options: EnqueueOptions[]): string[] {
+  const runs = options.map((terms) => ({ terms }));
+  const result = machine.submit({ type: 'run-jobs', name: 'job', runs, isLast: true });
+  assert.ok(result.type === 'runs');
+  return result.runs.map((one) => (one.type === 'run' ? one.run.id : assert.fail(one.message)));
+}
+
+/** Restores the rows into a new cluster, two minutes later. */
+function restoredFrom(machine: FrozenMachine): Server {
+  const server = formedAt(machine.nowMs + 2 * MINUTE_MS);
+  take(server, { ...BEGIN, level: machine.state.meta.featureLevel });
+  take(server, { backup, step: 'rows', rows: rowsOf({ machine }) });
+  take(server, { backup, step: 'end' });
+  server.advance(5 * SECOND_MS, ['n2']);
+  return server;
+}
+
+test('a restore from level 9 ends waiting, retrying and overdue runs and those behind a key, and keeps later ones', () => {
+  const old = new FrozenMachine(9);
+  const targets = [old.node('n1')];
+  const uid = old.put({ targets: 1, retries: 1 });
+  const keyed = { concurrencyKey: 'a' };
+  const [retrying = '', later = ''] = enqueue(old, {}, { ...keyed, delayMs: 3 * MINUTE_MS });
+  const due = enqueue(old, {}, {}, keyed, keyed, keyed, { delayMs: MINUTE_MS });
+  old.apply({ type: 'assign', nowMs: old.nowMs, items: [{ run: retrying, ordinal: null, targets }] });
+  old.finish(`${retrying}-0-1`, 'failed');
+  const phases = [...old.rows().values()].flatMap((row) => (row.type === 'wait' ? [row.phase] : []));
+  assert.deepEqual(phases, Array(4).fill(undefined));
+  assert.equal(due.filter((run) => old.state.has(keys.later(NEVER_MS, run))).length, 2);
+
+  const server = restoredFrom(old);
+
+  const { machine } = server;
+  for (const run of due) assert.deepEqual([machine.run(run)?.state, machine.run(run)?.reason], ['missed', 'restored']);
+  assert.deepEqual([machine.run(retrying)?.state, machine.run(later)?.state], ['failed', 'delayed']);
+  assert.deepEqual(runCounts(machine.status(uid)), { waiting: 0, delayed: 1, retrying: 0, running: 0 });
+  checkState(machine);
+  server.advance(MINUTE_MS, ['n2']);
+  assert.equal(machine.run(later)?.state, 'running');
+  checkState(machine);
+});
+
+test('a restore from level 9 drops a wait without a run and corrects the count, both results of run ID collisions', () => {
+  const old = new FrozenMachine(9);
+  const uid = old.put();
+  const [gone = '', intact = ''] = enqueue(old, {}, {});
+  old.state.delete(keys.run(...partsOfRun(gone)));
+  old.state.meta = { ...old.state.meta, waits: 3 };
+
+  const { machine } = restoredFrom(old);
+
+  assert.deepEqual([machine.state.meta.waits, machine.state.has(keys.wait(gone, null))], [0, false]);
+  assert.deepEqual([machine.run(intact)?.state, machine.status(uid).quarantine], ['missed', null]);
 });
 
 /** The state of this server, which was node n1, goes on as that of a new cluster. */
@@ -292,11 +340,10 @@ test('a recovery counts as an entry of a new term, gives the server its new id, 
 test('a recovery raises the feature level to that of its build, and keeps the version that has brought a level', () => {
   const server = leadingServer();
 
-  const raised = recover(server);
-  const again = recover(server, { version: '0.9.1' });
+  const raised = recover(server, { level: NEXT_LEVEL });
+  const again = recover(server, { level: NEXT_LEVEL, version: '0.9.1' });
 
-  for (const meta of [raised, again])
-    assert.deepEqual([meta.featureLevel, meta.featureVersion], [KNOWN_LEVEL, '0.9.0']);
+  for (const meta of [raised, again]) assert.deepEqual([meta.featureLevel, meta.featureVersion], [NEXT_LEVEL, '0.9.0']);
 });
 
 test('ids go on far above after each recovery: of the same copy at a later time, or with a clock that is behind', () => {
@@ -312,7 +359,6 @@ test('ids go on far above after each recovery: of the same copy at a later time,
 
 test('a recovered cluster takes the results that its server still holds, before what is open counts as lost', () => {
   const server = leadingServer();
-  raise(server);
   const { machine } = server;
   const uid = put(server, { name: 'minutely', schedule: '0 * * * * *', concurrency: 'allow' });
   server.advance(2 * MINUTE_MS, ['n1']);
@@ -347,7 +393,6 @@ test('a job of a backup goes by the calendar of the new cluster, if that has one
   const setCalendar = (server: Server, closed: readonly string[]) =>
     server.submit({ type: 'set-record', kind: 'calendar', name: 'holidays', value: { closed } });
   const old = leadingServer();
-  raise(old);
   setCalendar(old, []);
   const uid = put(old, { schedule: '0 9 * * *', calendars: ['holidays'] });
   const rows = rowsOf(old);
@@ -363,7 +408,6 @@ test('a job of a backup goes by the calendar of the new cluster, if that has one
 
 test('a run that was open in a backup starts no job that follows failures, since nobody knows how it has ended', () => {
   const old = leadingServer();
-  raise(old);
   const parent = put(old, { name: 'deploy', schedule: '0 * * * * *' });
   const child = put(old, { name: 'rollback', schedule: '', after: ['deploy failed'] });
   old.advance(MINUTE_MS, ['n1']);

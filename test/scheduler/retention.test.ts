@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { historyOf, retainedRuns } from '../../src/scheduler/state/model/reader.ts';
+import { FrozenMachine } from './frozen-machine.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
 
 /** A job fires each minute from 12:01 on, and each run ends before the next: as `ends` says, + for a success. */
-function runAll(changes: Partial<Job>, ends: string, level = KNOWN_LEVEL) {
-  const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
+function runAll(changes: Partial<Job>, ends: string, machine = new Machine()) {
   const target = machine.node('n1');
   const uid = machine.put({ schedule: '0 * * * * *', ...changes });
   const go = (more: string): void => {
@@ -101,11 +99,12 @@ test('a history is whole since the newest failure that went by its age', () => {
   assert.deepEqual(history(), [12, 2]);
 });
 
-test('below level 7 failures go as successes do, and what went then is not said to be here', () => {
-  const { machine, kept, history, go } = runAll({ keepRuns: 2 }, '-+-++', 6);
+test('the history does not claim to contain failures that were dropped below level 7', () => {
+  const machine = new FrozenMachine(6);
+  const { kept, history, go } = runAll({ keepRuns: 2 }, '-+-++', machine);
   const before = [kept(), history()];
 
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+  machine.upgrade();
   go('-++');
 
   assert.deepEqual(before, [

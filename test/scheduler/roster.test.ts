@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
 import { DEFAULT_LIMITS } from '../../src/raft/core/state.ts';
-import { nodeShortageField, Roster } from '../../src/scheduler/leader/cache/roster.ts';
+import { Roster } from '../../src/scheduler/leader/cache/roster.ts';
 import { encodeCommand } from '../../src/scheduler/state/model/command.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
@@ -69,18 +69,12 @@ test('a job that finds no free node is told how many match, and how many of thes
   assert.deepEqual(lack, { matching: 2, full: 1, drained: 1 });
 });
 
-test('a command says of the nodes that a job lacks only as much as all servers understand', () => {
-  const lacks = [3, 4, 6, 7].map((level) => {
-    const machine = new Machine();
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
-    machine.node('n1');
-    machine.roster.register({ ...(machine.roster.row('n1') as NodeRow), executors: ['http'] });
+test('a node shortage counts the matching nodes that lack the executor', () => {
+  const machine = new Machine();
+  machine.node('n1');
+  machine.roster.register({ ...(machine.roster.row('n1') as NodeRow), executors: ['http'] });
 
-    return nodeShortageField(machine.state, machine.roster, makeJob());
-  });
-
-  const lack = { matching: 1, full: 0, drained: 0 };
-  assert.deepEqual(lacks, [{}, { lack }, { lack }, { lack: { ...lack, incapable: 1 } }]);
+  assert.deepEqual(machine.roster.lackFor(makeJob()), { matching: 1, full: 0, drained: 0, incapable: 1 });
 });
 
 test('it is news when a node begins or ceases to take work or to be awaited, but not of one that is drained or unknown', () => {

@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { isAnyRunning } from '../../src/scheduler/state/queue/long-waits.ts';
+import { FrozenMachine } from './frozen-machine.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
-function setup(level: number = KNOWN_LEVEL): Machine {
+function setup(): Machine {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   machine.node('n1');
   return machine;
 }
@@ -59,14 +58,15 @@ test('creating a row never overwrites one, whether it is cached or only on disk'
 
 test('a job whose active runs collided below level 10 recovers, in whatever order they end', () => {
   for (let seed = 1; seed <= 12; seed += 1) {
-    const machine = setup(9);
+    const machine = new FrozenMachine(9);
+    machine.node('n1');
     const uid = machine.put({ name: 'mail', keepRuns: 1, concurrency: seed % 2 === 0 ? 'forbid' : 'replace' });
     const batch = machine.submit({ type: 'run-jobs', name: 'mail', runs: Array(15).fill({}), isLast: true }, 'import');
     const runs = batch.type === 'runs' ? batch.runs.flatMap((one) => (one.type === 'run' ? [one.run.id] : [])) : [];
     runToEnd(machine);
     runToEnd(machine);
     assert.ok(runs.includes(runToEnd(machine, 'import')), 'the run ids collide');
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
+    machine.upgrade();
 
     const random = seededRandom(seed);
     while (runs.length > 0) {

@@ -2,12 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RunOverrides } from '../../src/jobs/run.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine } from './machine.ts';
 
 function setup(): { readonly machine: Machine; readonly run: (change: RunOverrides) => readonly string[] | string } {
   const machine = new Machine();
-  machine.state.meta = { ...machine.state.meta, featureLevel: KNOWN_LEVEL };
   for (const name of ['web1', 'web2', 'web3']) machine.node(`id-${name}`, { name, tags: { role: 'web' } });
   machine.node('id-db1', { name: 'db1', tags: { role: 'db' } });
   machine.put({ tags: { role: 'web:2' } });

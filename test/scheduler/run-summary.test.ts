@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { endOfRun, summarizeRun } from '../../src/scheduler/state/notifications/run-summary.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
 
@@ -10,7 +9,6 @@ test('the message of a failed run tells of the node that failed for good, not of
     [1, 0],
   ] as const) {
     const machine = new Machine();
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
     const targets = [machine.node('n1'), machine.node('n2')] as const;
     const uid = machine.put({ schedule: '0 * * * * *', retries: 1 });
     machine.nowMs += MINUTE_MS;

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../../src/scheduler/state/model/command.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { MINUTE_MS, makeJob, NOON_MS, SECOND_MS } from './machine.ts';
 import { put, Server, leadingServer as setup } from './server.ts';
@@ -285,8 +284,6 @@ test('changes of one job that come at once cost one entry each', () => {
 
 test('backfills of one job that come at once cost one entry each', () => {
   const server = setup();
-  const { state } = server.machine;
-  state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
   const uid = put(server, { schedule: '* * * * * *', disabled: true });
   server.advance(30 * SECOND_MS, ['n1']);
   server.submit({ type: 'toggle-job', name: 'job', disabled: false });

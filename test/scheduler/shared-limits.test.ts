@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { noSuch } from '../../src/base/errors.ts';
 import { UNITS_MAX } from '../../src/jobs/fields/run-fields.ts';
 import type { LimitChange } from '../../src/jobs/placement/concurrency-limit.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from './machine.ts';
@@ -11,7 +10,6 @@ import { Machine, MINUTE_MS, SECOND_MS } from './machine.ts';
 /** Two jobs that are due each minute, and share one connection. */
 function setup() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const target = machine.node('n1');
   const setLimit = (units: number | null) => machine.submit({ type: 'set-limit', name: 'db', units });
   setLimit(1);

@@ -1,40 +1,31 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { NEVER_MS } from '../../src/scheduler/state/model/rows.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 
 /** A job that has just fired, and found no place. */
-function setup(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
-  const machine = machineAt(level);
+function setup(changes: Partial<Job> = {}) {
+  const machine = new Machine();
   const uid = machine.put({ schedule: '0 * * * * *', ...changes });
   machine.nowMs += MINUTE_MS;
   machine.fire(uid);
   return { machine, uid };
 }
 
-function machineAt(level: number): Machine {
-  const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
-  return machine;
-}
-
 test('start_within bounds the wait; without it the next instant does, if there is one', () => {
-  const cases: [Partial<Job>, number, number?][] = [
+  const cases: [Partial<Job>, number][] = [
     [{}, MINUTE_MS],
     [{ schedule: '0 1 12 * * *' }, 24 * 60 * MINUTE_MS],
-    [{ schedule: '0 1 12 * * *' }, 10 * MINUTE_MS, 8],
     [{ schedule: '@at 2026-01-01T12:01:00Z' }, NEVER_MS - NOON_MS - MINUTE_MS],
-    [{ schedule: '@at 2026-01-01T12:01:00Z' }, 10 * MINUTE_MS, 8],
     [{ startWithinMs: 5 * SECOND_MS }, 5 * SECOND_MS],
     [{ startWithinMs: 60 * MINUTE_MS }, 60 * MINUTE_MS],
   ];
-  for (const [changes, withinMs, level] of cases) {
-    const { machine, uid } = setup(changes, level);
+  for (const [changes, withinMs] of cases) {
+    const { machine, uid } = setup(changes);
 
     const startByMs = machine.openRuns(uid)[0]?.startByMs ?? 0;
-    assert.equal(startByMs - machine.nowMs, withinMs, `${JSON.stringify(changes)} ${level}`);
+    assert.equal(startByMs - machine.nowMs, withinMs, JSON.stringify(changes));
   }
 });
 
@@ -55,12 +46,11 @@ test('a run whose fire is committed late still ends its wait with the next insta
 });
 
 test('times that `catch_up: all` runs after a downtime wait until they have run, or as long as their job says', () => {
-  for (const [changes, withinMs, level] of [
-    [{}, NEVER_MS - NOON_MS - 10 * MINUTE_MS, KNOWN_LEVEL],
-    [{}, 24 * 60 * MINUTE_MS, 8],
-    [{ startWithinMs: 5 * MINUTE_MS }, 5 * MINUTE_MS, KNOWN_LEVEL],
+  for (const [changes, withinMs] of [
+    [{}, NEVER_MS - NOON_MS - 10 * MINUTE_MS],
+    [{ startWithinMs: 5 * MINUTE_MS }, 5 * MINUTE_MS],
   ] as const) {
-    const machine = machineAt(level);
+    const machine = new Machine();
     const uid = machine.put({ schedule: '0 * * * * *', catchUp: 'all', ...changes });
     machine.nowMs += 10 * MINUTE_MS;
 

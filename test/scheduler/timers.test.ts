@@ -1,13 +1,11 @@
 /** The leader begins delayed runs in time, and has few of them in its memory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put, type Server } from './server.ts';
 
-function setup(slots?: number, level = KNOWN_LEVEL): Server {
+function setup(slots?: number): Server {
   const server = leadingServer(slots);
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level, version: '' });
   put(server, { name: 'remind' });
   return server;
 }
@@ -38,19 +36,6 @@ test('a delayed run begins at its time, also under a leader that was elected mea
 
   assert.deepEqual([early, inTime], ['delayed', 'running']);
   assert.deepEqual([before, stateOf(server, late)], ['delayed', 'running']);
-});
-
-test('below feature level 10, a burst of delayed runs is released only up to half of those that may wait', () => {
-  const server = setup(8, 9);
-  server.submit({ type: 'set-settings', settings: { pendingRunsMax: 1_000 } });
-  const runs = Array.from({ length: 3_000 }, () => delay(server, 10 * MINUTE_MS));
-  const waits: number[] = [];
-  server.onApplied = () => waits.push(server.machine.state.meta.waits);
-
-  server.advance(10 * MINUTE_MS + SECOND_MS, ['n1']);
-
-  const begun = runs.filter((run) => stateOf(server, run) !== 'delayed').length;
-  assert.ok(begun >= 500 && Math.max(...waits) < 1_000, `${begun} have begun, and ${Math.max(...waits)} waited`);
 });
 
 test('a limit with a rate lets so many runs begin in its time, and the others after it', () => {

@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish } from './machine.ts';
 
 /** A parent that succeeds each minute from 12:01 on, and its child. */
-function setup(changes: Partial<Job> = {}, level = KNOWN_LEVEL) {
+function setup(changes: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
   const target = machine.node('n1');
   const parent = machine.put({ name: 'parent', schedule: '0 * * * * *' });
   const child = machine.put({ name: 'child', schedule: '', parentJob: 'parent', ...changes });
@@ -201,13 +199,4 @@ test('a child shows what became of the newest triggers', () => {
     [before, shown()],
     [undefined, { firstMs, lastMs, count: 2, outcome: 'skipped', reason: 'overlap' }],
   );
-});
-
-test('below level 7 a child has no ledger, and its row is as it was', () => {
-  const { machine, child, succeed } = setup({ concurrency: 'forbid' }, 6);
-
-  succeed(3);
-
-  assert.deepEqual([machine.ledger(child), machine.status(child).openRuns], [[], 1]);
-  assert.equal('triggeredMs' in (machine.openRuns(child)[0] ?? {}), false);
 });

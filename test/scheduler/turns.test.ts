@@ -111,7 +111,6 @@ test('who waits for a result stands behind no crowd of scheduled runs, and those
 
 test('while nothing is due no slot is kept for it: runs by hand take all that come free, with one entry', () => {
   const server = leadingServer();
-  server.machine.apply({ type: 'raise-level', nowMs: server.machine.clock.now(), level: KNOWN_LEVEL, version: '' });
   put(server, { name: 'many', targets: 1, concurrency: 'allow' });
   // The first node has eight slots.
   for (let count = 0; count < 28; count += 1) server.submit({ type: 'run-job', name: 'many' });

@@ -28,7 +28,6 @@ export function settle(machine: Machine): void {
 /** Jobs by name. A string is the job's `after`; an empty one makes a manual job. */
 export function graph(jobs: Record<string, string | Partial<Job>>) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 10, version: '' });
   const target = machine.node('n1', { slots: 10_000 });
   const put = (name: string, job: string | Partial<Job>) =>
     machine.put({ name, ...(typeof job !== 'string' ? job : job === '' ? {} : { after: job.split(', ') }) });

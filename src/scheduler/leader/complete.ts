@@ -188,11 +188,10 @@ function completeToggle(
 
 function completeRun(
   completing: CompletionContext,
-  call: WriteCall,
+  { request }: WriteCall,
   row: JobRow,
   { change, scheduledAtMs, isEvent, terms, checkedIndex }: Extract<Intent, { type: 'run-job' }>,
 ): Completed {
-  const { request } = call;
   const { state, roster, random, nowMs, isSettled } = completing;
   const job = { ...row.job, ...change };
   const { name } = job;

@@ -8,7 +8,7 @@ import type { Leader } from './leader.ts';
 export interface Genesis {
   readonly cluster: string;
   readonly settings: ClusterSettings;
-  /** Absent if a founding server may not support this level. The cluster then starts at the first level of its format and is raised later. */
+  /** Absent if a founding server may not support this level. The leader then raises the level later. */
   readonly firstLevel?: { readonly level: number; readonly version: string };
 }
 

@@ -23,6 +23,7 @@ import type { RecordRow } from '../model/record-rows.ts';
 import { readRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow, NodeRow, StateRow } from '../model/rows.ts';
+import { restoreWait } from '../queue/job-queue.ts';
 import { INDEX_GAP, idIndex, offsetForNow } from './id-index.ts';
 import { nextCalendarVersion } from './records.ts';
 
@@ -103,7 +104,8 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   settings: 'backup',
   jobs: 'backup',
   namesIndex: 'own',
-  waits: 'backup',
+  // Counted as the rows arrive, because run ID collisions in old data left the count too high.
+  waits: 'own',
   lanes: 'backup',
   lateFinishes: 'backup',
   requests: 'own',
@@ -210,6 +212,7 @@ function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
   if (row.type === 'meta') restoreMeta(applying, row);
   else if (row.type === 'record') restoreRecord(applying, key, row);
   else if (row.type === 'agent' || row.type === 'join-token') restoreAgentRow(applying, row);
+  else if (row.type === 'wait') restoreWait(applying, row);
   else if (isRestoredKind(row)) state.put(key, row);
   state.meta = { ...state.meta, restoring: { ...restoring, after: key, rows: restoring.rows + 1 } };
 }

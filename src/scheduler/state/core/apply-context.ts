@@ -91,8 +91,8 @@ export function patchRun(state: State, uid: string, key: string, change: Partial
 }
 
 /**
- * Follows a link in a list of runs. A run ID collision in old data can have left a dangling link.
- * Such a link ends the list, so that the other runs can proceed.
+ * Follows a link in a list of runs. A run ID collision in old data can have left a dangling link, which ends the list
+ * so that the other runs can proceed.
  */
 export function linkedRun(state: State, uid: string, key: string | null): string | null {
   return key === null || state.has(keys.run(uid, key)) ? key : null;

@@ -131,8 +131,8 @@ export class State {
   }
 
   /**
-   * Inserts a new row, and throws if the key is taken.
-   * `isUnique` skips the disk read, for a key that cannot have been used before.
+   * Inserts a new row, and throws if the key is taken. `isUnique` skips the disk read, for a key that cannot have been
+   * used before.
    */
   create(key: string, row: StateRow, isUnique = false): void {
     const cell = this.#cells.get(key) ?? (isUnique ? this.#add(key, null) : this.#load(key));

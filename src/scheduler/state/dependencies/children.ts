@@ -8,7 +8,7 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
 import { contain } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
-import type { TriggerCounts, TriggerRow } from '../model/queue-rows.ts';
+import type { StepEnd, TriggerCounts, TriggerRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow, OrphansRow } from '../model/rows.ts';
 import { NEW_STATUS } from '../model/status-row.ts';
@@ -70,11 +70,6 @@ function formatCycle(childOf: ReadonlyMap<string, string>, name: string): string
   do cycle.push(childOf.get(cycle.at(-1) as string) as string);
   while (cycle.at(-1) !== name);
   return cycle.join(' → ');
-}
-
-/** The jobs that may start when a run of this job has ended. */
-export function startedBy(state: State, uid: string): readonly string[] {
-  return statusRow(state, uid).children;
 }
 
 export function childrenOf({ state }: Pick<ApplyContext, 'state'>, parent: string): readonly string[] {
@@ -145,7 +140,7 @@ export function countChild({ state, work }: ApplyContext, { uid, job }: JobRow):
   work.children += 1 + (forbidsOverlap(job) ? statusRow(state, uid).openRuns : 0);
 }
 
-export function deferChildren({ state }: ApplyContext, ended: TriggerRow['ended'], children: readonly string[]): void {
+export function deferChildren({ state }: ApplyContext, ended: StepEnd, children: readonly string[]): void {
   const { first, next } = state.meta.triggers ?? { first: 0, next: 0 };
   state.create(keys.trigger(next), { type: 'trigger', ended, children }, true);
   state.meta = { ...state.meta, triggers: { first, next: next + 1 } };

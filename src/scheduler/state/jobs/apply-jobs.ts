@@ -55,7 +55,7 @@ import { tooManyBootJobs } from './boot-jobs.ts';
 export const CHILDREN_MAX = 1_000;
 
 export function putJob(applying: ApplyContext, command: Extract<Command, { type: 'put-job' }>): Applied {
-  const put = putOne(applying, command, { place: 0, scope: command.request.scope, skipsUnchanged: false });
+  const put = putOne(applying, command, { place: 0, skipsUnchanged: false });
   if (put.type === 'refused') return { result: put, answer: put };
   const { uid, job } = put.job;
   const isNew = put.change === 'created';
@@ -67,13 +67,12 @@ export function putJob(applying: ApplyContext, command: Extract<Command, { type:
 
 /** Each job succeeds or fails independently. */
 export function putJobs(applying: ApplyContext, command: Extract<Command, { type: 'put-jobs' }>): Applied {
-  const { scope } = command.request;
   /** Names of deferred jobs. Their children, and later puts of the same name, must be deferred too. */
   const later = new Set<string>();
   const jobs = command.puts.map((put, position): JobResult => {
     const { name } = put.job;
     if (![name, ...triggersOf(put.job).parents].some((other) => later.has(other))) {
-      const result = putListItem(applying, put, { place: position, scope, skipsUnchanged: true });
+      const result = putListItem(applying, put, { place: position, skipsUnchanged: true });
       if (result.type !== 'later') return result;
     }
     later.add(name);
@@ -110,8 +109,6 @@ export function isUnchanged(row: JobRow, job: Job, opening: Opening): boolean {
 interface PutContext {
   /** Position within the entry; part of a new job's uid. */
   readonly place: number;
-  /** The request's idempotency key, used for the id of the first run. */
-  readonly scope: string;
   /** Leave an unchanged job alone. False for a single put, which always starts a new generation. */
   readonly skipsUnchanged: boolean;
 }
@@ -119,7 +116,7 @@ interface PutContext {
 function putOne(
   applying: ApplyContext,
   { job: short, closing, opening, firstRun, expectedIndex }: JobPut,
-  { place: position, scope, skipsUnchanged }: PutContext,
+  { place: position, skipsUnchanged }: PutContext,
 ): Exclude<JobResult, { type: 'later' }> {
   const { state, index } = applying;
   const job = fullJob(short);
@@ -151,7 +148,7 @@ function putOne(
   else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, levelFlags(job));
   if (!isNoOp && statusRow(state, uid).isSpent) patchStatus(state, uid, { isSpent: false });
   const row = jobRow(state, uid) as JobRow;
-  if (firstRun !== null) runOnCreate(applying, row, { targets: firstRun });
+  if (firstRun !== null) runOnCreate(applying, row, firstRun);
   const change = known === undefined ? 'created' : isNoOp ? 'unchanged' : 'changed';
   return { type: 'job', job: jobView(state, row), change };
 }

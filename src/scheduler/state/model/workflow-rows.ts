@@ -1,6 +1,6 @@
 /**
- * Row types for workflow runs. A workflow run's id is `<uid of the root job>-w<key>`, and
- * sorts by creation time. Its rows outlive the root job.
+ * Row types for workflow runs. A workflow run's id is `<uid of the root job>-w<key>`, and sorts by creation time.
+ * Its rows outlive the root job.
  */
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
 import type { StepCounts, StepState, WorkflowContext } from '../../../jobs/workflows/workflow.ts';

@@ -5,8 +5,6 @@
  *   addWait ──► backoff ──endBackoff──► ready, in a lane ──endWait──► assigned, expired or cancelled
  *                                         ▲    │
  *                                         └ passed: later runs with its concurrency key go first
- *
- * A wait in a backup from below feature level 10 has no phase and is in no index. The restore ends it.
  */
 import { isOrderedRunId, partsOfRun } from '../../../jobs/ids.ts';
 import { type ApplyContext, jobRow, runRow } from '../core/apply-context.ts';
@@ -32,10 +30,23 @@ export function addWait(applying: ApplyContext, row: Omit<WaitRow, 'type'>, end:
   events.push({ type: 'waiting', wait });
 }
 
+/**
+ * Stores a wait from a backup, after the rows of its job and run. A wait from below feature level 10 is in no index
+ * yet, and a run ID collision may have left it without a run.
+ */
+export function restoreWait(applying: ApplyContext, wait: WaitRow): void {
+  const { state } = applying;
+  const [uid, run] = partsOfRun(wait.run);
+  const isIndexed = wait.phase !== undefined;
+  if (!isIndexed && (jobRow(state, uid) === undefined || !state.has(keys.run(uid, run)))) return;
+  state.put(keys.wait(wait.run, wait.ordinal), isIndexed ? wait : index(applying, wait, 'last'));
+  state.meta = { ...state.meta, waits: state.meta.waits + 1 };
+}
+
 export function endWait(applying: ApplyContext, run: string, ordinal: number | null): void {
   const { state, events } = applying;
   const wait = state.get<WaitRow>(keys.wait(run, ordinal));
-  if (wait?.phase !== undefined) unindex(applying, wait);
+  if (wait !== undefined) unindex(applying, wait);
   state.delete(keys.wait(run, ordinal));
   state.meta = { ...state.meta, waits: state.meta.waits - 1 };
   events.push({ type: 'wait-ended', run, ordinal });
@@ -47,7 +58,7 @@ export function replaceWait(applying: ApplyContext, changed: WaitRow): void {
   const key = keys.wait(changed.run, changed.ordinal);
   // Read it again: its neighbours may have changed since the caller did.
   const before = state.get<WaitRow>(key) as WaitRow;
-  const wait = before.phase === undefined ? changed : reindex(applying, before, withoutIndex(changed));
+  const wait = reindex(applying, before, withoutIndex(changed));
   state.put(key, wait);
   events.push({ type: 'waiting', wait });
 }
@@ -67,10 +78,10 @@ export function endBackoff(applying: ApplyContext, { run, ordinal }: WaitId): vo
   if (wait?.phase === 'backoff') replaceWait(applying, wait);
 }
 
-/** Returns the time of an indexed wait's row in `deadline/`, or null if it has none. */
+/** Returns the time of a wait's row in `deadline/`, or null if it has none. */
 export function deadlineOf({ phase, fromMs, untilMs }: WaitRow): number | null {
   if (phase === 'backoff') return fromMs;
-  return phase === undefined || untilMs >= NEVER_MS ? null : untilMs;
+  return untilMs >= NEVER_MS ? null : untilMs;
 }
 
 function index(applying: ApplyContext, given: WaitRow, end: 'first' | 'last'): WaitRow {

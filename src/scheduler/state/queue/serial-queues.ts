@@ -23,7 +23,7 @@ export function queueKeyOfJob(job: Job): string | undefined {
   return queuesAllRuns(job) ? '' : undefined;
 }
 
-/** Whether a delayed run waits for its turn. Below feature level 10 it was stored with a start time that never comes. */
+/** Whether a delayed run waits for its turn. In a backup from below feature level 10, its start time never comes. */
 export function isBehindKey({ isBehind, beginsMs }: RunRow): boolean {
   return isBehind === true || beginsMs === NEVER_MS;
 }

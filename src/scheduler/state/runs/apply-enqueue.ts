@@ -220,10 +220,10 @@ function isJobBlocked({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, a
 }
 
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
-export function runOnCreate(applying: ApplyContext, row: JobRow, requested: Pick<RunRequest, 'targets'>): void {
+export function runOnCreate(applying: ApplyContext, row: JobRow, targets: RunRequest['targets']): void {
   const terms = optionsForJob(row.job);
   if (terms.key !== undefined && unpurgedRunWithKey(applying, row.uid, terms.key) !== undefined) return;
-  createRequestedRun(applying, row, requested, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
+  createRequestedRun(applying, row, { targets }, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
 }
 
 /** Applies the job's defaults. Its key is escaped like a caller's, so that it never equals a key of `run again`. */
@@ -265,7 +265,9 @@ function createRequestedRun(
   }
   const { key, keyForMs, concurrencyKey: line, priority } = terms;
   const origin = {
-    ...{ cause, scheduledAtMs: null, beginsMs },
+    cause,
+    scheduledAtMs: null,
+    beginsMs,
     ...(line === undefined ? {} : { line }),
     ...(priority === undefined ? {} : { priority }),
     fields: {

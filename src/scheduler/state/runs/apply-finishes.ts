@@ -130,8 +130,8 @@ function acceptLateResult(applying: ApplyContext, job: JobRow, row: ExecutionRow
 }
 
 /**
- * A stopping node kills its executions and reports them as lost. They are
- * known to be dead, so they count as failed, or as cancelled if the run was being cancelled.
+ * A stopping node kills its executions and reports them as lost. They are known to be dead, so they count as failed, or
+ * as cancelled if the run was being cancelled.
  */
 function reclassifyFinish({ isStopped }: RunRow, reported: Finish): Finish {
   if (reported.outcome !== 'lost' || reported.reason !== NODE_STOPPED) return reported;

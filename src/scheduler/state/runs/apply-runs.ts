@@ -165,7 +165,6 @@ export function startWaiting(applying: ApplyContext, row: JobRow, { id, cause, s
 }
 
 function waitForSlot(applying: ApplyContext, job: JobRow, run: string, untilMs: number): void {
-  // `fromMs` lets a new leader restore the arrival order.
   const fromMs = applying.loggedMs;
   const row = runRow(applying.state, run);
   const first = row.priority === undefined ? {} : { priority: row.priority };

@@ -43,7 +43,8 @@ function submitFollowUp(applying: ApplyContext, id: string, row: BatchRow, follo
       // The job's default key would merge the follow-ups of different batches.
       { ...target, job: { ...target.job, key: '' } },
       {
-        ...{ targets: [], afterBatch },
+        targets: [],
+        afterBatch,
         ...(change === undefined ? {} : { change }),
         ...(followUp.offsetMs === 0 ? {} : { offsetMs: followUp.offsetMs }),
       },

@@ -6,10 +6,10 @@
  *        ▲                                                 ├─► triggerChild ─► a run
  *        └─────────────────────────────────────────────────┴── upstream failed, skipped, missed, continued
  */
-import { recordParentEnd } from '../dependencies/parent-runs.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { drainTriggers, forChildren } from '../dependencies/children.ts';
+import { recordParentEnd } from '../dependencies/parent-runs.ts';
 import type { StepEnd } from '../model/queue-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';

@@ -115,7 +115,7 @@ export function markEnded(applying: ApplyContext, before: RunRow, end: RunState,
   const run = move(state, before, { state: end, reason, finishedMs: loggedMs });
   unlink(state, 'active', run);
   const { finishedNext, queued } = statusRow(state, uid);
-  // The number of such a run in the list of ended runs is never reused either.
+  // If a run's ID is unique, so is its number in the list of ended runs.
   const isUnique = hasUniqueId(run);
   state.create(keys.finished(uid, finishedNext), { type: 'finished', run: key }, isUnique);
   state.create(keys.ended(loggedMs, run.id), { type: 'ended', state: end }, isUnique);
