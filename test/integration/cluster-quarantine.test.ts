@@ -26,7 +26,6 @@ test('a throw in apply quarantines one job, while a job that is due every second
   const command = ['env', `NODE_OPTIONS=--import=${preload}`, node, ...main] as const;
   const cluster = await Cluster.start({ command, agents: { a1: 'role=any' } });
   context.after(() => cluster.close());
-  await cluster.untilNewestLevel();
   const put = async (name: string) => {
     const job = { name, schedule: '* * * * * *', command: 'true', start_within: '1m' };
     return (await cluster.call('POST', '/v1/jobs', { body: job, status: 201 })).body;

@@ -1,16 +1,13 @@
 /**
- * A model of `after`. A job without a schedule is triggered exactly once each time all of its parents have ended as required since its
- * last trigger, or one of them with `after_any`; from feature level 10 on, `join-checks.ts` and `step-trigger-checks.ts` judge that.
- * At every level, a scheduled run does not start before its parents have ended as required.
+ * A model of `after` for scheduled jobs: a run does not start before its parents have ended as required.
+ * `join-checks.ts` and `step-trigger-checks.ts` check the jobs without a schedule.
  */
 import { causeOfRun, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { CAUSE, type RunState } from '../../src/jobs/run.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { TriggerRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
@@ -29,8 +26,6 @@ export class AfterChecks {
   readonly #ledger: Ledger;
   /** By child uid. */
   readonly #ends = new Map<string, Ends>();
-  /** By child uid: expected minus recorded triggers. */
-  readonly #owed = new Map<string, number>();
   /** Runs with a stopped attempt, whose rows may be gone when they end. */
   readonly #stopped = new Set<string>();
 
@@ -57,26 +52,9 @@ export class AfterChecks {
 
   record(state: State, event: StateEvent): void {
     if (event.type === 'stopped') this.#stopped.add(parseExecutionId(event.execution)?.run ?? '');
-    if (event.type === 'fired' && event.isTrigger === true && this.#ledger.jobOf(event.uid)?.after != null)
-      this.#owe(event.uid, -1);
     if (event.type === 'assigned') this.#checkStart(state, event.execution);
     const end = this.#endIn(state, event);
     if (end !== undefined) for (const uid of this.#ledger.uids) this.#arrive(uid, this.#ledger.jobOf(uid) as Job, end);
-  }
-
-  /** After each entry. Later entries may start children that this one left. */
-  settle(state: State): void {
-    if (isAtLevel(state, 10)) return this.#owed.clear();
-    if (pendingTriggers(state) > 0) return;
-    for (const [uid, owed] of this.#owed) {
-      const name = this.#ledger.jobOf(uid)?.name;
-      check(
-        owed === 0 || name === undefined,
-        () =>
-          `entry ${state.meta.appliedIndex}: ${name} has ${Math.abs(owed)} triggers too ${owed > 0 ? 'few' : 'many'}`,
-      );
-    }
-    this.#owed.clear();
   }
 
   /** A scheduled time or a trigger may be missed without a run. */
@@ -97,16 +75,11 @@ export class AfterChecks {
   #arrive(uid: string, job: Job, { job: parent, state: end }: End): void {
     if (!isRequired(job, parent, end)) return;
     const { isScheduled, isOneEnough } = triggersOf(job);
-    if (isOneEnough && !isScheduled) return this.#owe(uid, 1);
+    if (isOneEnough && !isScheduled) return;
     const kept = [...(this.#ends.get(uid) ?? [])].filter(([name, state]) => isRequired(job, name, state));
     const ends = new Map(kept).set(parent, end);
     const isTriggered = !isScheduled && isSatisfied(job, ends);
     this.#ends.set(uid, isTriggered ? new Map() : ends);
-    if (isTriggered) this.#owe(uid, 1);
-  }
-
-  #owe(uid: string, count: number): void {
-    this.#owed.set(uid, (this.#owed.get(uid) ?? 0) + count);
   }
 
   /** A run from before the job's last update may have required other parents. */

@@ -3,7 +3,6 @@
 import { idIndex } from '../../src/scheduler/state/cluster/id-index.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { AuditList, AuditRow, VersionRow, VersionsRow } from '../../src/scheduler/state/model/audit-rows.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Result } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
@@ -19,7 +18,6 @@ export function checkNoted(
     isNewRun,
   }: { readonly result: Result; readonly jobs: readonly JobView[]; readonly isNewRun: boolean },
 ): void {
-  if (!isAtLevel(state, 8)) return;
   const index = idIndex(state.meta);
   if (isNewRun && result.type === 'run') {
     const noted = notedBy(state, 'run', index);

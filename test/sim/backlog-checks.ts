@@ -1,7 +1,6 @@
 /** A job's runs are rejected only because of its own backlog, and `max_backlog` holds. For jobs with one target. */
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { listedRuns } from './vain-waits.ts';
 import { check } from './violation.ts';
@@ -12,7 +11,7 @@ const DEFAULT_SHARE = 0.9;
 /** `outcomes` are those of the entry that was just applied. The backlog is counted from the rows. */
 export function checkBacklogCap(state: State, uid: string, outcomes: readonly RunOutcome[]): void {
   const job = jobRow(state, uid)?.job;
-  if (job === undefined || !isAtLevel(state, 10)) return;
+  if (job === undefined) return;
   const active = [...listedRuns(state, uid, 'openHead'), ...listedRuns(state, uid, 'delayedHead')];
   const cap = job.maxBacklog ?? Math.ceil(DEFAULT_SHARE * state.meta.settings.pendingRunsMax);
   for (const outcome of outcomes) {

@@ -6,7 +6,6 @@
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
@@ -25,7 +24,7 @@ const TRIED_MS = 120_000;
 
 export async function meetCrowds(world: World, workload: Workload): Promise<void> {
   const { plan } = world;
-  if (!plan.isCrowded || !isAtLevel(stateOf(world.steadyLeader), 9)) return;
+  if (!plan.isCrowded) return;
   await letAllRun(world, workload, []);
   const ask = (intents: readonly Intent[]): Promise<readonly string[]> => askAll(world, workload, intents);
 

@@ -7,7 +7,6 @@ import { queuesAllRuns } from '../../src/jobs/job.ts';
 import { isFinished } from '../../src/jobs/run.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { SerialQueueRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
@@ -83,7 +82,7 @@ export class DelayChecks {
     const { loggedMs } = state.meta;
     const { job, generation } = state.get<JobRow>(keys.job(uid)) ?? {};
     const run = state.get<RunRow>(keys.run(uid, key));
-    if (job === undefined || run?.state !== 'running' || !isAtLevel(state, 10)) return;
+    if (job === undefined || run?.state !== 'running') return;
     const running = [...openRuns(state, uid)].filter((other) => other.state === 'running');
     check(!queuesAllRuns(job) || running.length <= 1, () => `${id} of a job with queue-all does not start alone`);
     if (run.line === undefined || run.line === '') return;

@@ -3,7 +3,6 @@ import { createHmac } from 'node:crypto';
 import type { HookHeaders } from '../../src/api/request.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import { randomInteger } from '../../src/base/random.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
@@ -13,7 +12,7 @@ import { WEBHOOK_SECRET } from './job-field-draws.ts';
 import { Player } from './player.ts';
 import type { SimDoors, SimSubscription } from './sim-doors.ts';
 import type { SimNode } from './sim-node.ts';
-import { readableState, stateOf } from './standing.ts';
+import { readableState } from './standing.ts';
 import { check } from './violation.ts';
 import type { Workload } from './workload.ts';
 import type { World } from './world.ts';
@@ -43,7 +42,7 @@ export class EventSenders extends Player {
   /** After the faults: every server subscribes to the subjects of the current jobs, and every event starts a run. */
   async checkService(workload: Workload): Promise<void> {
     const { world } = this;
-    if (!world.plan.hasAllFields || !isAtLevel(stateOf(world.steadyLeader), 9)) return;
+    if (!world.plan.hasAllFields) return;
     const name = 'fresh-events';
     const triggers = { webhookSecret: WEBHOOK_SECRET, natsSubjects: ['fresh.*'] };
     const job = { ...PLAIN_JOB, name, executorConfig: { command: 'true' }, targets: 1, ...triggers };

@@ -6,8 +6,8 @@ import { WORKFLOW_MISTAKES } from './workflow-mistakes.ts';
 const WITHOUT_FLAG: readonly Mistake[] = [
   {
     name: 'a job starts before all parents in its after have ended',
-    file: 'scheduler/state/dependencies/parent-runs.js',
-    find: 'arrived.length === parents.length',
+    file: 'scheduler/state/runs/join-parents.js',
+    find: 'arrived.length === triggersOf(job).parents.length',
     replace: 'arrived.length > 0',
     seedsMax: 20,
   },

@@ -45,8 +45,8 @@ export interface Drawing extends JobDrawing {
 }
 
 interface Draw<Drawn> {
-  /** All servers know it from this feature level on. */
-  readonly level: number;
+  /** The feature level that it requires. Absent if every level supports it. */
+  readonly level?: number;
   /** Undefined: there is nothing to ask for just now. */
   readonly draw: (drawing: Drawing) => Drawn | undefined;
 }
@@ -63,7 +63,6 @@ const DAY_MS = 86_400_000;
 const INTENTS: IntentDraws = {
   'put-job': {
     weight: 30,
-    level: 1,
     draw: (drawing) => {
       const { random, state } = drawing;
       const job = drawJob(drawing);
@@ -73,7 +72,6 @@ const INTENTS: IntentDraws = {
   /** As files are put: jobs that are there and new ones, in any order, some twice. */
   'put-jobs': {
     weight: 15,
-    level: 3,
     draw: (drawing) => {
       const { random } = drawing;
       const names = ['listed-one', 'listed-two'];
@@ -84,25 +82,23 @@ const INTENTS: IntentDraws = {
       return { type: 'put-jobs', jobs };
     },
   },
-  'delete-job': { weight: 6, level: 1, draw: ({ random }) => ({ type: 'delete-job', name: drawName(random) }) },
+  'delete-job': { weight: 6, draw: ({ random }) => ({ type: 'delete-job', name: drawName(random) }) },
   'toggle-job': {
     weight: 9,
-    level: 1,
-    draw: ({ random, state }) => {
-      const way = isAtLevel(state, 2) && chance(random, 0.5) ? { disabled: chance(random, 0.5) } : {};
+    draw: ({ random }) => {
+      const way = chance(random, 0.5) ? { disabled: chance(random, 0.5) } : {};
       return { type: 'toggle-job', name: drawName(random), ...way };
     },
   },
   'run-job': {
     weight: 24,
-    level: 1,
     draw: (drawing) => {
-      const { random, nowMs, state } = drawing;
-      const change = isAtLevel(state, 4) && chance(random, 0.4) ? { change: drawRunChange(drawing) } : {};
-      const isBackfill = isAtLevel(state, 4) && chance(random, 0.25);
+      const { random, nowMs } = drawing;
+      const change = chance(random, 0.4) ? { change: drawRunChange(drawing) } : {};
+      const isBackfill = chance(random, 0.25);
       const pastMs = Math.floor((nowMs - randomInteger(random, 0, PAST_MS_MAX)) / 1_000) * 1_000;
-      const isEvent = !isBackfill && isAtLevel(state, 9) && chance(random, 0.3);
-      const hasTerms = !isBackfill && !isEvent && isAtLevel(state, 9) && chance(random, 0.4);
+      const isEvent = !isBackfill && chance(random, 0.3);
+      const hasTerms = !isBackfill && !isEvent && chance(random, 0.4);
       const name = drawName(random);
       return {
         type: 'run-job',
@@ -117,10 +113,9 @@ const INTENTS: IntentDraws = {
   },
   'run-jobs': {
     weight: 4,
-    level: 9,
     draw: (drawing) => {
-      const { random, state } = drawing;
-      if (isAtLevel(state, 10) && chance(random, 0.5)) {
+      const { random } = drawing;
+      if (chance(random, 0.5)) {
         // Few request ids, so that events repeat within and across batches.
         const events = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({
           requestId: `event ${randomInteger(random, 0, 30)}`,
@@ -131,8 +126,8 @@ const INTENTS: IntentDraws = {
       }
       const runs = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({ terms: drawTerms(drawing) }));
       const name = drawName(random);
-      const kind = isAtLevel(state, 10) && chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
-      const isFollowed = isAtLevel(state, 10) && !('isUnbatched' in kind) && chance(random, 0.7);
+      const kind = chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
+      const isFollowed = !('isUnbatched' in kind) && chance(random, 0.7);
       const next = isFollowed ? { followUp: { name: drawName(random), invalidRuns: 0 } } : {};
       const isLast = chance(random, 0.9);
       return { type: 'run-jobs', name, runs, isLast, ...kind, ...next, ...drawVersion(drawing, name) };
@@ -141,7 +136,6 @@ const INTENTS: IntentDraws = {
   /** The newest run of some job, as a server sees it: it may have ended by then, or not have begun. */
   'stop-run': {
     weight: 6,
-    level: 3,
     draw: ({ random, state }) => {
       const uid = state.get<NameRow>(keys.name(drawName(random)))?.uid;
       const run = uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid))?.openHead;
@@ -151,7 +145,6 @@ const INTENTS: IntentDraws = {
   /** Kept failures from both ends of the list, and the newest finished run. */
   'settle-failures': {
     weight: 6,
-    level: 10,
     draw: ({ random, state }) => {
       const name = drawName(random);
       const uid = state.get<NameRow>(keys.name(name))?.uid;
@@ -168,17 +161,14 @@ const INTENTS: IntentDraws = {
   },
   'drain-node': {
     weight: 1,
-    level: 4,
     draw: ({ random, nodes }) => ({ type: 'drain-node', name: pick(random, nodes) }),
   },
   'undrain-node': {
     weight: 4,
-    level: 4,
     draw: ({ random, nodes }) => ({ type: 'undrain-node', name: pick(random, nodes) }),
   },
   'set-pause': {
     weight: 7,
-    level: 4,
     draw: ({ random, nowMs }) => {
       const untilMs = chance(random, 0.5) ? nowMs + randomInteger(random, 1_000, 20_000) : null;
       const pause = chance(random, 0.5) ? null : { untilMs, reason: 'to see' };
@@ -188,7 +178,6 @@ const INTENTS: IntentDraws = {
   /** Somebody mends what is wrong with a job. */
   'take-job': {
     weight: 2,
-    level: 9,
     draw: ({ random, nowMs }) => {
       const untilMs = chance(random, 0.3) ? null : nowMs + randomInteger(random, 1_000, 60_000);
       return { type: 'take-job', name: drawName(random), untilMs };
@@ -197,12 +186,10 @@ const INTENTS: IntentDraws = {
   /** No job is quarantined here, since a contained failure fails the seed: the release must change nothing. */
   'unquarantine-job': {
     weight: 1,
-    level: 10,
     draw: ({ random }) => ({ type: 'unquarantine-job', name: drawName(random) }),
   },
   'purge-queue': {
     weight: 1,
-    level: 10,
     draw: ({ random }) => ({
       type: 'purge-queue',
       name: drawName(random),
@@ -211,7 +198,6 @@ const INTENTS: IntentDraws = {
   },
   'cancel-workflow': {
     weight: 2,
-    level: 10,
     draw: (drawing) => {
       const workflow = drawWorkflow(drawing);
       return workflow === undefined ? undefined : { type: 'cancel-workflow', workflow };
@@ -219,7 +205,6 @@ const INTENTS: IntentDraws = {
   },
   'retry-workflow': {
     weight: 3,
-    level: 10,
     draw: (drawing) => {
       const { random, state } = drawing;
       const workflow = drawWorkflow(drawing);
@@ -232,22 +217,20 @@ const INTENTS: IntentDraws = {
   /** Runs go on while their limit is gone, and count when it is back. */
   'set-limit': {
     weight: 3,
-    level: 4,
-    draw: ({ random, state }) => {
+    draw: ({ random }) => {
       const [name, units] = pick(random, Object.entries(LIMITS));
-      if (isAtLevel(state, 7) && chance(random, 0.2)) return { type: 'set-limit', name, units: null };
-      const isRated = isAtLevel(state, 9) && chance(random, 0.4);
+      if (chance(random, 0.2)) return { type: 'set-limit', name, units: null };
+      const isRated = chance(random, 0.4);
       const rate = { count: randomInteger(random, 1, 5), perMs: pick(random, [1_000, 10_000]) };
       return { type: 'set-limit', name, units, ...(isRated ? { rate } : {}) };
     },
   },
   'set-record': {
     weight: 8,
-    level: 8,
-    draw: ({ random, nowMs, state }) => {
+    draw: ({ random, nowMs }) => {
       // Calendars change what jobs do, the others nothing that is looked at here.
-      const isCalendar = isAtLevel(state, 9) && chance(random, 0.6);
-      const kind = isCalendar ? 'calendar' : pick(random, Object.keys(RECORDS) as DrawnKind[]);
+      const isCalendar = chance(random, 0.6);
+      const kind = isCalendar ? 'calendar' : pick(random, Object.keys(RECORDS) as RecordKind[]);
       const value = chance(random, 0.2) ? null : RECORDS[kind](random, nowMs);
       const isNew = value !== null && chance(random, 0.2) ? { isNew: true } : {};
       return { type: 'set-record', kind, name: pick(random, TEAMS), value, ...isNew } as {
@@ -258,12 +241,10 @@ const INTENTS: IntentDraws = {
   /** Drawn only on request (`Workload.changeAgents`), so that the recorded seeds keep their traces. */
   'change-agents': {
     weight: 0,
-    level: 10,
     draw: ({ random, nowMs, nodes }) => ({ type: 'change-agents', ...drawAgentChange(random, nowMs, nodes) }),
   },
   note: {
     weight: 1,
-    level: 8,
     draw: ({ random }) => ({
       type: 'note',
       notes: [
@@ -273,7 +254,6 @@ const INTENTS: IntentDraws = {
   },
   'note-deliveries': {
     weight: 1,
-    level: 10,
     draw: ({ random, nowMs }) => {
       const delivery = { reason: 'unauthorized', count: 2, firstMs: nowMs, lastMs: nowMs, message: 'wrong' } as const;
       return { type: 'note-deliveries', jobs: [{ name: drawName(random), deliveries: [delivery] }] };
@@ -282,7 +262,6 @@ const INTENTS: IntentDraws = {
   /** Uploads that are abandoned. */
   'stage-payload': {
     weight: 1,
-    level: 10,
     draw: ({ random }) => ({
       type: 'stage-payload',
       name: drawName(random),
@@ -294,17 +273,15 @@ const INTENTS: IntentDraws = {
   /** People who come from another scheduler bring counters. */
   'note-results': {
     weight: 3,
-    level: 8,
     draw: ({ random, nowMs }) => ({
       type: 'note-results',
       results: Array.from({ length: randomInteger(random, 1, 4) }, () => drawResults(random, nowMs)),
     }),
   },
-  'forget-runs': { weight: 3, level: 8, draw: ({ random }) => ({ type: 'forget-runs', name: drawName(random) }) },
+  'forget-runs': { weight: 3, draw: ({ random }) => ({ type: 'forget-runs', name: drawName(random) }) },
   /** Refused, since the cluster has had jobs: `way-back.ts` restores new ones. */
   restore: {
     weight: 0.2,
-    level: 8,
     draw: ({ state: { meta } }) =>
       meta.namesIndex === 0
         ? undefined
@@ -312,9 +289,8 @@ const INTENTS: IntentDraws = {
   },
   'set-settings': {
     weight: 2,
-    level: 1,
     draw: ({ random, state }) => {
-      const known = Object.entries(SETTINGS).filter(([, { level }]) => isAtLevel(state, level));
+      const known = Object.entries(SETTINGS).filter(([, entry]) => isSupported(state, entry));
       const [name, { draw }] = pick(random, known);
       return { type: 'set-settings', settings: { [name]: draw(random) } };
     },
@@ -323,42 +299,41 @@ const INTENTS: IntentDraws = {
 
 const SETTINGS: {
   readonly [Name in keyof Required<ClusterSettings>]: {
-    readonly level: number;
+    readonly level?: number;
     readonly draw: (random: Random) => ClusterSettings[Name];
   };
 } = {
   defaultZone: {
-    level: 1,
     draw: (random) => (chance(random, 0.5) ? DEFAULT_CLUSTER_SETTINGS.defaultZone : drawZone(random)),
   },
-  defaultTargets: { level: 1, draw: (random) => (chance(random, 0.5) ? 'all' : randomInteger(random, 1, 3)) },
+  defaultTargets: { draw: (random) => (chance(random, 0.5) ? 'all' : randomInteger(random, 1, 3)) },
   // The checks remember the fires of a whole seed.
-  keepFiresMs: { level: 1, draw: (random) => randomInteger(random, 30, 400) * DAY_MS },
-  pendingRunsMax: { level: 1, draw: (random) => pick(random, [5, 50, DEFAULT_CLUSTER_SETTINGS.pendingRunsMax]) },
-  keepAuditMs: { level: 8, draw: (random) => randomInteger(random, 30, 400) * DAY_MS },
+  keepFiresMs: { draw: (random) => randomInteger(random, 30, 400) * DAY_MS },
+  pendingRunsMax: { draw: (random) => pick(random, [5, 50, DEFAULT_CLUSTER_SETTINGS.pendingRunsMax]) },
+  keepAuditMs: { draw: (random) => randomInteger(random, 30, 400) * DAY_MS },
 };
 
 /** What a run by hand does otherwise than its job says. */
 const RUN_CHANGES: { readonly [Name in keyof Required<RunOverrides>]: Draw<NonNullable<RunOverrides[Name]>> } = {
-  executor: { level: 4, draw: () => 'shell' },
-  executorConfig: { level: 4, draw: ({ random }) => ({ [pick(random, ['command', 'env', 'payload'])]: 'A=1' }) },
-  tags: { level: 4, draw: ({ random }) => drawTags(random) ?? {} },
-  targets: { level: 4, draw: ({ random }) => randomInteger(random, 1, 3) },
-  node: { level: 9, draw: ({ random, nodes }) => pick(random, nodes) },
-  event: { level: 10, draw: () => 'push' },
+  executor: { draw: () => 'shell' },
+  executorConfig: { draw: ({ random }) => ({ [pick(random, ['command', 'env', 'payload'])]: 'A=1' }) },
+  tags: { draw: ({ random }) => drawTags(random) ?? {} },
+  targets: { draw: ({ random }) => randomInteger(random, 1, 3) },
+  node: { draw: ({ random, nodes }) => pick(random, nodes) },
+  event: { draw: () => 'push' },
   /** Only events have one: `event-senders.ts` sends them to jobs with `gather_payloads`. */
-  storedPayload: { level: 10, draw: () => undefined },
+  storedPayload: { draw: () => undefined },
 };
 
 /** When a run begins, and how it meets others. */
 const RUN_TERMS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw<NonNullable<EnqueueOptions[Name]>> } = {
-  atMs: { level: 9, draw: ({ random, nowMs }) => nowMs + randomInteger(random, -1_000, 60_000) },
-  delayMs: { level: 9, draw: ({ random }) => randomInteger(random, 0, 30_000) },
-  key: { level: 9, draw: ({ random }) => pick(random, RUN_KEYS) },
-  keyForMs: { level: 9, draw: ({ random }) => randomInteger(random, 1, 60_000) },
-  concurrencyKey: { level: 9, draw: ({ random }) => pick(random, ['customer-1', 'customer-2']) },
-  priority: { level: 9, draw: ({ random }) => randomInteger(random, 0, 9) },
-  onSameKey: { level: 9, draw: ({ random }) => pick(random, ON_SAME_KEY) },
+  atMs: { draw: ({ random, nowMs }) => nowMs + randomInteger(random, -1_000, 60_000) },
+  delayMs: { draw: ({ random }) => randomInteger(random, 0, 30_000) },
+  key: { draw: ({ random }) => pick(random, RUN_KEYS) },
+  keyForMs: { draw: ({ random }) => randomInteger(random, 1, 60_000) },
+  concurrencyKey: { draw: ({ random }) => pick(random, ['customer-1', 'customer-2']) },
+  priority: { draw: ({ random }) => randomInteger(random, 0, 9) },
+  onSameKey: { draw: ({ random }) => pick(random, ON_SAME_KEY) },
 };
 
 const PAUSED: { readonly [Type in PauseChange['of']['type']]: (random: Random) => Typed<PauseChange['of'], Type> } = {
@@ -367,13 +342,11 @@ const PAUSED: { readonly [Type in PauseChange['of']['type']]: (random: Random) =
   all: () => ({ type: 'all' }),
 };
 
-/** Sign-outs need feature level 10, and are applied like tokens. */
-type DrawnKind = Exclude<RecordKind, 'sign-out'>;
-
-const RECORDS: { readonly [Kind in DrawnKind]: (random: Random, nowMs: number) => Records[Kind] } = {
+const RECORDS: { readonly [Kind in RecordKind]: (random: Random, nowMs: number) => Records[Kind] } = {
   token: (random) => ({ hash: sha256Hex(String(random())), role: pick(random, ['admin', 'operator'] as const) }),
   secret: (random) => ({ sealed: sha256Hex(String(random())) }),
   calendar: (random, nowMs) => ({ closed: [drawClosure(random, nowMs)] }),
+  'sign-out': (random) => (chance(random, 0.5) ? { isOwn: true } : {}),
 };
 
 export const INTENT_TYPES = Object.keys(INTENTS) as readonly Intent['type'][];
@@ -381,13 +354,17 @@ export const INTENT_TYPES = Object.keys(INTENTS) as readonly Intent['type'][];
 export const drawAgentIntent = INTENTS['change-agents'].draw;
 
 export function drawIntent(drawing: Drawing): Intent | undefined {
-  const known = Object.values(INTENTS).filter(({ level }) => isAtLevel(drawing.state, level));
+  const known = Object.values(INTENTS).filter((entry) => isSupported(drawing.state, entry));
   let left = drawing.random() * known.reduce((sum, { weight }) => sum + weight, 0);
   for (const { weight, draw } of known) {
     left -= weight;
     if (left < 0) return draw(drawing);
   }
   return undefined;
+}
+
+function isSupported(state: State, { level }: { readonly level?: number }): boolean {
+  return level === undefined || isAtLevel(state, level);
 }
 
 /** The workflow run of some job's newest active or finished run. */
@@ -415,14 +392,14 @@ function drawTerms(drawing: Drawing): EnqueueOptions {
 
 function drawSome<Drawn>(drawing: Drawing, table: Readonly<Record<string, Draw<unknown>>>): Drawn {
   const { random, state } = drawing;
-  const known = Object.entries(table).filter(([, { level }]) => isAtLevel(state, level));
+  const known = Object.entries(table).filter(([, entry]) => isSupported(state, entry));
   const chosen = known.filter(() => chance(random, 0.4));
   return Object.fromEntries(chosen.map(([name, { draw }]) => [name, draw(drawing)])) as Drawn;
 }
 
 /** Some clients say which version of the job they have read: often the present one. */
 function drawExpected(random: Random, state: State, name: string): VersionCondition {
-  if (!isAtLevel(state, 7) || !chance(random, 0.1)) return {};
+  if (!chance(random, 0.1)) return {};
   const uid = state.get<NameRow>(keys.name(name))?.uid;
   const row = uid === undefined ? undefined : state.get<JobRow>(keys.job(uid));
   return { expectedIndex: row?.modifiedIndex ?? null };
@@ -449,6 +426,6 @@ function drawAnyOf<Table extends Readonly<Record<string, (random: Random) => unk
 
 /** The version that a server has cached, which may be outdated by the time that the request is applied. */
 function drawVersion({ random, state }: Drawing, name: string): CheckedVersion {
-  const row = isAtLevel(state, 10) && chance(random, 0.5) ? jobNamed(state, name) : undefined;
+  const row = chance(random, 0.5) ? jobNamed(state, name) : undefined;
   return row === undefined ? {} : { checkedIndex: row.modifiedIndex };
 }

@@ -16,7 +16,6 @@ import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { type Command, decodeCommand } from '../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Result } from '../../src/scheduler/state/model/intent.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
@@ -37,7 +36,6 @@ import { takeWrites } from './row-writes.ts';
 import { RunChecks } from './run-checks.ts';
 import type { SimNode } from './sim-node.ts';
 import { TermChecks } from './term-checks.ts';
-import { TriggerChecks } from './trigger-checks.ts';
 import { check } from './violation.ts';
 import { Voters } from './voters.ts';
 import { WorkflowChecks } from './workflow-checks.ts';
@@ -111,7 +109,6 @@ export class Invariants {
   readonly followUps = new FollowUpChecks();
   readonly #orders = new OrderChecks();
   readonly #runs: RunChecks;
-  readonly #triggers = new TriggerChecks();
   readonly #after: AfterChecks;
   readonly #terms = new TermChecks();
   readonly #leaders = new Map<number, string>();
@@ -209,13 +206,12 @@ export class Invariants {
     const commands = command === undefined ? [] : commandsOf(command, events);
     for (const [one, own] of commands) this.#count(state, one, own);
     for (const event of events) this.#record(state, event);
-    this.#after.settle(state);
     this.workflows.applied(state, writes, events);
     for (const [one, own] of commands) this.#checkRequestedRuns(state, one, own);
     for (const event of events) {
       this.payloads.record(event);
       const isByItself = event.type === 'job-deleted' && command?.type !== 'delete-job';
-      if (isByItself && isAtLevel(state, 10)) this.payloads.deletedItself(event.uid);
+      if (isByItself) this.payloads.deletedItself(event.uid);
     }
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones')
@@ -379,7 +375,6 @@ export class Invariants {
     // What was open in the backup is ended without having been begun here.
     if (state.meta.restoring !== undefined && event.type !== 'answered') return;
     this.#policies.record(state, event);
-    this.#triggers.record(state, event);
     this.#after.record(state, event);
     this.#runs.record(state, event);
     this.#delays.record(state, event);

@@ -3,7 +3,6 @@ import { type Random, randomInteger } from '../../src/base/random.ts';
 import { fullJob, type Job } from '../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { chance, pick } from './draw.ts';
 import { withOtherFields } from './job-field-draws.ts';
@@ -92,11 +91,11 @@ export function drawJob(drawing: JobDrawing, name = drawName(drawing.random)): J
   return drawing.hasAllFields ? withOtherFields({ ...drawing, job, names: JOB_NAMES }) : job;
 }
 
-function drawBasics({ random, nowMs, state }: JobDrawing, name: string): Basics {
+function drawBasics({ random, nowMs }: JobDrawing, name: string): Basics {
   const isChild = (CHILDREN as readonly string[]).includes(name);
   return {
     name,
-    executor: isAtLevel(state, 9) && WORKED_FOR.includes(name) && chance(random, 0.5) ? 'worker' : 'shell',
+    executor: WORKED_FOR.includes(name) && chance(random, 0.5) ? 'worker' : 'shell',
     schedule: isChild ? '' : drawSchedule(random, nowMs),
     parentJob: isChild ? pick(random, NAMES) : '',
     timezone: chance(random, 0.2) ? drawZone(random) : '',
@@ -118,7 +117,7 @@ function drawBasics({ random, nowMs, state }: JobDrawing, name: string): Basics 
 
 type Times = Pick<Job, 'calendars' | 'onClosed' | 'blackout' | 'jitterMs' | 'clockChange'>;
 
-/** What a job says of its times beside its schedule; all servers know it from level 9 on. */
+/** The fields that adjust a schedule. */
 const TIMES: { readonly [Field in keyof Times]: (drawing: JobDrawing) => Times[Field] } = {
   calendars: drawCalendars,
   onClosed: ({ random }) => pick(random, ['skip', 'next', 'previous'] as const),
@@ -131,8 +130,8 @@ const TIMES: { readonly [Field in keyof Times]: (drawing: JobDrawing) => Times[F
 };
 
 function drawTimes(drawing: JobDrawing): Partial<Times> {
-  const { random, state } = drawing;
-  if (!isAtLevel(state, 9) || chance(random, 0.6)) return {};
+  const { random } = drawing;
+  if (chance(random, 0.6)) return {};
   const chosen = Object.entries(TIMES).filter(() => chance(random, 0.3));
   return Object.fromEntries(chosen.map(([field, draw]) => [field, draw(drawing)]));
 }

@@ -131,7 +131,7 @@ function drawParents({ random, state, job, names }: FieldDrawing): Job['after'] 
   const others = names.filter((name) => name !== job.name && state.has(keys.name(name)));
   if (job.parentJob !== '' || others.length === 0) return null;
   const parents = new Set(Array.from({ length: randomInteger(random, 1, 3) }, () => pick(random, others)));
-  const outcomes = ['', '', ' ended', ' ended', ' failed', ...(isAtLevel(state, 10) ? [' missed'] : [])];
+  const outcomes = ['', '', ' ended', ' ended', ' failed', ' missed'];
   return [...parents].map((name) => name + pick(random, outcomes));
 }
 

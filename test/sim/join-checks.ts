@@ -50,8 +50,7 @@ export class JoinChecks {
     const child = this.#graph.get(job);
     const sources = [workflow, ...parents.flatMap((parent) => this.#workflowOf(parent) ?? [])];
     const isUnedited = this.#graph.isUnedited(job, Math.min(...sources.map(({ index }) => index)));
-    // The root may have been triggered before the upgrade to level 10.
-    const isTriggered = causeOfRun(id) === CAUSE.parent && job !== workflow.row.job;
+    const isTriggered = causeOfRun(id) === CAUSE.parent;
     if (child === undefined || !child.isStep || !isUnedited) return origins;
     if (isTriggered) this.#checkTrigger(workflow, child, id, parents);
     const inherited = parents.flatMap(({ run }) => [...(this.#runs.get(run)?.origins ?? [])]);

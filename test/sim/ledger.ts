@@ -306,7 +306,7 @@ export class Ledger {
     const account = this.#accounts.get(uid);
     if (account === undefined) return;
     const { row } = account;
-    // No schedule says how often a parent succeeds: `trigger-checks.ts` counts that.
+    // No schedule says how often a parent succeeds: `step-trigger-checks.ts` counts that.
     if (!triggersOf(row.job).isScheduled) return;
     const { schedule, context } = this.#schedules.sourceOf(row, account.fromMs);
     const { count } = countInstants(schedule, context, account.fromMs, account.cursorMs);

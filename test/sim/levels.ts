@@ -3,6 +3,7 @@
  * them know: whoever does not know its level has to stop, which the world takes for a violation.
  */
 import type { Random } from '../../src/base/random.ts';
+import { FORMAT_2_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { chance, SOURCES, sourceFor } from './draw.ts';
 import type { SimNode } from './sim-node.ts';
 import { stateOf } from './standing.ts';
@@ -16,7 +17,7 @@ export class Levels {
   readonly #world: World;
   readonly #random: Random;
   /** Of the newest entry. */
-  #level = 1;
+  #level = FORMAT_2_LEVEL;
 
   constructor(world: World) {
     this.#world = world;

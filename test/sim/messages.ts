@@ -11,7 +11,6 @@ import type { Notifier, Undelivered } from '../../src/messages/notification.ts';
 import type { NotificationSubscription } from '../../src/messages/subscriptions.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance, SOURCES, sourceFor } from './draw.ts';
@@ -38,8 +37,6 @@ export class Messages {
   readonly #delivered = new Set<string>();
   /** Without a word that they may be repeats. */
   readonly #unmarked = new Set<string>();
-  /** Below level 9 several misses of a child in one ms have the same id. */
-  readonly #shared = new Set<string>();
 
   constructor(world: World) {
     this.#world = world;
@@ -57,10 +54,7 @@ export class Messages {
       send: ({ id, mayBeRepeated }) => {
         const { undeliveredShare, unansweredShare } = this.#world.plan;
         this.#world.guard(() =>
-          check(
-            mayBeRepeated || this.#shared.has(id) || !this.#unmarked.has(id),
-            () => `message ${id} is sent again, and does not say so`,
-          ),
+          check(mayBeRepeated || !this.#unmarked.has(id), () => `message ${id} is sent again, and does not say so`),
         );
         const isDelivered = !chance(this.#random, undeliveredShare);
         if (isDelivered) this.#delivered.add(id);
@@ -85,8 +79,6 @@ export class Messages {
   }
 
   record(state: State, event: StateEvent): void {
-    if (event.type === 'fired' && event.isTrigger === true && !isAtLevel(state, 9))
-      this.#shared.add(`missed-${event.uid}-${event.firstMs}`);
     if (state.meta.wishes === undefined || event.type !== 'run-ended') return;
     const { run, state: end, finished } = event;
     const happening = TOLD[end];

@@ -174,10 +174,10 @@ function drawTrials(
   };
 }
 
-/** Most clusters are new and soon know all that the build does; others are being upgraded, or meet faults while they form. */
-function drawLevel(random: Random): Part<'firstLevel' | 'isSettled'> {
-  const firstLevel = chance(random, 0.2) ? pick(random, [1, KNOWN_LEVEL - 1]) : KNOWN_LEVEL;
-  return { firstLevel, isSettled: chance(random, 0.8) };
+/** Some clusters have old agents, and some meet faults while they form. */
+function drawLevel(random: Random): Part<'firstLevel' | 'agentLevel' | 'isSettled'> {
+  const agentLevel = chance(random, 0.2) ? pick(random, [1, KNOWN_LEVEL - 1]) : KNOWN_LEVEL;
+  return { firstLevel: KNOWN_LEVEL, agentLevel, isSettled: chance(random, 0.8) };
 }
 
 /** Most seeds have none, so that their stories stay as they were, and short. */

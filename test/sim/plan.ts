@@ -61,7 +61,9 @@ export interface Plan {
   readonly crashAtStartShare: number;
   /** The feature level that all servers know at first. */
   readonly firstLevel: number;
-  /** Nothing goes wrong before the cluster has risen to that level. */
+  /** The feature level that agents report. They are never upgraded. */
+  readonly agentLevel: number;
+  /** Faults start only when the cluster has a leader and is at `firstLevel`. */
   readonly isSettled: boolean;
   /** Of servers that start again: with a newer build, which knows one feature level more. */
   readonly newerShare: number;
@@ -165,7 +167,7 @@ export interface Plan {
   readonly isRolledBack: boolean;
   /** A parent has hundreds of children, and a run hundreds of attempts. */
   readonly isCrowded: boolean;
-  /** And when all is well, every node is restarted while jobs fire. */
+  /** Servers restart with a newer build under load: after the faults, or during a queue or workflow trial. */
   readonly isUpgraded: boolean;
   /** At last a small cluster of its own has work that outlives its nodes. */
   readonly isOutlived: boolean;
@@ -214,6 +216,7 @@ export const QUIET: Plan = {
   outageMsMax: 0,
   crashAtStartShare: 0,
   firstLevel: KNOWN_LEVEL,
+  agentLevel: KNOWN_LEVEL,
   isSettled: false,
   newerShare: 0,
   loopStallEveryMs: 0,

@@ -9,7 +9,6 @@ import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
 import { currentVersions } from '../../src/scheduler/state/cluster/records.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, OpenRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
@@ -41,7 +40,7 @@ export class PolicyChecks {
   record(state: State, event: StateEvent): void {
     if (event.type === 'fired' && event.outcome === 'open') this.#checkPause(state, event.uid, event.firstMs);
     if (event.type === 'run-ended') this.#held.delete(event.run);
-    if (event.type === 'job-deleted') this.#forget(state, event.uid);
+    if (event.type === 'job-deleted') this.#forget(event.uid);
     if (event.type === 'finished' || event.type === 'late-finish') this.#ended(state, event);
     if (event.type !== 'assigned') return;
     const parts = parseExecutionId(event.execution);
@@ -82,7 +81,6 @@ export class PolicyChecks {
 
   /** A pause holds what is older: only runs that somebody starts meanwhile begin. */
   #checkHold(state: State, row: JobRow, { id, createdMs }: RunRow, execution: string): void {
-    if (!isAtLevel(state, 9)) return;
     const { loggedMs } = state.meta;
     const disabled = row.job.disabled ? [{ sinceMs: row.openedMs, untilMs: null }] : [];
     for (const { sinceMs, untilMs } of [...pausesOn(state, row), ...disabled]) {
@@ -157,10 +155,9 @@ export class PolicyChecks {
     }
   }
 
-  #forget(state: State, uid: string): void {
+  #forget(uid: string): void {
     for (const run of this.#held.keys()) {
-      const mayGoOn = isAtLevel(state, 7) && this.#attempts.has(run);
-      if (partsOfRun(run)[0] === uid && !mayGoOn) this.#held.delete(run);
+      if (partsOfRun(run)[0] === uid && !this.#attempts.has(run)) this.#held.delete(run);
     }
   }
 

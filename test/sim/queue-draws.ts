@@ -16,9 +16,9 @@ export const LONG_MS = 11 * 60_000;
 /** Longer than any trial. */
 const KEPT_MS = 14 * 86_400_000;
 
-export function drawQueue(random: Random, name: string, level: number): Job {
+export function drawQueue(random: Random, name: string): Job {
   const delayMs = pick(random, [0, 1_000, 5_000, LONG_MS]);
-  const job: Job = {
+  return {
     ...PLAIN_JOB,
     ...{ name, executor: 'worker', targets: 1, startWithinMs: null },
     retries: pick(random, [0, 1, 2]),
@@ -30,10 +30,9 @@ export function drawQueue(random: Random, name: string, level: number): Job {
     ...(chance(random, 0.3) ? { keepRuns: randomInteger(random, 1, 3) } : {}),
     ...(chance(random, 0.3) ? { keepRunsForMs: randomInteger(random, 1_000, 30_000) } : {}),
   };
-  return level < 10 ? job : withQueueFields(random, job);
 }
 
-/** The fields of feature level 10. */
+/** Some trials set these fields only after their upgrade, while runs wait. */
 export function withQueueFields(random: Random, job: Job): Job {
   return {
     ...job,
@@ -53,12 +52,12 @@ export function drawLimit(random: Random): Intent {
   return { type: 'set-limit', name: LIMIT, units: randomInteger(random, 1, 3), rate };
 }
 
-export function drawEnqueue(random: Random, level: number): Intent {
+export function drawEnqueue(random: Random): Intent {
   const name = pick(random, QUEUES);
   if (chance(random, 0.7)) return { type: 'run-job', name, ...drawRun(random) };
   const runs = Array.from({ length: randomInteger(random, 1, 8) }, () => drawRun(random));
-  const kind = level >= 10 && chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
-  const isFollowed = level >= 10 && !('isUnbatched' in kind) && chance(random, 0.7);
+  const kind = chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
+  const isFollowed = !('isUnbatched' in kind) && chance(random, 0.7);
   const next = isFollowed ? { followUp: { name: pick(random, QUEUES), invalidRuns: 0 } } : {};
   return { type: 'run-jobs', name, runs, isLast: true, ...kind, ...next };
 }

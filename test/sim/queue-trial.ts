@@ -1,7 +1,7 @@
 /**
  * Queues in a small cluster of their own, whose network is reliable, so that liveness can be judged. In each round
  * producers enqueue, workers come and go, and operators hold work up; then all clocks may leap past ten minutes, which
- * costs no events. Some trials start at feature level 9, and upgrade their servers while runs wait.
+ * costs no events. Some trials upgrade their servers to the next feature level while runs wait.
  */
 import { RunExplainer } from '../../src/api/runs/run-explainer.ts';
 import { type Random, randomInteger } from '../../src/base/random.ts';
@@ -10,7 +10,6 @@ import type { Job } from '../../src/jobs/job.ts';
 import { jobNamed } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
@@ -46,12 +45,12 @@ const DRAIN_ROUND_MS = 6_000;
 export async function tryQueues({ seed, plan, trace }: World): Promise<void> {
   const random = sourceFor(seed, SOURCES.queues);
   const small = { voters: pick(random, [1, 1, 3]), agents: 0, isThreaded: plan.isThreaded };
-  const firstLevel = chance(random, 0.4) ? 9 : KNOWN_LEVEL;
+  const isUpgraded = chance(random, 0.4);
   const work = { runMsMax: pick(random, [200, 3_000]), failedShare: pick(random, [0, 0.3]) };
   trace.add('world', 'has a trial of queues');
   const world = new World({
     seed,
-    plan: { ...QUIET, ...small, ...work, firstLevel, delayMsMax: between(random, 1, 20) },
+    plan: { ...QUIET, ...small, ...work, isUpgraded, delayMsMax: between(random, 1, 20) },
     sink: (line) => trace.append(line),
   });
   await new QueueTrial(world, random).play();
@@ -89,11 +88,14 @@ class QueueTrial {
     await this.#setBlackout(0);
     await this.#submit(drawLimit(random));
     if (chance(random, 0.4)) await this.#submit({ type: 'set-settings', settings: { pendingRunsMax: 20 } });
-    for (const name of QUEUES) await this.#put(drawQueue(random, name, world.plan.firstLevel));
+    for (const name of QUEUES) {
+      const job = drawQueue(random, name);
+      await this.#put(world.plan.isUpgraded ? job : withQueueFields(random, job));
+    }
     this.#judgeEverySecond();
     for (let round = 1; round <= ROUNDS; round += 1) {
       for (let step = 0; step < STEPS; step += 1) await this.#step();
-      if (round === 1 && world.plan.firstLevel < KNOWN_LEVEL) await this.#upgrade();
+      if (round === 1 && world.plan.isUpgraded) await this.#upgrade();
       else if (chance(random, 0.3)) await this.#crash(world.steadyLeader);
       if (chance(random, 0.5)) world.leap(between(random, LONG_MS, 3 * LONG_MS));
       await world.runFor(CALM_MS);
@@ -117,7 +119,7 @@ class QueueTrial {
     // After a server is lost, nobody can know what its responses carried.
     if (event.type !== 'finished' || event.outcome !== 'lost' || !this.#undisturbed.has(event.execution)) return;
     const isCarried = this.#starts.workers.some(({ carried }) => carried.has(event.execution));
-    check(isCarried || state.meta.featureLevel < 10, () => `${event.execution} is lost, and was in no response`);
+    check(isCarried, () => `${event.execution} is lost, and was in no response`);
   }
 
   #judgeEverySecond(): void {
@@ -137,7 +139,7 @@ class QueueTrial {
     if (draw < 0.25) this.#startWorker(name, randomInteger(random, 1, 3), chance(random, 0.3) ? FAR : {});
     else if (draw < 0.45) await this.#operate(name);
     const state = stateOf(world.steadyLeader);
-    const submission = this.#workload.makeWithPayloads(drawEnqueue(random, state.meta.featureLevel), state);
+    const submission = this.#workload.makeWithPayloads(drawEnqueue(random), state);
     this.#workload.submit(pick(random, world.servers), submission);
     // Often while the new run is on its way to that worker.
     await world.runFor(between(random, 0, 2 * world.plan.delayMsMax));
@@ -194,7 +196,7 @@ class QueueTrial {
     );
   }
 
-  /** The servers come back with the next build. Then the jobs get the fields of the new level. */
+  /** The servers come back with the next build. Then some jobs get their queue fields. */
   async #upgrade(): Promise<void> {
     const world = this.#world;
     world.plan = { ...world.plan, newerShare: 1 };

@@ -5,7 +5,6 @@ import { CAUSE } from '../../src/jobs/run.ts';
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { forbidsOverlapPerNode } from '../../src/scheduler/state/queue/busy-nodes.ts';
@@ -74,7 +73,7 @@ export class RunChecks {
     // A put fires what was due by the job that it replaces.
     const job = causeOfRun(run) === CAUSE.schedule ? this.#ledger.jobOf(uid) : jobRow(state, uid)?.job;
     if (this.#patientUntilMs.has(run) || job === undefined) return;
-    this.#patientUntilMs.set(run, job.startWithinMs === null && isAtLevel(state, 9) ? this.#patienceOf(run) : 0);
+    this.#patientUntilMs.set(run, job.startWithinMs === null ? this.#patienceOf(run) : 0);
   }
 
   #patienceOf(run: string): number {

@@ -9,7 +9,6 @@ import type { Blocker } from '../../src/jobs/runs/blockers.ts';
 import { jobRow, statusRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { type JobRow, NEVER_MS, type RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
@@ -80,9 +79,8 @@ export class StartChecks {
     this.#backoffUntilMs.set(run, loggedMs + (isFree ? FREE_BACKOFF_MS_MAX : (job?.retry?.maxDelayMs ?? 0)));
   }
 
-  /** After each entry, and every second. Earlier feature levels have known faults here. */
+  /** After each entry, and every second. */
   judge(state: State): void {
-    if (!isAtLevel(state, 10)) return;
     const nowMs = this.#world.clock.monotonic();
     const runs = [...this.#world.invariants.ledger.uids].flatMap((uid) => [
       ...listedRuns(state, uid, 'openHead'),
@@ -187,8 +185,6 @@ export class StartChecks {
   }
 
   #checkCounts(state: State, runs: readonly RunRow[]): void {
-    // Waits from an earlier level are counted once they have been indexed.
-    if (state.meta.waits !== (state.meta.indexedWaits ?? 0)) return;
     for (const uid of this.#world.invariants.ledger.uids) {
       const own = runs.filter(({ id }) => partsOfRun(id)[0] === uid);
       const { waiting, delayed, retrying, running } = runCounts(statusRow(state, uid));
@@ -208,7 +204,7 @@ export class StartChecks {
 }
 
 function isDelayed({ state, beginsMs = 0 }: RunRow, nowMs: number): boolean {
-  return state === 'delayed' && beginsMs > nowMs && beginsMs !== NEVER_MS;
+  return state === 'delayed' && beginsMs > nowMs;
 }
 
 function areRivals({ concurrency }: Job, run: RunRow, other: RunRow): boolean {

@@ -1,5 +1,5 @@
 /**
- * Counts triggers from feature level 10 on. A job that follows each parent is triggered exactly once by each end that it
+ * Counts triggers. A job that follows each parent is triggered exactly once by each end that it
  * requires, a join once per decision, and a retry triggers again. Each trigger is recorded once in the job's history.
  */
 import { SKIP_REASONS } from '../../src/jobs/fire.ts';
@@ -8,7 +8,6 @@ import { CAUSE } from '../../src/jobs/run.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { StepRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { fits, type JobGraph } from './job-graph.ts';
 import { check } from './violation.ts';
@@ -23,7 +22,7 @@ export class StepTriggerChecks {
   readonly #ends = new Set<string>();
   /** Children that a cancellation may have reached before their parent's end did. */
   readonly #excused = new Set<string>();
-  #isExcused = true;
+  #isExcused = false;
   #firstIndex = 0;
 
   constructor(graph: JobGraph) {
@@ -34,7 +33,7 @@ export class StepTriggerChecks {
     for (const name of steps.keys()) for (const { uid } of this.#graph.childrenOf(name)) this.#excused.add(uid);
   }
 
-  /** The triggers are those of an earlier feature level, or of a workflow run from before a restore. */
+  /** The triggers are those of a workflow run from before a restore. */
   excuseAll(): void {
     this.#isExcused = true;
   }
@@ -70,7 +69,7 @@ export class StepTriggerChecks {
       );
     }
     for (const collection of [this.#owed, this.#ends, this.#excused]) collection.clear();
-    this.#isExcused = !isAtLevel(state, 10);
+    this.#isExcused = false;
     this.#firstIndex = index + 1;
   }
 

@@ -6,7 +6,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import type { StepRow, WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
@@ -141,7 +140,7 @@ export class WorkflowChecks {
   }
 
   #checkHasNoChildren(state: State, { id, job, finishedMs }: RunRow): void {
-    if (finishedMs !== state.meta.loggedMs || !isAtLevel(state, 10)) return;
+    if (finishedMs !== state.meta.loggedMs) return;
     const child = this.#graph.childrenOf(job).find(({ index }) => index < state.meta.appliedIndex - 1);
     check(
       child === undefined || this.#graph.get(job)?.uid !== partsOfRun(id)[0],

@@ -12,11 +12,11 @@ const NIGHTLY = ['0 0 2 * * *', '0 0 23 * * *'] as const;
 const FAN_OUT = 55;
 const BASE: Job = { ...PLAIN_JOB, executorConfig: { command: 'true' }, targets: 1, startWithinMs: null };
 
-export function drawGraph(random: Random, level: number): Job[] {
+export function drawGraph(random: Random): Job[] {
   const roots = pick(random, [1, 1, 2, 3]);
   const jobs = Array.from({ length: roots }, (_none, index) => drawRoot(random, `root-${index + 1}`));
   for (let index = 1, last = randomInteger(random, 3, 7); index <= last; index += 1)
-    jobs.push(drawChild(random, `step-${index}`, jobs, level));
+    jobs.push(drawChild(random, `step-${index}`, jobs));
   return jobs;
 }
 
@@ -41,17 +41,17 @@ export function drawRoot(random: Random, name: string): Job {
   };
 }
 
-export function drawChild(random: Random, name: string, earlier: readonly Job[], level: number): Job {
+export function drawChild(random: Random, name: string, earlier: readonly Job[]): Job {
   const job = { ...BASE, ...drawPolicies(random), name, schedule: '' };
   const parents = [...new Set(Array.from({ length: pick(random, [1, 2, 2, 3]) }, () => pick(random, earlier).name))];
   if (parents.length === 1 && chance(random, 0.4)) return { ...job, parentJob: parents[0] as string };
-  const outcomes = chance(random, 0.6) ? [''] : ['', ' ended', ' ended', ' failed', ...(level < 10 ? [] : [' missed'])];
+  const outcomes = chance(random, 0.6) ? [''] : ['', ' ended', ' ended', ' failed', ' missed'];
   return {
     ...job,
     after: parents.map((parent) => parent + pick(random, outcomes)),
     afterAny: chance(random, 0.15),
     ...(chance(random, 0.08) ? { schedule: pick(random, NIGHTLY) } : {}),
-    ...(level < 10 ? {} : drawMatching(random)),
+    ...drawMatching(random),
   };
 }
 

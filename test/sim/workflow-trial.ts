@@ -1,19 +1,18 @@
 /**
  * A random dependency graph in a small cluster of its own. Workflow runs overlap and fail, operators cancel, retry and
  * backfill them, leaders crash, and the clocks leap to other dates. Half of the trials also edit and delete jobs, and
- * some start at feature level 9. `workflow-checks.ts` judges every entry; in the end, every workflow run must finish.
+ * some upgrade their servers. `workflow-checks.ts` judges every entry; in the end, every workflow run must finish.
  */
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { DAY_MS } from '../../src/jobs/workflows/workflow.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
 import { bringUp } from './outage.ts';
 import { QUIET } from './plan.ts';
 import { checkAllRows } from './row-checks.ts';
 import type { SimNode } from './sim-node.ts';
-import { hasSession, isLed, stateOf } from './standing.ts';
+import { hasSession, isLed } from './standing.ts';
 import { drawChild, drawGraph, drawRoot, fanOutOf, HOUR_MS } from './workflow-draws.ts';
 import { addCounts, type WorkflowCounts } from './workflow-records.ts';
 import { Workload } from './workload.ts';
@@ -43,9 +42,9 @@ export async function addWorkflowTrial({ seed, trace, invariants }: World): Prom
 export async function tryWorkflows(seed: number, sink: (line: string) => void = () => {}): Promise<WorkflowCounts> {
   const random = sourceFor(seed, SOURCES.workflows);
   const small = { voters: pick(random, [1, 1, 3]), agents: 0, slotsMax: pick(random, [3, 100, 100]) };
-  const firstLevel = chance(random, 0.2) ? 9 : KNOWN_LEVEL;
+  const isUpgraded = chance(random, 0.2);
   const work = { runMsMax: pick(random, [300, 1_500]), failedShare: pick(random, [0.05, 0.2]) };
-  const world = new World({ seed, plan: { ...QUIET, ...small, ...work, firstLevel }, sink });
+  const world = new World({ seed, plan: { ...QUIET, ...small, ...work, isUpgraded }, sink });
   await new WorkflowTrial(world, random).play();
   return world.invariants.workflows.counts;
 }
@@ -62,7 +61,7 @@ class WorkflowTrial {
     this.#world = world;
     this.#random = random;
     this.#workload = new Workload(world);
-    this.#jobs = drawGraph(random, world.plan.firstLevel);
+    this.#jobs = drawGraph(random);
     this.#isEdited = chance(random, 0.5);
   }
 
@@ -75,7 +74,7 @@ class WorkflowTrial {
     bringUp(world.nodes);
     await this.#untilAllWork();
     await world.levels.rise();
-    const isWide = world.plan.firstLevel === KNOWN_LEVEL && chance(random, 0.1);
+    const isWide = chance(random, 0.1);
     const jobs = [...this.#jobs, ...(isWide ? fanOutOf(pick(random, this.#jobs).name) : [])];
     for (const { name, parentJob, after, afterAny, afterMatch, schedule, concurrency } of this.#jobs)
       world.trace.add('graph', JSON.stringify({ name, parentJob, after, afterAny, afterMatch, schedule, concurrency }));
@@ -86,7 +85,7 @@ class WorkflowTrial {
         if (intent !== undefined) this.#workload.submit(pick(random, world.servers), this.#workload.make(intent));
         await world.runFor(chance(random, 0.3) ? 0 : between(random, 0, STEP_MS_MAX));
       }
-      if (round === 1 && world.plan.firstLevel < KNOWN_LEVEL) await this.#upgrade();
+      if (round === 1 && world.plan.isUpgraded) await this.#upgrade();
       else if (chance(random, 0.4)) await this.#crash(world.steadyLeader);
       if (chance(random, 0.5)) world.leap(between(random, HOUR_MS, 2 * DAY_MS));
     }
@@ -121,9 +120,8 @@ class WorkflowTrial {
     const [random, jobs] = [this.#random, this.#jobs];
     const index = randomInteger(random, 0, jobs.length - 1);
     const { name } = jobs[index] as Job;
-    const { featureLevel } = stateOf(this.#world.steadyLeader).meta;
     const isRoot = index < this.#roots.length;
-    const job = isRoot ? drawRoot(random, name) : drawChild(random, name, jobs.slice(0, index), featureLevel);
+    const job = isRoot ? drawRoot(random, name) : drawChild(random, name, jobs.slice(0, index));
     jobs[index] = job;
     return { type: 'put-job', job, runOnCreate: false };
   }

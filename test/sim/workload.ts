@@ -9,7 +9,6 @@ import type { SubmitAnswer } from '../../src/calls/calls-message.ts';
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import { isAtLevel } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, JobResult, Result, Submission } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { NameRow } from '../../src/scheduler/state/model/rows.ts';
@@ -131,7 +130,7 @@ export class Workload extends Player {
   #repeat(servers: readonly SimNode[], recent: Recent): void {
     this.counts.repeated += 1;
     const { submission, run } = recent;
-    const isAgain = run !== undefined && chance(this.random, 0.5) && servers.every(knowsRunsAgain);
+    const isAgain = run !== undefined && chance(this.random, 0.5);
     this.#submitOften(servers, isAgain ? { ...submission, again: run } : submission, recent);
   }
 
@@ -241,11 +240,6 @@ export class Workload extends Player {
     );
     if (first === undefined) this.#answers.set(answered, result);
   }
-}
-
-function knowsRunsAgain(server: SimNode): boolean {
-  const state = readableState(server);
-  return state !== null && isAtLevel(state, 9);
 }
 
 /** The answer may be that of before the call was done again. */

@@ -127,7 +127,7 @@ export class World {
           config: { ...configOf(member, plan, cluster), ...settings },
           random: sourceFor(seed, SOURCES.firstNode + member.position),
           rate: 1 + between(rates, -plan.driftMax, plan.driftMax),
-          knownLevel: plan.firstLevel,
+          knownLevel: member.isServer ? plan.firstLevel : plan.agentLevel,
           world: surroundings,
         }),
     );
