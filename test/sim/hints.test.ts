@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bySize } from '../helpers/size.ts';
 import { quietWorld, untilLeader } from './quiet-world.ts';
 
-const SEEDS = bySize({ quick: 3, all: 3, long: 8 });
+/** Enough that one seed with repeated split votes does not decide the mean. */
+const SEEDS = 20;
 
 test('a leader that crashes is replaced sooner where hints reach raft than where all are lost', async () => {
   const withHints = await meanGapMs(0);
