@@ -54,13 +54,12 @@ export function requestIdOf(context: ApiContext, request: ApiRequest): string {
   throw new CodedError('invalid', `the request id has ${sizeBytes} bytes: 1 to ${REQUEST_ID_BYTES_MAX} are allowed`);
 }
 
-/** Audits an operation that changes no state, and returns any failure. The audit log needs feature level 8. */
+/** Audits an operation that changes no state, and returns any failure. */
 export async function writeAuditNote(
   { backend, makeRequestId }: Pick<ApiContext, 'backend' | 'makeRequestId'>,
   { by }: Pick<ApiRequest, 'by'>,
   noted: AuditNote,
 ): Promise<Failed | undefined> {
-  if (backend.facts().level < 8) return undefined;
   const submission = { requestId: makeRequestId(), bodyHash: '', intent: { type: 'note', notes: [noted] } } as const;
   const result = await backend.submit(by === undefined ? submission : { ...submission, by });
   return result.type === 'failed' ? result : undefined;

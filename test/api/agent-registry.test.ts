@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
 import type { AgentRegistry, JoinRequest } from '../../src/cluster/agents/agent-registry.ts';
 import { hashOfJoinSecret, parseJoinToken } from '../../src/cluster/agents/join-token.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { userKey } from '../helpers/user-key.ts';
 import { at, type Reply } from './http-transport.ts';
 import { AGENT_ID, type ApiRequest, VirtualCluster } from './virtual-cluster.ts';
@@ -13,8 +12,8 @@ type Credentials = Pick<JoinRequest, 'tokenId' | 'tokenHash'>;
 const idOf = (number: number): string => String(number).padStart(32, 'a');
 
 /** A server `s1`, and an agent `a1` with the cluster key. */
-async function start(level = KNOWN_LEVEL) {
-  const cluster = new VirtualCluster(1, level);
+async function start() {
+  const cluster = new VirtualCluster(1);
   await cluster.start();
   await cluster.runFor(2_000);
   const registry = cluster.server.running?.backend?.agents as AgentRegistry;
@@ -193,10 +192,4 @@ test('an invalid or repeated request creates no token', async () => {
 
   assert.match(again.text, /cannot be shown again/);
   assert.deepEqual(await list('/v1/join-tokens', 'id'), [[at(first.json, 'id')]]);
-});
-
-test('join tokens wait until every server supports them', async () => {
-  const { call } = await start(9);
-
-  assert.match((await call('POST', '/v1/join-tokens')).text, /upgrade the others first/);
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { jobChanges, writeDocument } from '../../src/api/jobs/job-diff.ts';
 import { type AuditFilter, deletedJobAt, listAudit, readVersions } from '../../src/api/reads/list-audit.ts';
 import { writeInstant } from '../../src/jobs/schedule/time/instant.ts';
-import { Machine, MINUTE_MS, makeJob, NEXT_LEVEL, NOON_MS } from '../scheduler/machine.ts';
+import { Machine, MINUTE_MS, makeJob, NOON_MS } from '../scheduler/machine.ts';
 import { at, setup } from './http-transport.ts';
 import { diskOf } from './machine-disk.ts';
 
@@ -21,7 +21,6 @@ const ALL: AuditFilter = {
 /** Ten puts, each with a run by hand and a refusal a minute later. */
 function busy(): Machine {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: NEXT_LEVEL, version: '' });
   machine.node('n1');
   for (let retries = 0; retries < 10; retries += 1) {
     machine.caller = { by: { door: 'http', name: retries % 2 === 0 ? 'Ann' : 'bob' } };
@@ -113,7 +112,6 @@ test('what differs between two versions has the names of documents, and no value
 
 test('a restored version is put with all that it said, and an unknown one is refused with those that there are', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
   const { json: job } = await call('POST', '/v1/jobs', {
     name: 'job',
     schedule: '@daily',
@@ -137,7 +135,6 @@ test('a restored version is put with all that it said, and an unknown one is ref
 
 test('a page of the audit goes on where the last one ended, or with what is new', async () => {
   const { call, backend } = setup();
-  backend.level = 9;
   const asked: AuditFilter[] = [];
   const answer = backend.audit.bind(backend);
   backend.audit = (filter) => {
@@ -159,7 +156,6 @@ test('a page of the audit goes on where the last one ended, or with what is new'
 
 test('what a change was about has the names and the forms of the API, before and after it', async () => {
   const { call, backend } = setup();
-  backend.level = 9;
   const [noon, later] = ['2026-11-25T12:00:00Z', '2026-11-25T12:01:00Z'].map((text) => Date.parse(text));
   const [noonText, laterText] = [noon, later].map((atMs = 0) => writeInstant(atMs));
   const cases = [

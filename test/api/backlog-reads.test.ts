@@ -11,7 +11,6 @@ import { readRunsQuery } from '../../src/api/runs/read-handlers.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { UTC } from '../../src/jobs/schedule/time/zone.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import type { Storage } from '../../src/store/storage.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -24,7 +23,6 @@ import { storageOf } from './machine-disk.ts';
  */
 function world(waiting: number, retries = 1) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const [, uid = ''] = ['first', 'mail', 'last'].map((name) =>
     machine.put({ name, schedule: '@manually', targets: 1, retries: 3 }),
   );
@@ -177,7 +175,6 @@ test('a queue has its counts and its oldest waiting run, and the longest wait co
 
 test('runs behind a concurrency key count in the age of a queue, but a run in a lane tells what blocks it', async () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const uids = ['a', 'z'].map((name) => machine.put({ name, schedule: '@manually', targets: 1 }));
   machine.node('n1');
   const sinceMs = machine.nowMs;

@@ -34,7 +34,6 @@ test('a backup comes as a file that is whole, with a warning if no leader confir
 
 test('the record of who did what has each backup', async () => {
   const { backend, client } = await listening();
-  backend.level = 8;
   backend.backupItems = [HEAD];
 
   const file = await client.download({ operation: 'backup' });

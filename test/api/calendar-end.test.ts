@@ -7,7 +7,6 @@ import { createPromMetrics } from '../../src/base/metrics/prom-metrics.ts';
 import { calendarEnd } from '../../src/jobs/schedule/calendar-end.ts';
 import { dayText } from '../../src/jobs/schedule/closed-period.ts';
 import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine } from '../scheduler/machine.ts';
 import { jobView, NOW_MS } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
@@ -22,7 +21,6 @@ function endingIn(days: number) {
   const lastDay = dayText(NOW_MS + days * DAY_MS);
   const value = { closed: ['sat-sun', lastDay], version: 1 };
   const row = { type: 'record', name: 'days', value, createdMs: NOW_MS, modifiedMs: NOW_MS } as const;
-  backend.level = KNOWN_LEVEL;
   backend.calendars = async () => [row];
   Object.assign(backend, { schedules: new Schedules(backend.schedules.zones, { get: () => row as never }) });
   return { ...world, lastDay };
@@ -86,7 +84,6 @@ test('a preview warns if it lists times after the end of a calendar', async () =
 
 test('health and metrics report the calendars that jobs use, until they are renewed', async () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const set = (name: string, ...closed: string[]) =>
     machine.submit({ type: 'set-record', kind: 'calendar', name, value: { closed } });
   set('used', '2026-01-02');

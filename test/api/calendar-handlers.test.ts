@@ -7,7 +7,6 @@ import { at, setup } from './http-transport.ts';
 function withCalendar() {
   const world = setup();
   const { backend } = world;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const row: RecordRow<'calendar'> = {
     ...{ type: 'record', name: 'feasts', value: { closed: ['12-25'] } },
     ...{ createdMs: NOW_MS, modifiedMs: NOW_MS },

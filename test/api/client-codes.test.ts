@@ -1,12 +1,13 @@
 /** Codes that clients act on, so that none has to parse a sentence. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { jobView, runView } from './fake-backend.ts';
+import { dispatchRequest } from '../../src/api/dispatch.ts';
+import { NEXT_LEVEL } from '../scheduler/machine.ts';
+import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 
 test('only blocked runs have blocked_by', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   backend.stored.set('a', jobView('a'));
   const runs = [runView('0-2a-s1', { state: 'pending', reason: 'overlap' }), runView('0-2a-s2', { state: 'running' })];
   backend.listed = { items: runs.map((run) => ({ run, nodes: [], startedMs: null, tookMs: null })), next: null };
@@ -22,9 +23,13 @@ test('only blocked runs have blocked_by', async () => {
 });
 
 test('an operation that needs a higher feature level is refused with the reason upgrade-pending', async () => {
-  const { status, json } = await setup().call('POST', '/v1/jobs/a/unquarantine');
+  const backend = new FakeBackend();
+  const operation = { ...operationOf('delete'), level: NEXT_LEVEL };
+  const request = { query: {}, body: new Uint8Array(), name: 'a', id: '' };
 
-  assert.deepEqual([status, at(json, 'reason')], [409, 'upgrade-pending']);
+  const { status, body } = await dispatchRequest(fakeContext(backend), 'http', operation, request);
+
+  assert.deepEqual([status, at(body, 'reason'), backend.submissions], [409, 'upgrade-pending', []]);
 });
 
 test('a header counts the ignored fields of a job', async () => {

@@ -2,14 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { countStarts } from '../../src/api/reads/count-starts.ts';
 import { JobEntries } from '../../src/api/reads/job-entry.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS, NOON_MS, schedules } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
 test('a job that ends in the step of its next time, and before that time, is counted up to its end', async () => {
   for (const end of [{ maxRuns: 1 }, { expiresAtMs: NOON_MS + 65 * MINUTE_MS }]) {
     const machine = new Machine();
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
     const uid = machine.put({ schedule: '7 * * * *', timezone: 'Asia/Tokyo', ...end });
     const reader = diskOf(machine);
     const entries = new JobEntries(reader);

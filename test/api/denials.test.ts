@@ -17,7 +17,7 @@ test('while there is no leader 60 refusals wait with their names, and of all oth
       answer = () => resolve({ type: 'done' });
     });
   };
-  const backend = { submit, facts: () => ({ level: 8 }) } as unknown as Pick<Backend, 'submit' | 'facts'>;
+  const backend = { submit } as unknown as Pick<Backend, 'submit'>;
   const notes = new DenialAuditor({ backend, clock, makeRequestId: () => 'one' });
   const refuse = () => notes.add({ by: { door: 'http', token: 'ci' }, operation: 'delete', about: 'job' });
 

@@ -1,15 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileInForm } from '../../src/api/dkron/handlers.ts';
-import type { ApiContext } from '../../src/api/request.ts';
 import { jobView } from './fake-backend.ts';
-import { at, setup as setupDoor } from './http-transport.ts';
-
-function setup(changes: Partial<ApiContext> = {}) {
-  const door = setupDoor(changes);
-  door.backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
-  return door;
-}
+import { at, setup } from './http-transport.ts';
 
 function withJob() {
   const door = setup();

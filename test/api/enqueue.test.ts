@@ -17,15 +17,12 @@ interface Options {
   readonly cached?: Partial<Job>;
   readonly newest?: Partial<Job>;
   readonly limits?: TokenLimits | undefined;
-  readonly level?: number;
   readonly role?: 'runner' | 'operator';
 }
 
 /** The server has cached version 1 of the job `mail`. If `newest` is given, the leader has it as version 2. */
-function queue({ cached = {}, newest, limits, level = 10, role = 'runner' }: Options = {}) {
+function queue({ cached = {}, newest, limits, role = 'runner' }: Options = {}) {
   const { call, backend } = setup();
-  backend.level = level;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
   const version = (fields: Partial<Job>, modifiedIndex: number) => {
     const view = jobView('mail');
     return { ...view, job: { ...view.job, ...fields }, modifiedIndex };
@@ -148,12 +145,4 @@ test('a repeated request gets the ID of a run that has been removed', async () =
   backend.submit = async () => ({ type: 'runs', batch: '', runs: [gone] });
 
   assert.deepEqual((await enqueue({})).json, { runs: [{ id: RUN.id }], refused: 0 });
-});
-
-test('below feature level 10 the job is read, since an older leader ignores its version', async () => {
-  const { seen, post, enqueue } = queue({ level: 9 });
-
-  const [many, gathered] = [await post('/v1/jobs/mail/runs', { runs: [{}] }), await enqueue({})];
-
-  assert.deepEqual([many.status, gathered.status, seen.versions], [202, 409, [undefined]]);
 });

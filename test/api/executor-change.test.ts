@@ -130,13 +130,3 @@ test('an update by key keeps the payload that the run had under the previous exe
 
   assert.equal(api.configOf(reply)['payload'], Buffer.from('kept').toString('base64'));
 });
-
-test('below feature level 10 a run keeps its executor', async () => {
-  const api = overrides(9);
-  await put(api, JOBS.worker);
-  const reply = await api.run('runner', { payload: 'kept' });
-
-  await put(api, JOBS.shell);
-
-  assert.equal(executorOf(api, reply), 'worker');
-});

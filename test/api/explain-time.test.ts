@@ -6,7 +6,6 @@ import { readScheduledTime } from '../../src/api/reads/scheduled-time.ts';
 import { stepsOf } from '../../src/api/runs/run-steps.ts';
 import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { FinishedRun } from '../../src/scheduler/state/model/intent.ts';
 import { finishedRun, jobView, runView } from '../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
@@ -21,13 +20,12 @@ import { diskOf } from './machine-disk.ts';
 /** A job that is due each full hour from noon on, asked about at `nowMs` of its machine. */
 async function hourly(changes: Partial<Job>, happen: (machine: Machine, uid: string) => void) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const uid = machine.put({ name: 'a', schedule: '0 * * * *', timezone: 'Europe/Berlin', targets: 1, ...changes });
   happen(machine, uid);
   const { call, backend } = setup({ clock: new VirtualClock(machine.nowMs) });
   const reader = diskOf(machine);
   // With the calendars of the machine.
-  Object.assign(backend, { schedules: machine.schedules, level: machine.state.meta.featureLevel });
+  Object.assign(backend, { schedules: machine.schedules });
   backend.blocker = (run) =>
     readBlocker(machine.state, run, { schedules: machine.schedules, nodes: null, nowMs: machine.nowMs });
   backend.job = async () => ({ job: jobView(machine.state, machine.job(uid)), index: 1 });
@@ -114,7 +112,6 @@ test('a time within a second is found by that second', async () => {
 
 test('a missed time that a backfill has made up for says so', async () => {
   const why = await hourly({ catchUp: 'none' }, (machine, uid) => {
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 7, version: '' });
     machine.nowMs = NOON_MS + 90 * MINUTE_MS;
     machine.fire(uid);
     const node = machine.node('n1');
@@ -179,7 +176,6 @@ test('a time at which a job was not due is answered with those around it', async
 
 test('a time that a calendar has moved is answered with the calendar', async () => {
   const why = await hourly({}, (machine) => {
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 9, version: '' });
     machine.submit({ type: 'set-record', kind: 'calendar', name: 'uk', value: { closed: ['01-02'] } });
     machine.put({ name: 'a', schedule: '0 9 2 * *', timezone: 'Europe/Berlin', calendars: ['uk'], onClosed: 'next' });
   });
@@ -277,7 +273,6 @@ test('a job without times of its own says how its newest run went', async () => 
 test('a child says which successes of its parent started no run, and why', async () => {
   const afterSuccesses = (count: number) =>
     hourly({}, (machine) => {
-      machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 7, version: '' });
       machine.node('n1');
       machine.put({ name: 'load' });
       machine.put({ name: 'a', schedule: '', parentJob: 'load', disabled: true });
@@ -304,7 +299,6 @@ test('a child says which successes of its parent started no run, and why', async
 test('a run by hand that waits for the end of a blackout is told of beside the newest time', async () => {
   let run = '';
   const why = await hourly({}, (machine, uid) => {
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
     machine.submit({ type: 'set-record', kind: 'calendar', name: 'closed', value: { closed: ['mon-sun'] } });
     machine.put({ name: 'a', schedule: '0 * * * *', blackout: ['closed'] });
     machine.node('n1');
@@ -320,7 +314,6 @@ test('a run by hand that waits for the end of a blackout is told of beside the n
 
 test('a delayed run that was withdrawn did not run', async () => {
   const why = await hourly({}, (machine) => {
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
     machine.put({ name: 'a', schedule: '@manually' });
     const made = machine.submit({ type: 'run-job', name: 'a', terms: { delayMs: 60 * MINUTE_MS } });
     machine.nowMs += MINUTE_MS;

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeptFailures } from '../../src/api/failures/schemas.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { at, type Reply } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
@@ -10,7 +9,7 @@ const HOUR_MS = 3_600_000;
 
 /** No worker connects, so each run is missed after a second. */
 async function setup(fields: object = {}) {
-  const cluster = new VirtualCluster(1, KNOWN_LEVEL);
+  const cluster = new VirtualCluster(1);
   await cluster.start();
   const call = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) =>
     (await cluster.send([{ method, url, body, headers }]))[0] as Reply;

@@ -29,6 +29,7 @@ import type { LiveNode } from '../../src/jobs/job-check.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import type { Staleness } from '../../src/jobs/staleness.ts';
 import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { FinishedRun, JobResult, Result, Submission } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
@@ -51,8 +52,7 @@ export class FakeBackend implements Backend {
   /** Of executions that run. */
   readonly growing = new Map<string, Uint8Array>();
   readonly searches: OutputSearch[] = [];
-  /** Below 3 it knows no lists. */
-  level = 3;
+  level = KNOWN_LEVEL;
   /** Of jobs that change at the same time as a list. */
   readonly busyNames = new Set<string>();
   clusterSettings = DEFAULT_CLUSTER_SETTINGS;
@@ -90,7 +90,7 @@ export class FakeBackend implements Backend {
     { isServer: true, tags: { my_role: 'web', a: 'b' } },
     { isServer: false, tags: { my_role: 'web', a: 'b' } },
   ];
-  knownServers: KnownServers = { known: [], waiting: [], level: { featureLevel: 1 } };
+  knownServers: KnownServers = { known: [], waiting: [], level: { featureLevel: KNOWN_LEVEL } };
   readonly agents = { identities: async () => [], joinTokens: async () => [] };
   readonly membershipRequests: MembershipRequest[] = [];
   membershipAnswer: MembershipAnswer = { type: 'failed', code: 'no-leader', message: 'no server leads' };

@@ -7,7 +7,6 @@ import { diskOf } from './machine-disk.ts';
 
 test('whoever follows the ended runs reads each once, also those that end at the same time as the last one', async () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const node = machine.node('n1');
   machine.put({ name: 'a', targets: 1 });
   const ended: string[] = [];

@@ -10,8 +10,8 @@ import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { at } from './http-transport.ts';
 import { overrides, type TokenName } from './run-overrides.ts';
 
-async function setup({ job = {}, report = {}, level = 10 } = {}) {
-  const api = overrides(level);
+async function setup({ job = {}, report = {} } = {}) {
+  const api = overrides();
   const { machine, backend } = api;
   const { state } = machine;
   await api.put({ command: 'cat', targets: 1, ...job });
@@ -42,14 +42,12 @@ for (const [what, next, token, status, detail] of [
     assert.deepEqual([reply.status, reply.text.includes(detail), activeRuns()], [status, true, 0], reply.text);
   });
 
-test('then is refused below feature level 10, and for runs that form no batch', async () => {
-  const [older, current] = [await setup({ level: 9 }), await setup()];
+test('then is refused for runs that form no batch', async () => {
+  const current = await setup();
 
-  const pending = await older.post([{}], 'report');
   const unbatched = await current.ask('runner', 'POST', '/v1/queues/job/runs', '{"runs":[{}],"then":"report"}');
 
-  assert.deepEqual([at(pending.json, 'reason'), unbatched.status], ['upgrade-pending', 400]);
-  assert.deepEqual([older.activeRuns(), current.activeRuns()], [0, 0]);
+  assert.deepEqual([unbatched.status, current.activeRuns()], [400, 0]);
 });
 
 test('only a batch with then may be empty, and the follow-up keeps the text of its payload and inputs', async () => {

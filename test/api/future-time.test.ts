@@ -8,9 +8,7 @@ const PAST = '@at 2026-11-25 12:55';
 const JOB = { name: 'a', schedule: PAST, timezone: 'Europe/Berlin', command: 'date', targets: 1 };
 
 function setup() {
-  const { call, backend } = open();
-  backend.level = 9;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const { call } = open();
   return call;
 }
 
@@ -23,16 +21,6 @@ test('a job whose time has passed is stored with a warning that shows how the ti
   assert.deepEqual([put.status, put.headers['carillon-warning']], [201, warning]);
   assert.deepEqual(at(put.json, 'warnings'), [warning]);
   assert.equal((await call('GET', '/v1/jobs/a')).status, 200);
-});
-
-test('below level 9 a time within the last minute gets the warning too, because it does not run', async () => {
-  const { call, backend } = open();
-  backend.level = 8;
-
-  const put = await call('POST', '/v1/jobs', { ...JOB, schedule: '@at 2026-11-25T11:59:30Z' });
-
-  assert.equal(put.status, 201);
-  assert.match(String(put.headers['carillon-warning']), /has passed: the job does not run/);
 });
 
 test('a list comes from files, whose jobs may have run in another cluster: it is taken with a warning', async () => {

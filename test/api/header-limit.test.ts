@@ -17,8 +17,7 @@ test('the warning about a range of seconds is short', async () => {
 });
 
 test('a long header is truncated, and the body keeps every warning', async () => {
-  const { call, backend } = setup();
-  backend.level = 9;
+  const { call } = setup();
   const schedule = Array.from({ length: 20 }, (_, hour) => `* 5-49 ${hour} * * SUN`).join('\n');
 
   const reply = await call('POST', '/v1/jobs', { ...JOB, schedule });

@@ -11,8 +11,6 @@ const STRAY = 'no_such_member';
 
 function setup() {
   const backend = new FakeBackend();
-  backend.level = 10;
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 10 } };
   backend.stored.set('a', jobView('a'));
   return fakeContext(backend);
 }

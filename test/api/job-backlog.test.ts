@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { at } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 test('a change to a job that is catching up is refused as overloaded, not for lack of a leader, and succeeds later', async () => {
-  const cluster = new VirtualCluster(1, KNOWN_LEVEL);
+  const cluster = new VirtualCluster(1);
   await cluster.start();
   const body = {
     name: 'a',

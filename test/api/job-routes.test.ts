@@ -453,7 +453,6 @@ test('a start keeps its moment when the job is read, changed and put again, with
 
 test('the fault names the parent that is not there, and not the others', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   await call('POST', '/v1/jobs', { ...DOCUMENT, name: 'load' });
   backend.answer = { type: 'refused', code: 'invalid', message: 'there is no such job' };
 

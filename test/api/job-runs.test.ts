@@ -4,14 +4,12 @@ import { runsOfJob } from '../../src/api/reads/job-runs.ts';
 import { listRuns, type RunFilter } from '../../src/api/reads/list-runs.ts';
 import { readRunsQuery } from '../../src/api/runs/read-handlers.ts';
 import { UTC } from '../../src/jobs/schedule/time/zone.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
 /** A job that keeps two runs has failed at 12:01 and 12:03, and succeeded each minute else until 12:07. */
 function setup() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const target = machine.node('n1');
   const uid = machine.put({ schedule: '* * * * *', keepRuns: 2 });
   for (const end of '-+-++++') {

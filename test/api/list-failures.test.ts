@@ -14,7 +14,6 @@ const HOUR_MS = 60 * MINUTE_MS;
 /** Jobs whose runs end at once, as they are told to. */
 function world() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const node = machine.node('n1');
   const uids = new Map<string, string>();
   const put = (name: string, changes: Partial<Job> = {}) =>

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listNotifications, type NotificationFilter } from '../../src/api/reads/list-notifications.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
@@ -10,7 +9,6 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
 /** Five runs that failed, a minute apart. */
 function setup() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const target = machine.node('n1');
   const uid = machine.put({ name: 'backup', schedule: '0 * * * * *', notify: { to: ['ops'] } });
   for (let count = 0; count < 5; count += 1) {

@@ -6,7 +6,6 @@ import { readRunsQuery, writeRunCursor } from '../../src/api/runs/read-handlers.
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { UTC } from '../../src/jobs/schedule/time/zone.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { jobView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
@@ -15,7 +14,6 @@ import { diskOf } from './machine-disk.ts';
 /** Runs `<job> <n>` that end one each second, on nodes n1 and n2 in turn; every third fails. The last two stay open. */
 function world() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const nodes = [machine.node('n1'), machine.node('n2')];
   for (const name of ['a', 'b', 'c'])
     machine.put({
@@ -61,7 +59,6 @@ test('runs of all jobs are one list: what is open, then what has ended, each new
 
 test('a run that is queued behind another one of its job is open too', async () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const node = machine.node('n1');
   const uid = machine.put({ schedule: '* * * * *', targets: 1, concurrency: 'queue' });
   for (let minute = 0; minute < 2; minute += 1) {
@@ -80,7 +77,6 @@ test('a run that is queued behind another one of its job is open too', async () 
 
 test('a run between two attempts says when the next one begins, unless another node still runs its part', async () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const nodes = [machine.node('n1'), machine.node('n2')];
   const uid = machine.put({ schedule: '* * * * *', retries: 3 });
   machine.nowMs += 60 * SECOND_MS;
@@ -156,7 +152,6 @@ test('grouped by job the list reads a bounded number of rows, and says so if it 
 test('each attempt of a run counts towards the bound of rows that a list reads', async () => {
   const rowsOf = async (nodeCount: number) => {
     const machine = new Machine();
-    machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
     const nodes = Array.from({ length: nodeCount }, (_, number) => machine.node(`n${number}`));
     const uid = machine.put({ schedule: '* * * * *' });
     machine.nowMs += 60 * SECOND_MS;
@@ -183,7 +178,6 @@ test('pages of any size show each run once', async () => {
 
 test('runs are found by their key, delayed ones first', async () => {
   const { machine, read } = world();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const begin = (name: string, terms: EnqueueOptions) => {
     const result = machine.submit({ type: 'run-job', name, terms });
     return result.type === 'run' ? result.run.id : '';
@@ -204,7 +198,6 @@ test('runs are found by their key, delayed ones first', async () => {
 
 test('runs behind a concurrency key are listed as delayed, after those with a start time', async () => {
   const { machine, read } = world();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   machine.put({ name: 'a', keyRate: { count: 1, perMs: SECOND_MS } });
   const begin = (name: string, terms: EnqueueOptions) => {
     const result = machine.submit({ type: 'run-job', name, terms });
@@ -228,7 +221,6 @@ test('runs behind a concurrency key are listed as delayed, after those with a st
 
 function door() {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   return { call, backend };
 }
 

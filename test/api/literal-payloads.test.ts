@@ -6,7 +6,6 @@ import { executeItem } from '../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { ExecutorConfig } from '../../src/jobs/options/option-reader.ts';
 import { payloadJson } from '../../src/jobs/runs/follow-executor.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { fc } from '../helpers/seed.ts';
 import { SimLog } from '../sim/sim-platform.ts';
 import { at } from './http-transport.ts';
@@ -37,7 +36,7 @@ async function serverWith(job: object, isLiteral = true) {
   const lines: unknown[] = [];
   const payloads = { isLiteral, loggedJobs: new Set<string>() };
   const log = new SimLog({}, (level, _message, fields) => void (level === 'warn' && lines.push(fields)));
-  const api = overrides(KNOWN_LEVEL, { payloads, log });
+  const api = overrides({ payloads, log });
   const put = await api.put(job);
   assert.ok(put.status < 300, put.text);
   return { ...api, lines, payloads };

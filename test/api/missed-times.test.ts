@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { type MissedRange, readMissed } from '../../src/api/reads/missed-times.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS, NOON_MS, schedules } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
@@ -12,7 +11,6 @@ const HOUR_MS = 60 * MINUTE_MS;
 /** A job on the clocks of Tokyo, where noon in UTC is 21:00. */
 function setup(changes: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const job = { schedule: '0 * * * *', timezone: 'Asia/Tokyo', targets: 1, catchUp: 'none', ...changes } as const;
   const uid = machine.put(job);
   const pause = (isOn: boolean) =>
@@ -129,7 +127,6 @@ test('of successes of a parent that started no run the newest one counts, until 
 
 test("the newest time lacks the parents that have not succeeded since its day began on the job's clock", async () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   for (const name of ['load', 'check']) machine.put({ name });
   const job = { schedule: '30 * * * *', timezone: 'Asia/Tokyo', catchUp: 'none', after: ['load', 'check'] } as const;
   const uid = machine.put(job);

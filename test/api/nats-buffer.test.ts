@@ -15,7 +15,6 @@ import { type Labels, type LogFields, noMetrics, silentLog } from '../../src/bas
 import type { Job } from '../../src/jobs/job.ts';
 import { DEFAULT_LIMITS } from '../../src/raft/core/state.ts';
 import { patchStatus } from '../../src/scheduler/state/core/apply-context.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
@@ -24,20 +23,17 @@ import { Machine } from '../scheduler/machine.ts';
 import { FakeBackend, fakeContext } from './fake-backend.ts';
 
 interface Options {
-  readonly level?: number;
   readonly job?: Partial<Job>;
   readonly limits?: BufferLimits;
 }
 
-function setup({ level = KNOWN_LEVEL, job = {}, limits }: Options = {}) {
+function setup({ job = {}, limits }: Options = {}) {
   const machine = new Machine();
-  machine.state.meta = { ...machine.state.meta, featureLevel: level };
   const uid = machine.put({ executor: 'http', executorConfig: { url: 'http://127.0.0.1/', method: 'POST' }, ...job });
   const intents: Intent[] = [];
   /** While `code` is set, submissions fail with it. The submission number `unknown` is applied, but its response is lost. */
   const outage: { code: Failed['code'] | null; unknown?: number } = { code: null };
   const backend = new FakeBackend();
-  backend.level = level;
   backend.jobToRun = async (name) => (name === 'job' ? machine.state.get<JobRow>(keys.job(uid)) : undefined);
   backend.submit = async (submission) => {
     const { intent, requestId } = submission;
@@ -102,16 +98,6 @@ test('a burst is submitted in batches, and starts its runs in order', async () =
   assert.deepEqual(payloads(), numbers(1_201));
   assert.deepEqual([...new Set(statuses())], [202]);
   assert.deepEqual([intents.length, dropped], [7, {}]);
-});
-
-test('at level 9 each message is submitted alone, and none is dropped', async () => {
-  const { intents, publish, pass, payloads } = setup({ level: 9 });
-
-  publish(numbers(1_201));
-  await pass();
-
-  assert.deepEqual(payloads(), numbers(1_201));
-  assert.deepEqual([...new Set(intents.map(({ type }) => type))], ['run-job']);
 });
 
 test('a batch of large messages fits in a log entry', async () => {

@@ -233,7 +233,6 @@ test('a stopping server tells a polling worker to retry', async () => {
   const { request, service, backend } = await setup({ workers });
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, executor: 'worker' } });
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 10 } };
   const poll = request('job.work', { worker: '0'.repeat(32), jobs: ['a'], wait: '10s' });
   await Promise.race([isPolling, poll]);
 
@@ -433,8 +432,7 @@ test('a NATS that stays away is told six times a minute, not at each try', async
 });
 
 test('a long warning is truncated at the same limit as over HTTP', async () => {
-  const { request, backend } = await setup();
-  backend.level = 9;
+  const { request } = await setup();
   const schedule = Array.from({ length: 20 }, (_, hour) => `* 5-49 ${hour} * * SUN`).join('\n');
 
   const stored = await request('job.put', { name: 'x', command: 'true', targets: 1, schedule });

@@ -5,7 +5,6 @@ import { at, setup } from './http-transport.ts';
 
 test('draining a node answers with the member and what still runs there', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   backend.answer = { type: 'node', node: 'n2', name: 'beta' };
   backend.busyItems = [executionView('0-2a-hx-0-1', { node: 'n1' }), executionView('0-2a-hx-1-1', { node: 'n2' })];
 
@@ -23,14 +22,4 @@ test('draining a node answers with the member and what still runs there', async 
       { type: 'undrain-node', name: 'beta' },
     ],
   );
-});
-
-test('no node is drained while a server does not know how', async () => {
-  const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 3 } };
-
-  const refused = await call('POST', '/v1/nodes/beta/drain');
-
-  assert.deepEqual([refused.status, at(refused.json, 'code')], [409, 'conflict']);
-  assert.deepEqual(backend.submissions, []);
 });

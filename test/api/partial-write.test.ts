@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Backend } from '../../src/api/backend/backend.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { at } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
@@ -16,7 +15,7 @@ const jobs = (count: number) =>
   Array.from({ length: count }, (_, n) => ({ name: `job-${n}`, schedule: '@manually', command: 'true' }));
 
 async function start() {
-  const cluster = new VirtualCluster(1, KNOWN_LEVEL);
+  const cluster = new VirtualCluster(1);
   await cluster.start();
   const call = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) =>
     (await cluster.send([{ method, url, body, headers }]))[0] ?? assert.fail();

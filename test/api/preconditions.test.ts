@@ -5,15 +5,14 @@ import { at, setup } from './http-transport.ts';
 
 const JOB = { name: 'a', schedule: '@daily', command: 'date', targets: 1 };
 
-function atLevel(featureLevel: number) {
+function withJob() {
   const parts = setup();
   parts.backend.stored.set('a', jobView('a'));
-  parts.backend.knownServers = { known: [], waiting: [], level: { featureLevel } };
   return parts;
 }
 
 test('the answers of get, put and disable name the version of the job as their ETag', async () => {
-  const { call } = atLevel(7);
+  const { call } = withJob();
 
   const read = await call('GET', '/v1/jobs/a');
   const put = await call('POST', '/v1/jobs', JOB);
@@ -30,7 +29,7 @@ for (const [header, value, expectedIndex] of [
   ['If-None-Match', '*', null],
 ] as const) {
   test(`${header}: ${value} is asked of the state by put, delete and disable`, async () => {
-    const { call, backend } = atLevel(7);
+    const { call, backend } = withJob();
     const headers = { [header]: value };
 
     await call('PUT', '/v1/jobs/a', JOB, headers);
@@ -45,7 +44,7 @@ for (const [header, value, expectedIndex] of [
 }
 
 test('a refused change comes with the job as it is stored', async () => {
-  const { call, backend } = atLevel(7);
+  const { call, backend } = withJob();
   const message = "job 'a' has been changed since it was read";
   backend.answer = { type: 'refused', code: 'changed', message };
 
@@ -56,7 +55,7 @@ test('a refused change comes with the job as it is stored', async () => {
 });
 
 test('If-Match: * is for a job that is there', async () => {
-  const { call } = atLevel(7);
+  const { call } = withJob();
 
   const known = await call('POST', '/v1/jobs', JOB, { 'If-Match': '*' });
   const unknown = await call('POST', '/v1/jobs', { ...JOB, name: 'b' }, { 'If-Match': '*' });
@@ -65,7 +64,7 @@ test('If-Match: * is for a job that is there', async () => {
 });
 
 test('a deletion of any version can be repeated: the state is asked again, which knows the first answer', async () => {
-  const { call, backend } = atLevel(7);
+  const { call, backend } = withJob();
   const headers = { 'If-Match': '*', 'Idempotency-Key': 'mine' };
 
   const first = await call('DELETE', '/v1/jobs/a', undefined, headers);
@@ -79,7 +78,7 @@ test('a deletion of any version can be repeated: the state is asked again, which
 });
 
 test('a condition that cannot be kept is refused, never ignored', async () => {
-  const { call, backend } = atLevel(7);
+  const { call, backend } = withJob();
 
   const replies = await Promise.all([
     call('POST', '/v1/jobs', JOB, { 'If-Match': 'yesterday' }),
@@ -94,16 +93,4 @@ test('a condition that cannot be kept is refused, never ignored', async () => {
   );
   assert.equal(at(replies[0]?.json, 'errors.0.field'), 'If-Match');
   assert.deepEqual(backend.submissions, []);
-});
-
-test('while servers are upgraded the one that is asked compares the version itself', async () => {
-  const { call, backend } = atLevel(6);
-
-  const late = await call('POST', '/v1/jobs', JOB, { 'If-Match': '"7"' });
-  const taken = await call('POST', '/v1/jobs', JOB, { 'If-None-Match': '*' });
-  const right = await call('POST', '/v1/jobs', JOB, { 'If-Match': '"42"' });
-
-  assert.deepEqual([late.status, taken.status, right.status], [412, 412, 201]);
-  const [intent, ...others] = backend.submissions.map((submission) => submission.intent);
-  assert.deepEqual([others.length, intent && 'expectedIndex' in intent], [0, false]);
 });

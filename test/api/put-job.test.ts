@@ -40,16 +40,3 @@ test('a check knows which jobs are there', async () => {
   assert.equal(at(known.json, 'meaning'), 'after each success of tick');
   assert.deepEqual([orphan.status, at(orphan.json, 'errors.0.field')], [400, 'parent_job']);
 });
-
-test('a schedule that a server of the last release cannot read is refused until all are upgraded', async () => {
-  const { call, backend } = setup();
-  backend.level = 8;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
-
-  const [late, early] = await Promise.all(
-    ['0 3 L * *', '0 3 31 * *'].map((schedule) => call('POST', '/v1/check', { ...JOB, schedule })),
-  );
-
-  assert.deepEqual([late?.status, early?.status], [409, 200]);
-  assert.match(String(at(late?.json, 'detail')), /not every server knows the schedule '0 3 L \* \*' yet/);
-});

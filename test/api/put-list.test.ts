@@ -67,24 +67,27 @@ test('jobs that change at the same time are put by themselves, after their paren
   assert.deepEqual([...backend.stored.keys()], ['c', 'a', 'b']);
 });
 
-test('while a server knows no lists, each job is put by itself, and a repeat of the call repeats each of them', async () => {
+test('a retry repeats the request ID of each job that is saved individually', async () => {
   const { call, backend } = setup();
-  backend.level = 2;
+  backend.busyNames.add('a').add('b');
   const put = () => call('PUT', '/v1/jobs', [job('a'), job('b')], { 'Idempotency-Key': 'once' });
 
   await put();
   await put();
 
-  const ids = backend.submissions.map(({ intent, requestId }) => `${intent.type} ${requestId}`);
+  const ids = backend.submissions.filter(({ intent }) => intent.type === 'put-job').map(({ requestId }) => requestId);
   assert.equal(ids.length, 4);
   assert.equal(new Set(ids).size, 2);
 });
 
 test('a failure that is about no job is the answer to the call', async () => {
   const { call, backend } = setup();
-  backend.answer = { type: 'failed', code: 'no-leader', message: 'nobody leads' };
+  backend.busyNames.add('a').add('b');
+  const submit = backend.submit.bind(backend);
+  const noLeader = { type: 'failed', code: 'no-leader', message: 'nobody leads' } as const;
 
-  for (backend.level of [2, 3]) {
+  for (const failing of ['put-jobs', 'put-job']) {
+    backend.submit = async (submission) => (submission.intent.type === failing ? noLeader : submit(submission));
     const reply = await call('PUT', '/v1/jobs', [job('a'), job('b')]);
 
     assert.deepEqual([reply.status, at(reply.json, 'code')], [503, 'no-leader']);

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { at, type Reply } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
-async function world(level = KNOWN_LEVEL) {
-  const cluster = new VirtualCluster(1, level);
+async function world() {
+  const cluster = new VirtualCluster(1);
   await cluster.start();
   const call = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) =>
     (await cluster.send([{ method, url, body, headers }]))[0] as Reply;
@@ -157,14 +156,6 @@ test('a misspelt field, an invalid value and a second name are rejected, and not
   assert.deepEqual(new Set(replies.map(({ json }) => at(json, 'code'))), new Set(['invalid']));
   assert.match(replies[0]?.text ?? '', /unknown field retrys/);
   assert.deepEqual((await call('GET', '/v1/jobs')).json, []);
-});
-
-test('until all servers are upgraded, creating a queue is refused', async () => {
-  const { put } = await world(9);
-
-  const { status, json } = await put();
-
-  assert.deepEqual([status, at(json, 'reason')], [409, 'upgrade-pending']);
 });
 
 test('a viewer sees the secrets in a payload neither in the run nor in its preview', async () => {

@@ -8,7 +8,6 @@ import { JobEntries } from '../../src/api/reads/job-entry.ts';
 import { QueueReader } from '../../src/api/reads/list-queues.ts';
 import { refreshQueueMetrics } from '../../src/api/telemetry/queue-metrics.ts';
 import { createPromMetrics } from '../../src/base/metrics/prom-metrics.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../scheduler/machine.ts';
 import { storageOf } from './machine-disk.ts';
@@ -16,7 +15,6 @@ import { storageOf } from './machine-disk.ts';
 /** Queues `idle` and `mail`, a manual job `plain` and a scheduled job `cron`. No node takes their runs. */
 function world() {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const queue = { schedule: '@manually', executor: 'worker', executorConfig: null, targets: 1 };
   const uids = [
     ...['idle', 'mail'].map((name) => machine.put({ ...queue, name, maxBacklog: 100 })),
@@ -32,7 +30,6 @@ function world() {
     return entries.all.values();
   };
   const backend = {
-    facts: () => ({ level: KNOWN_LEVEL }),
     queues: (filter: Parameters<Backend['queues']>[0]) => queues.list(jobs(), filter),
   } as unknown as Backend;
   const metrics = createPromMetrics();

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Queues, WholeQueue } from '../../src/api/queues/schemas.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { at } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 async function world() {
-  const cluster = new VirtualCluster(1, KNOWN_LEVEL);
+  const cluster = new VirtualCluster(1);
   await cluster.start();
   const call = async (method: string, url: string, body?: unknown) => {
     const [reply] = await cluster.send([{ method, url, body }]);

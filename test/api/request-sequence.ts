@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { randomInteger } from '../../src/base/random.ts';
 import { ENQUEUE_DELAY_MS_MAX } from '../../src/jobs/runs/enqueue-options.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { pick } from '../helpers/seed.ts';
 import { chance, sourceFor } from '../sim/draw.ts';
 import { at, type Reply } from './http-transport.ts';
@@ -31,9 +30,9 @@ export class RequestSequence {
   readonly #seed: number;
   readonly #draws: RequestDraws;
 
-  constructor(seed: number, level = KNOWN_LEVEL) {
+  constructor(seed: number) {
     this.#seed = seed;
-    this.cluster = new VirtualCluster(seed, level);
+    this.cluster = new VirtualCluster(seed);
     this.#draws = new RequestDraws(sourceFor(seed, 0), this.cluster);
   }
 

@@ -33,7 +33,6 @@ async function waitingServer(rights: object = { role: 'operator' }) {
     workers: { call: work, abandon: (call) => void abandoned.push(call) },
   });
   backend.gate = gate;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const label = (team: string): void => {
     const view = jobView('resize');
     backend.stored.set('resize', { ...view, job: { ...view.job, executor: 'worker', metadata: { team } } });

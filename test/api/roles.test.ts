@@ -64,7 +64,6 @@ function bearer(role: Role): { readonly Authorization: string } {
 }
 
 function addTokens(backend: FakeBackend): void {
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   backend.stored.set('a', jobView('a'));
   for (const [digit, role] of NAMES.entries()) {
     const value = { hash: sha256Hex(tokenOf(String(digit))), role };

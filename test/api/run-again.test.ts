@@ -5,6 +5,7 @@ import { listRuns } from '../../src/api/reads/list-runs.ts';
 import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import { runView as rowView } from '../../src/scheduler/state/model/reader.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import { runsPerEntry } from '../../src/scheduler/state/runs/settle-failures.ts';
 import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 import { diskOf } from './machine-disk.ts';
@@ -12,7 +13,6 @@ import { overrides } from './run-overrides.ts';
 
 test('no run is repeated if a filter of the call would be ignored', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const run = runView('0-2a-s1795608000000', { state: 'failed' });
   backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next: null };
 
@@ -26,7 +26,6 @@ test('no run is repeated if a filter of the call would be ignored', async () => 
 
 test('over NATS the filters are the message', async () => {
   const backend = new FakeBackend();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const query = { job: 'a', state: 'failed' };
   const asked = { query, body: Buffer.from(JSON.stringify({ name: '', ...query })), name: '', id: '' };
 
@@ -37,48 +36,45 @@ test('over NATS the filters are the message', async () => {
 
 test('runs are repeated in the order in which they came, with no more in one entry than it has room for', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
-  const ids = ['3', '2', '1', '0'].map((digit) => `0-2a-s179560800000${digit}`);
-  const change = { executor: 'shell', executorConfig: { payload: 'x'.repeat(140_000) } };
+  const size = runsPerEntry('replay');
+  const ids = Array.from({ length: size + 2 }, (_, age) => `0-2a-s${1795608000000 - age}`);
   const items = ids.map((id) => {
-    return { run: runView(id, { state: 'failed', change }), nodes: [], startedMs: null, tookMs: null };
+    return { run: runView(id, { state: 'failed' }), nodes: [], startedMs: null, tookMs: null };
   });
   backend.listed = { items, next: null };
   const entries: string[][] = [];
   backend.submit = async ({ intent }: Submission) => {
-    assert.ok(intent.type === 'run-jobs');
-    entries.push(intent.runs.map(({ terms }) => String(terms?.key)));
-    const runs = intent.runs.map(() => ({ type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) }) as const);
-    return { type: 'runs', batch: 'm1', runs };
+    assert.ok(intent.type === 'settle-failures');
+    entries.push([...intent.runs]);
+    const outcomes = intent.runs.map(() => ({ type: 'retried', run: '0-2a-hrun0', state: 'pending' }) as const);
+    return { type: 'settled', outcomes, failedRuns: 0, finishedNext: 0 };
   };
 
   const { status, json } = await call('POST', '/v1/runs/again');
 
-  const [newest, third, second, oldest] = ids.map((id) => `again ${id}`);
-  assert.deepEqual(entries, [
-    [oldest, second],
-    [third, newest],
-  ]);
+  const oldestFirst = ids.toReversed();
+  assert.deepEqual(entries, [oldestFirst.slice(0, size), oldestFirst.slice(size)]);
   assert.deepEqual([status, at(json, 'items.0.of'), at(json, 'items.3.of')], [202, ids[0], ids[3]]);
 });
 
-test('a repeated run stands where the first one stood', async () => {
-  const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
-  const run = runView('0-2a-hrun0', { state: 'failed', concurrencyKey: 'customer 7', priority: 5 });
-  backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next: null };
+test('a replayed run keeps its concurrency key and priority', async () => {
+  const api = overrides();
+  await api.put({ command: 'true' });
+  const first = await api.run('runner', { concurrency_key: 'customer 7', priority: 5 });
+  const failed = String(at(first.json, 'run.id'));
+  api.configOf(first);
+  api.machine.finish(`${failed}-0-1`, 'failed');
+  const run = rowView(api.machine.run(failed) as RunRow);
+  api.backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next: null };
 
-  await call('POST', '/v1/runs/again');
+  const { json } = await api.ask('admin', 'POST', '/v1/runs/again');
 
-  const intent = backend.submissions[0]?.intent;
-  assert.ok(intent?.type === 'run-jobs');
-  const { concurrencyKey, priority } = intent.runs[0]?.terms ?? {};
-  assert.deepEqual([concurrencyKey, priority], ['customer 7', 5]);
+  const { state, concurrencyKey, priority } = rowView(api.machine.run(String(at(json, 'items.0.id'))) as RunRow);
+  assert.deepEqual([state, concurrencyKey, priority], ['pending', 'customer 7', 5]);
 });
 
 test('a time that was missed for its parents is repeated only when they have ended as its job needs', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const view = jobView('a');
   const job = { ...view.job, after: ['extract', 'load'] };
   const run = runView('0-2a-s1795608000000', { state: 'missed', reason: 'parents', needsSinceMs: 1_000 });

@@ -6,7 +6,6 @@ import { at, setup } from './http-transport.ts';
 
 function door(executor = 'shell', executorConfig: Record<string, string> = { command: 'date', env: 'A=1' }) {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, executor, executorConfig } });
   return { call, backend, change: () => at(backend.submissions[0]?.intent, 'change') };
@@ -95,25 +94,13 @@ test('tags of a run are refused unless they are an object in which each value is
   assert.equal(backend.submissions.length, 0);
 });
 
-test('variables of one run may hold commas, once all servers can read them', async () => {
+test('variables of one run may hold commas', async () => {
   const { call, backend, change } = door();
-  const run = () => call('POST', '/v1/jobs/a/run', { env: { HOSTS: 'a,b' } });
 
-  const early = await run();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 7 } };
-  const later = await run();
+  const reply = await call('POST', '/v1/jobs/a/run', { env: { HOSTS: 'a,b' } });
 
-  assert.deepEqual([early.status, later.status, backend.submissions.length], [409, 200, 1]);
+  assert.deepEqual([reply.status, backend.submissions.length], [200, 1]);
   assert.deepEqual(at(change(), 'executorConfig'), { env: '{"HOSTS":"a,b"}' });
-});
-
-test('a change waits until all servers know such runs', async () => {
-  const { call, backend } = door();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 3 } };
-
-  const reply = await call('POST', '/v1/jobs/a/run', { command: 'uptime' });
-
-  assert.equal(reply.status, 409);
 });
 
 test('null is an input of a function, and nothing to all others', async () => {
@@ -195,14 +182,12 @@ test('a line is not run where the body is JSON but no object', async () => {
   assert.equal(backend.submissions.length, 0);
 });
 
-test('a run can name its node, which must be known to all servers', async () => {
-  const { call, backend, change } = door();
-  const early = await call('POST', '/v1/jobs/a/run', { node: 'a1' });
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+test('a run can specify its node', async () => {
+  const { call, change } = door();
 
   const wrong = await call('POST', '/v1/jobs/a/run', { node: 7 });
   const reply = await call('POST', '/v1/jobs/a/run', { node: 'a1' });
 
-  assert.deepEqual([early.status, wrong.status, reply.status], [409, 400, 200]);
+  assert.deepEqual([wrong.status, reply.status], [400, 200]);
   assert.deepEqual(change(), { node: 'a1', targets: 1 });
 });

@@ -12,7 +12,6 @@ const NO_NODE = { matching: 0, full: 0, drained: 0 };
 /** A run of a job with the tag `role=gpu` and a unit of `db`, which a run of another job holds. */
 function world(changes: Partial<RunView>) {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
   const view = jobView('load');
   backend.stored.set('load', { ...view, job: { ...view.job, tags: { role: 'gpu' }, limits: { db: 1 } } });
   const run = runView('0-2a-h1', { job: 'load', ...changes });
@@ -100,7 +99,6 @@ test('a run whose work nobody could do says so from the start', async () => {
 
 test('a failed run is listed with how its attempt ended and the last line that it printed', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
   const telling = executionView('r1-0-1', { state: 'failed', exitCode: 3, outputTail: 'dumping\ndisk is full\n' });
   const run = runView('r1', { state: 'failed' });
   backend.listed = { items: [{ run, nodes: ['n1'], startedMs: NOW_MS, tookMs: 5, telling }], next: null };

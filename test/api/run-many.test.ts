@@ -7,7 +7,6 @@ import { at, setup } from './http-transport.ts';
 
 test('the payloads of many runs keep numbers that JavaScript would round', async () => {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   backend.stored.set('a', jobView('a'));
   const payloads: unknown[] = [];
   backend.submit = async ({ intent }: Submission) => {
@@ -35,7 +34,6 @@ test('the payloads of many runs keep numbers that JavaScript would round', async
 /** The first fault of each run, or its state. */
 async function outcomesOf(runs: string): Promise<readonly string[]> {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   backend.stored.set('a', jobView('a'));
   backend.submit = async ({ intent }: Submission) => {
     assert.ok(intent.type === 'run-jobs');
@@ -67,7 +65,6 @@ test('refused runs are counted in the response, a warning and a metric', async (
     if (name === 'carillon_refused_runs_total') counted[reason] = (counted[reason] ?? 0) + by;
   };
   const { call, backend } = setup({ metrics: { ...noMetrics, count } });
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   backend.stored.set('a', jobView('a'));
   const full = { type: 'refused', code: 'overloaded', message: 'the backlog is full' } as const;
   const accepted = { type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) } as const;

@@ -37,15 +37,12 @@ export interface Overrides {
   configOf(reply: Reply): ExecutorConfig;
 }
 
-export function overrides(level: number = KNOWN_LEVEL, changes: Partial<ApiContext> = {}): Overrides {
+export function overrides(changes: Partial<ApiContext> = {}): Overrides {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level, version: '' });
-  const node = machine.node('n1', { knownLevel: level });
+  const node = machine.node('n1', { knownLevel: KNOWN_LEVEL });
   for (const name of ['own', 'other'])
     machine.submit({ type: 'set-record', kind: 'secret', name, value: { sealed: `value-of-${name}` } });
   const { call, backend } = setup({ executors: Object.keys(EXECUTORS), ...changes });
-  backend.level = level;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
   const textOf = (name: string): string => `carillon_${String(Object.keys(TOKENS).indexOf(name)).repeat(64)}`;
   for (const [name, rights] of Object.entries(TOKENS)) {
     const value = { hash: hashOfToken(textOf(name)) ?? '', ...rights };

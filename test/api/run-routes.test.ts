@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runIdOf } from '../../src/jobs/ids.ts';
+import { hashedRunId } from '../jobs/hashed-run-id.ts';
 import { executionView, GROUP, jobView, NOW_MS, node, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 
@@ -25,8 +25,6 @@ for (const url of ['/v1/jobs/a', '/v1/jobs/a/run']) {
 test('an empty delay or key asks for nothing, so the answer comes with the end', async () => {
   const { call, backend } = setup();
   backend.stored.set('a', jobView('a'));
-  backend.level = 9;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
 
   const replies = [
     await call('POST', '/v1/jobs/a/run', { delay: null, key: '' }),
@@ -44,7 +42,6 @@ test('the answer waits for the end of a run that begins at once, whatever the de
   const { call, backend } = setup();
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, delayMs: 3_600_000 } });
-  backend.level = 9;
 
   const replies = [
     await call('POST', '/v1/jobs/a/run', { delay: '0s' }),
@@ -472,8 +469,7 @@ test('a run names the nodes that it left out for an earlier one', async () => {
 test('an answer to a repeat says so before its run, and a failed run can be named to try it again', async () => {
   const { call, backend } = setup();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
-  const run = runView(runIdOf('0-2a', 'h', 'one'), { state: 'failed' });
+  const run = runView(hashedRunId('0-2a', 'h', 'one'), { state: 'failed' });
   backend.answer = { type: 'run', job: jobView('a'), run, isRepeated: true };
 
   const repeat = await call('POST', '/v1/jobs/a/run?wait=false');

@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { secretsOfRun } from '../../src/api/reads/run-secrets.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
 test('a server that takes a worker over knows the secrets of its runs, those of the job and their own', () => {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   for (const name of ['door', 'safe', 'other'])
     machine.submit({ type: 'set-record', kind: 'secret', name, value: { sealed: `sealed ${name}` } });
   machine.put({ executor: 'worker', executorConfig: { input: '{"key":"secret:door"}' } });

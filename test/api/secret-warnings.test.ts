@@ -16,9 +16,8 @@ const SAID: readonly (readonly [changes: Partial<Job>, said: RegExp])[] = [
   [{ processors: { http: { headers: 'secret:known' } } }, /^processors cannot use secrets/],
 ];
 
-function warningsOf(changes: Partial<Job>, level = 8): string {
+function warningsOf(changes: Partial<Job>): string {
   const backend = new FakeBackend();
-  backend.level = level;
   backend.hasSecret = (name) => name === 'known';
   const context: Pick<ApiContext, 'backend' | 'secrets'> = {
     backend,
@@ -30,9 +29,4 @@ function warningsOf(changes: Partial<Job>, level = 8): string {
 
 test('a put warns of secrets that are missing, that are none, and that everybody can read', () => {
   for (const [changes, said] of SAID) assert.match(warningsOf(changes), said);
-});
-
-test('while a server does not know secrets, a put says that their names stay text', () => {
-  assert.match(warningsOf({ env: { A: 'secret:known' } }, 7), /^secret:NAME stays text, since not every server knows/);
-  assert.equal(warningsOf({ env: { DB_PASSWORD: 'x' } }, 7), '');
 });

@@ -12,6 +12,7 @@ import type { OutputMessage, OutputReply } from '../../src/executors/results/out
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../src/scheduler/state/core/state.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
@@ -283,12 +284,13 @@ test('facts name the live nodes with slots, with the tags and executors that eve
 test('facts have the feature level as soon as it is stored', async () => {
   const rows = new Map<string, unknown>();
   const backend = backendOver(rows);
+  rows.set(keys.meta, { ...EMPTY_META, featureLevel: KNOWN_LEVEL - 1 });
   await backend.refreshFacts();
   const before = backend.facts().level;
 
-  rows.set(keys.meta, { featureLevel: 8 });
+  rows.set(keys.meta, { featureLevel: KNOWN_LEVEL });
 
-  assert.deepEqual([before, backend.facts().level], [1, 8]);
+  assert.deepEqual([before, backend.facts().level], [KNOWN_LEVEL - 1, KNOWN_LEVEL]);
 });
 
 test('a server that starts waits for a leader to confirm its newest jobs, and says so if none comes', async () => {

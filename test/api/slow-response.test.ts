@@ -10,7 +10,6 @@ import { at, setup } from './http-transport.ts';
 async function waitForRun(query = '', path = '/v1/jobs/a/run', body = '') {
   const clock = new VirtualClock(NOW_MS);
   const { backend, door } = setup({ clock });
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   for (const name of ['a', '_exec']) backend.stored.set(name, jobView(name));
   let end = (): void => {};
   backend.gate = new Promise((resolve) => {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { jobView } from './fake-backend.ts';
 import { at, type Reply, setup } from './http-transport.ts';
 import { natsDoors } from './nats-transport.ts';
@@ -19,7 +18,6 @@ function marksOf({ headers }: Reply): readonly unknown[] {
 test('every read from a stale server is marked over HTTP, whether it succeeds or not', async () => {
   const { backend, call } = setup();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: KNOWN_LEVEL } };
   backend.stale = STALE;
   const statuses = new Set<number>();
 
@@ -35,7 +33,6 @@ test('every read from a stale server is marked over HTTP, whether it succeeds or
 test('every read from a stale server is marked over NATS, a stream in its first message', async () => {
   const { backend, request } = await nats.setup();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: KNOWN_LEVEL } };
   backend.stale = STALE;
 
   for (const [name, { nats: subject }] of READS) {

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { StateMetrics } from '../../src/api/telemetry/state-metrics.ts';
 import { createPromMetrics } from '../../src/base/metrics/prom-metrics.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
@@ -88,7 +87,6 @@ test('no more jobs are shown than were asked for, and none by a server that does
 test('each server counts the messages that wait for their receivers', async () => {
   const { machine, all, role } = world();
   role.isLeader = false;
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const uid = machine.put({ name: 'told', schedule: '0 * * * * *', notify: { to: ['ops'] } });
   machine.nowMs += MINUTE_MS;
   machine.fire(uid, [machine.node('n1')]);
@@ -102,7 +100,6 @@ test('each server counts the messages that wait for their receivers', async () =
 
 test('the leader shows how long the oldest message has waited, however often it was tried', async () => {
   const { machine, all, role } = world();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const uid = machine.put({ name: 'told', schedule: '0 * * * * *', notify: { to: ['ops'] } });
   const node = machine.node('n1');
   const age = async () => /^carillon_oldest_message_seconds (.+)$/m.exec(await all())?.[1];
@@ -137,7 +134,6 @@ test('dashboards for Dkron find their counters of each job', async () => {
 
 test('the leader says how long the oldest run has waited, but for backfills and paused jobs', async () => {
   const { machine, all, role } = world();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const wait = (name: string, scheduledAtMs?: number) => {
     const run = { type: 'run-job', name, ...(scheduledAtMs === undefined ? {} : { scheduledAtMs }) } as const;
     const completed = machine.completed(run);

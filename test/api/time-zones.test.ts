@@ -10,8 +10,6 @@ const TIME = '23:58';
 
 function setup() {
   const backend = new FakeBackend();
-  backend.level = 9;
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
   backend.stored.set('pay', { ...jobView('pay'), zone: 'Asia/Kathmandu' });
   const clock = new VirtualClock(NOW_MS);
   return { backend, clock, context: fakeContext(backend, { clock }) };

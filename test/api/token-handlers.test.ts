@@ -5,12 +5,9 @@ import { VirtualClock } from '../base/virtual-clock.ts';
 import { NOW_MS, operationOf } from './fake-backend.ts';
 import { at, type Setup, setup } from './http-transport.ts';
 
-const LEVEL_8 = { known: [], waiting: [], level: { featureLevel: 8 } };
-
 function door(): Setup & { readonly clock: VirtualClock } {
   const clock = new VirtualClock(NOW_MS);
   const made = setup({ clock });
-  made.backend.knownServers = LEVEL_8;
   return { ...made, clock };
 }
 

@@ -30,8 +30,6 @@ interface Limited extends Setup {
 function limited(limits: TokenLimits): Limited {
   const door = setup();
   const { backend } = door;
-  backend.level = 8;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 10 } };
   const value = { hash: hashOfToken(TOKEN) ?? '', role: 'operator', limits } as const;
   backend.records.set('db', { type: 'record', name: 'db', value, createdMs: NOW_MS, modifiedMs: NOW_MS });
   store(backend, { name: 'backup-a', metadata: { team: 'db' }, tags: { role: 'db' } });

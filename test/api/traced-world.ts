@@ -18,7 +18,6 @@ export interface TracedWorldOptions {
 /** Runs of a job by hand, each a second long, and a collector. */
 export function tracedWorld({ endpoint = STAND_IN, environment = {} }: TracedWorldOptions = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: 4, version: '' });
   const node = machine.node('n1', { name: 'a1' });
   machine.put({ name: 'backup', targets: 1 });
   const run = (outcome: 'succeeded' | 'failed') => {

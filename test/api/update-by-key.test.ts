@@ -152,14 +152,3 @@ test('a limited token updates its own command and secrets', async () => {
 
   assert.deepEqual([config['command'], at(variablesOf(config), 'PW')], ['env', 'value-of-own']);
 });
-
-test('below feature level 10 an update replaces all overrides, and rows keep their shape', async () => {
-  const api = overrides(9);
-  await api.put(FUNCTION);
-  await api.run('admin', { key: 'k', payload: { n: 1 }, tags: { a: 'b' } });
-
-  const row = rowOf(api, await api.run('runner', { ...UPDATE, inputs: { city: 'Paris' } }));
-
-  const executorConfig = { input: { source: 'job', city: 'Paris' }, [WRITTEN_INPUT]: '' };
-  assert.deepEqual([row.change, row.updatedBy], [{ executor: 'function', executorConfig }, undefined]);
-});

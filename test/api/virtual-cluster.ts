@@ -6,6 +6,7 @@ import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { Task } from '../../src/executors/executor.ts';
 import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryNetwork } from '../cluster/memory-transport.ts';
@@ -45,7 +46,7 @@ export class VirtualCluster {
   #requestIds = 0;
   #boots = 0;
 
-  constructor(seed: number, level: number) {
+  constructor(seed: number) {
     this.#random = seededRandom(seed);
     const world = this.#surroundings();
     const node = (id: string, nodeName: string) => {
@@ -58,7 +59,7 @@ export class VirtualCluster {
         enumerable: true,
         get: () => `boot-${++this.#boots}`,
       });
-      return new SimNode({ id, config: rebooted, random: this.#random, rate: 1, knownLevel: level, world });
+      return new SimNode({ id, config: rebooted, random: this.#random, rate: 1, knownLevel: KNOWN_LEVEL, world });
     };
     this.server = node(SERVER_ID, 's1');
     this.agent = node(AGENT_ID, 'a1');

@@ -1,7 +1,6 @@
 /** A token's `max_waiting`, on a real server. No node matches the jobs' workers, so their runs wait. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { at, type Reply } from './http-transport.ts';
 import { type ApiRequest, VirtualCluster } from './virtual-cluster.ts';
 
@@ -12,7 +11,7 @@ const FULL = /reached its max_waiting of 3 waiting or delayed runs/;
 type Send = (url: string, body?: unknown, more?: Partial<ApiRequest>) => Promise<Reply>;
 
 async function start(maxWaiting = 3) {
-  const cluster = new VirtualCluster(1, KNOWN_LEVEL);
+  const cluster = new VirtualCluster(1);
   await cluster.start();
   const sender =
     (headers: Record<string, string>): Send =>
@@ -178,23 +177,11 @@ test('webhooks and schedules are not refused at the cap, and their runs count', 
   assert.ok(cluster.state.meta.waits > 4);
 });
 
-test('a token without a cap writes no counter, and a cluster below feature level 10 refuses the new fields', async () => {
+test('a token without a cap writes no counter', async () => {
   const { cluster, admin, tokenHeaders } = await start();
-  const older = new VirtualCluster(1, 9);
-  await older.start();
 
   const free = await admin('/v1/jobs/a/runs', runs(5), { headers: await tokenHeaders('free', {}) });
-  const replies = await older.send(
-    [{ max_waiting: 1 }, { limits: 'none' }, { subjects: 'a.>' }, { jobs: 'a' }].map((scope, index) => ({
-      ...{ method: 'POST', url: `/v1/tokens/t${index}` },
-      body: { role: 'operator', ...scope },
-    })),
-  );
 
   assert.equal(at(free.json, 'refused'), 0);
   assert.ok([...cluster.replica.rows()].every(([, { type }]) => type !== 'admitted'));
-  assert.deepEqual(
-    replies.map(({ status }) => status),
-    [409, 409, 409, 201],
-  );
 });

@@ -6,14 +6,12 @@ import { WaitingRuns } from '../../src/api/reads/waiting-runs.ts';
 import { writeRun } from '../../src/api/view-json.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { jobView, runView } from '../../src/scheduler/state/model/reader.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
 function world(changes: Partial<Job> = {}) {
   const machine = new Machine();
-  machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: KNOWN_LEVEL, version: '' });
   const uid = machine.put({ schedule: '* * * * *', targets: 1, ...changes });
   const fire = (node?: ReturnType<Machine['node']>) => {
     machine.nowMs += MINUTE_MS;

@@ -24,19 +24,16 @@ export const INPUTS = {
   note: { type: 'text', default: '' },
 } as const;
 
-export function hookOf(fields: Partial<Job> = {}, level = 10) {
+export function hookOf(fields: Partial<Job> = {}) {
   const machine = new Machine();
   const { nowMs, clock } = machine;
   machine.apply({ type: 'genesis', nowMs, cluster: 'c', settings: DEFAULT_CLUSTER_SETTINGS });
-  machine.apply({ type: 'raise-level', nowMs, level, version: '' });
   const target = machine.node('n1', { knownLevel: 10 });
   const put = (more: Partial<Job>) => machine.put({ name: 'deploy', targets: 1, webhookSecret: SECRET, ...more });
   const uid = put(fields);
   const { backend, call, context } = setup({ clock, deliveries: { add: (...args) => recorder.add(...args) } });
   const recorder = new DeliveryRecorder({ backend, clock, makeRequestId: () => machine.nextRequest() });
   const view = () => jobView(machine.state, machine.job(uid));
-  backend.level = level;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
   backend.jobToRun = async (name) => (name === 'deploy' ? view() : undefined);
   backend.job = async () => ({ job: view(), index: 1 });
   backend.submit = async (submission) => {

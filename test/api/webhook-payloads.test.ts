@@ -89,16 +89,6 @@ test('a body above the limit is refused, and the job shows it', async () => {
   );
 });
 
-test('below feature level 10, a large body is refused and nothing new enters the log', async () => {
-  const hook = hookOf({}, 9);
-
-  const [large, small] = [await hook.deliver('x'.repeat(70_000)), await hook.deliver('x', github('push', 'x'))];
-
-  assert.match(String(large.detail), /not every server knows payloads above 64 KiB/);
-  assert.equal(hook.machine.run(small.run)?.change?.event, undefined);
-  assert.equal((await hook.why()).refused_deliveries, undefined);
-});
-
 test('a node of an older build is not allowed to run without the payload', async () => {
   const hook = hookOf();
 

@@ -24,8 +24,7 @@ function serverWithWorkers() {
     return answer;
   };
   const world = setup({ workers: { call: hear, abandon() {} } });
-  const { backend } = world;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const {} = world;
   const view = jobView('resize');
   const job = { ...view, job: { ...view.job, executor: 'worker' } };
   return { ...world, calls, job };

@@ -22,7 +22,7 @@ function task(execution: string, input = '"private"'): WorkerTask {
   return { execution, run: 'r', job: 'resize', attempt: 1, fence: 1, scheduledAtMs: null, input, ...terms };
 }
 
-async function startServer(level = 10) {
+async function startServer() {
   const clock = new VirtualClock(NOW_MS);
   const calls: { call: WorkerCall; answer: (answer?: Partial<WorkerAnswer>) => void }[] = [];
   const abandoned: WorkerCall[] = [];
@@ -31,7 +31,6 @@ async function startServer(level = 10) {
       calls.push({ call, answer: (answer) => resolve({ ...NOTHING, ...answer }) });
     });
   const world = setup({ clock, workers: { call: hold, abandon: (call) => void abandoned.push(call) } });
-  world.backend.knownServers = { known: [], waiting: [], level: { featureLevel: level } };
   const label = (team: string): void => {
     const view = jobView('resize');
     world.backend.stored.set('resize', { ...view, job: { ...view.job, executor: 'worker', metadata: { team } } });
@@ -334,15 +333,12 @@ test('an oversized result or error is not passed on, since NATS could not carry 
   );
 });
 
-test('a stream is refused for a missing job, and with 501 while older servers remain', async () => {
-  const [current, upgrading] = [await startServer(), await startServer(9)];
+test('a stream is refused for a missing job', async () => {
+  const { connect } = await startServer();
 
-  const responses = [current.connect({ ...FIRST, jobs: ['none'] }).response, upgrading.connect().response];
+  const { statusCode } = await connect({ ...FIRST, jobs: ['none'] }).response;
 
-  assert.deepEqual(
-    (await Promise.all(responses)).map(({ statusCode }) => statusCode),
-    [404, 501],
-  );
+  assert.equal(statusCode, 404);
 });
 
 async function tokenFor({ call }: Awaited<ReturnType<typeof startServer>>, rights: object) {

@@ -189,18 +189,6 @@ test('an unknown ID, a run outside any workflow run and an invalid filter each g
   }
 });
 
-test('below feature level 10, workflow runs and a dependency on a miss are refused until the upgrade', async () => {
-  const { call } = await workflowWorld({ a: {} }, 9);
-
-  const replies = [
-    await call('GET', '/v1/workflows'),
-    await call('POST', '/v1/workflows/x/cancel'),
-    await call('POST', '/v1/jobs', { name: 'b', after: 'a missed', command: 'true' }),
-  ];
-
-  for (const { json } of replies) assert.equal(at(json, 'reason'), 'upgrade-pending');
-});
-
 /** `web` belongs to another team. */
 async function sharedWorld(root: object = {}) {
   const world = await workflowWorld({ 'db-a': root, 'db-b': { after: 'db-a' }, 'db-c': { after: 'db-b' } });

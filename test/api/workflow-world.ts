@@ -1,7 +1,6 @@
 /** A virtual cluster for tests of workflow runs. Attempts succeed after 10 ms, unless their job is `failing` or `slow`. */
 import assert from 'node:assert/strict';
 import type { WholeWorkflowRun, WorkflowRun } from '../../src/api/workflows/schemas.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { at, type Reply } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
@@ -15,8 +14,8 @@ export function documentsOf(jobs: Record<string, object>) {
   }));
 }
 
-export async function workflowWorld(jobs: Record<string, object>, level = KNOWN_LEVEL) {
-  const cluster = new VirtualCluster(1, level);
+export async function workflowWorld(jobs: Record<string, object>) {
+  const cluster = new VirtualCluster(1);
   const [failing, slow] = [new Set<string>(), new Set<string>()];
   cluster.fateOf = ({ job }) => ({
     runMs: slow.has(job) ? 20_000 : 10,

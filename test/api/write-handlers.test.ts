@@ -5,7 +5,6 @@ import { at, setup } from './http-transport.ts';
 
 function door() {
   const { call, backend } = setup();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   return { call, backend };
 }
 

@@ -9,7 +9,6 @@ import { after, test } from 'node:test';
 import { openBackup } from '../../src/backup/backup-file.ts';
 import { restoreSteps } from '../../src/backup/restorable.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { at, type Reply } from '../api/http-transport.ts';
@@ -24,7 +23,7 @@ after(() => rmSync(FOLDER, { recursive: true }));
 type Rows = ReadonlyMap<string, StateRow>;
 
 async function startCluster() {
-  const cluster = new VirtualCluster(1, KNOWN_LEVEL);
+  const cluster = new VirtualCluster(1);
   await cluster.start();
   const call = async (method: string, url: string, body: unknown) =>
     (await cluster.send([{ method, url: `/v1/${url}`, body }]))[0] as Reply;

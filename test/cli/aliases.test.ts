@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runIdOf } from '../../src/jobs/ids.ts';
 import { jobView } from '../api/fake-backend.ts';
 import { runView } from '../api/views.ts';
+import { hashedRunId } from '../jobs/hashed-run-id.ts';
 import { carillon, serve } from './cli.ts';
 
 for (const word of ['put', 'create']) {
@@ -19,9 +19,8 @@ for (const word of ['put', 'create']) {
 for (const word of ['stop', 'cancel']) {
   test(`run ${word} cancels a run`, async () => {
     const { cli, backend } = await serve();
-    const run = runView(runIdOf('0-2a', 'h', 'one'), { state: 'cancelled' });
+    const run = runView(hashedRunId('0-2a', 'h', 'one'), { state: 'cancelled' });
     backend.stored.set('a', jobView('a'));
-    backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
     backend.finished.set(run.id, { job: jobView('a'), run, executions: [] });
 
     const { code, out, error } = await cli(['run', word, run.id]);
@@ -35,7 +34,6 @@ for (const word of ['again', 'retry']) {
     const { cli, backend } = await serve();
     const run = runView('0-2a-s1795608000000', { state: 'failed' });
     const made = { type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) } as const;
-    backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
     backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next: null };
     backend.submit = async () => ({ type: 'runs', batch: 'm1', runs: [made] });
 

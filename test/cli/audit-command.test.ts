@@ -32,7 +32,6 @@ const ITEMS: readonly AuditView[] = [
 
 async function serveAudit() {
   const served = await serve();
-  served.backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
   served.backend.auditItems = ITEMS;
   return served;
 }

@@ -3,15 +3,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { CodedError } from '../../src/base/errors.ts';
 import { serve } from './cli.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'calendar-commands-'));
 after(() => rmSync(directory, { recursive: true }));
 
 /** A server that has one calendar, `days`, as it was last put. */
-async function setup(featureLevel: number) {
+async function setup() {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel } };
   const stored = () => (backend.submissions.at(-1)?.intent as { value: { closed: string[] } } | undefined)?.value;
   backend.calendars = async () => [
     { type: 'record', name: 'days', value: stored() ?? { closed: [] }, createdMs: 0, modifiedMs: 0 },
@@ -20,11 +20,11 @@ async function setup(featureLevel: number) {
     writeFileSync(join(directory, 'days.csv'), text);
     return cli(['calendar', 'put', 'days', join(directory, 'days.csv'), ...flags]);
   };
-  return { cli, put, stored };
+  return { backend, cli, put, stored };
 }
 
 test('put, list and show say when a calendar ends', async () => {
-  const { cli, put } = await setup(10);
+  const { cli, put } = await setup();
 
   const saved = await put('Date;Name\n25.12.2098;Christmas\n');
   const [list, show] = [await cli(['calendar', 'list']), await cli(['calendar', 'show', 'days'])];
@@ -35,7 +35,7 @@ test('put, list and show say when a calendar ends', async () => {
 });
 
 test('put warns about a calendar that has ended, unless --ends says otherwise', async () => {
-  const { put, stored } = await setup(10);
+  const { put, stored } = await setup();
 
   assert.match((await put('2001-12-25')).error, /^warning: calendar days ended on 2001-12-25/);
   assert.equal((await put('2001-12-25', '--ends', 'never')).error, '');
@@ -43,9 +43,16 @@ test('put warns about a calendar that has ended, unless --ends says otherwise', 
   assert.match((await put('2001-12-25', '--ends', 'soon')).error, /--ends soon: must be a date/);
 });
 
-test('below feature level 10, a period is stored as days and hours', async () => {
+test('if an older cluster refuses a period, it is stored as days and hours', async () => {
   const period = '2098-01-09 20:00 Z..2098-01-10 06:00 Z';
-  const [old, current] = [await setup(9), await setup(10)];
+  const [old, current] = [await setup(), await setup()];
+  const submit = old.backend.submit.bind(old.backend);
+  old.backend.submit = async (submission) => {
+    if (!JSON.stringify(submission.intent).includes(period)) return submit(submission);
+    throw new CodedError('conflict', 'not every server knows periods in calendars yet: upgrade the others first', {
+      reason: 'upgrade-pending',
+    });
+  };
 
   for (const { put } of [old, current]) assert.equal((await put(period)).code, 0);
 

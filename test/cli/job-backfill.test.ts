@@ -7,7 +7,6 @@ import { missed } from './missed.ts';
 
 async function door() {
   const { cli, backend } = await serve({ skipsPauses: true });
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   backend.stored.set('a', jobView('a'));
   const times = () =>
     backend.submissions.map(({ intent }) =>

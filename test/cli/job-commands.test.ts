@@ -74,7 +74,6 @@ test('a mistake in the flags is told once, and done to none of several jobs', as
 test('job stop ends with 125 where one of several runs could not be stopped', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 4 } };
   for (const run of [runView('0-2a-h1', { state: 'running', job: 'gone' }), runView('0-2a-h2', { state: 'running' })])
     backend.finished.set(run.id, { run, executions: [], job: jobView('a') });
 
@@ -88,7 +87,6 @@ test('job stop ends with 125 where one of several runs could not be stopped', as
 test('job stop stops the open runs of each job, with --json as well', async () => {
   const { cli, backend } = await serve();
   for (const name of ['a', 'b']) backend.stored.set(name, jobView(name));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 4 } };
   const run = runView('0-2a-h1', { state: 'running' });
   backend.finished.set(run.id, { run, executions: [], job: jobView('a') });
 
@@ -107,7 +105,6 @@ for (const [label, whose, flags] of [
   test(`resume of one job says how to end the pause of ${whose}`, async () => {
     const { cli, backend } = await serve();
     const paused = { reason: 'it moves', sinceMs: 0, untilMs: null, label };
-    backend.knownServers = { ...backend.knownServers, level: { featureLevel: 4 } };
     backend.submit = async () => ({ type: 'job', job: { ...jobView('a'), paused }, isNew: false });
 
     const { code, out } = await cli(['job', 'resume', 'a']);

@@ -67,7 +67,6 @@ test('a list shows what starts a child, and what keeps its parent from doing so'
 
 test('lists tell a run that waits for its next attempt from one that runs', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   const listed = { nodes: ['alpha'], startedMs: NOW_MS, tookMs: null };
   const open = (job: string, id: string) => runView(id, { job, state: 'running', finishedMs: null });
   for (const name of ['a', 'b', 'c']) backend.stored.set(name, jobView(name));

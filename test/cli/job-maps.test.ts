@@ -19,7 +19,6 @@ const JOB = {
 };
 const put = async (...flags: readonly string[]) => {
   const { cli, backend } = await serve();
-  backend.level = 9;
   const reply = await cli(['job', 'put', '-', ...flags], JSON.stringify(JOB));
   return { ...reply, job: backend.stored.get('a')?.job };
 };
@@ -52,7 +51,6 @@ test('values that are given without one to take away replace the whole map, as e
 
 test('flags change each job of a list', async () => {
   const { cli, backend } = await serve();
-  backend.level = 9;
   const list = JSON.stringify([JOB, { ...JOB, name: 'b', limits: { other: 1 } }]);
 
   const { code, error } = await cli(['job', 'put', '-', '--limit', 'db=1', '--env', 'A-'], list);

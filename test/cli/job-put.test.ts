@@ -40,7 +40,6 @@ test('put says that a job was there, and how one runs that has no next time', as
   const first = await put('a', '--schedule', '@manually', '--url', url);
   const second = await put('a', '--schedule', '@hourly', '--disabled');
   const child = await put('b', '--parent-job', 'a');
-  backend.level = 10;
   const hook = await put('c', '--webhook-secret', 'secret:hook');
 
   assert.equal(first.out, `job a is stored, with no scheduled time; to run it: carillon job run a --url ${url}\n`);
@@ -223,7 +222,6 @@ for (const [what, flags, config] of [
 
 test('put says which settings of the job before are gone, unless the new one names them', async () => {
   const { cli, backend } = await serve();
-  backend.level = 7;
   const put = (...flags: string[]) =>
     cli(['job', 'put', '--name', 'a', '--command', 'date', '--schedule', '@daily', ...flags]);
   await put('--retries', '3', '--tag', 'role=db', '--timeout', '10m', '--targets', '1', '--owner', 'me');
@@ -239,8 +237,7 @@ test('put says which settings of the job before are gone, unless the new one nam
 });
 
 test('put says for each job of a list what it has lost', async () => {
-  const { cli, backend } = await serve();
-  backend.level = 7;
+  const { cli } = await serve();
   const job = (name: string, more = {}) => ({ name, command: 'date', schedule: '@daily', targets: 1, ...more });
   await cli(['job', 'put', '-'], JSON.stringify([job('a', { timeout: '10m' }), job('b', { retries: 3 })]));
 

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
-import { runIdOf } from '../../src/jobs/ids.ts';
 import { GROUP, jobView, runView } from '../api/fake-backend.ts';
 import { at } from '../api/http-transport.ts';
+import { hashedRunId } from '../jobs/hashed-run-id.ts';
 import { carillon, serve, spawnCarillon } from './cli.ts';
 
 test('an output that is cut begins with a whole line, and how much is missing goes to stderr', async () => {
@@ -57,7 +57,6 @@ test('run says at which attempt a job succeeded that failed before', async () =>
 
 test('a payload comes to a job as it was written, and to a function as what its JSON says', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   const view = jobView('a');
   backend.stored.set('a', view);
   const functionJob = { ...view.job, name: 'f', executor: 'function', executorConfig: { module: 'a.js' } };
@@ -241,8 +240,7 @@ test('a run that still waits for a slot is not said to go on', async () => {
 test('a run under a request id that was used says so, and --again names the failed one', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
-  const run = runView(runIdOf('0-2a', 'h', 'one'), { state: 'failed' });
+  const run = runView(hashedRunId('0-2a', 'h', 'one'), { state: 'failed' });
   backend.answer = { type: 'run', job: jobView('a'), run, isRepeated: true };
   const line = ['job', 'run', 'a', '--no-wait', '--request-id', 'deploy-7'];
 
@@ -269,8 +267,7 @@ test('a run under a request id that was used says so, and --again names the fail
 test('a run that is there already is told of if it was asked for by a key, and not if an answer was lost', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
-  const run = runView(runIdOf('0-2a', 'h', 'one'), { state: 'running' });
+  const run = runView(hashedRunId('0-2a', 'h', 'one'), { state: 'running' });
   backend.answer = { type: 'run', job: jobView('a'), run, isRepeated: true };
 
   const plain = await cli(['job', 'run', 'a', '--no-wait']);
@@ -292,9 +289,8 @@ test('a run that is there already is told of if it was asked for by a key, and n
 test('a call with the key of a delayed run is told what it has changed, what stays, and how to move that', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
   const beginsMs = Date.parse('2026-12-28T06:00:00Z');
-  const run = runView(runIdOf('0-2a', 'h', 'one'), { state: 'delayed', beginsMs });
+  const run = runView(hashedRunId('0-2a', 'h', 'one'), { state: 'delayed', beginsMs });
   backend.answer = { type: 'run', job: jobView('a'), run, isRepeated: true };
   const note = async (...flags: string[]) =>
     (await cli(['job', 'run', 'a', '--no-wait', '--key', 'k', ...flags])).error.trim();
@@ -314,7 +310,6 @@ test('a call with the key of a delayed run is told what it has changed, what sta
 
 test('nobody waits for a run that its job lets begin later', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, delayMs: 86_400_000 } });
   backend.answer = { type: 'run', job: view, run: runView('0-2a-hrun0', { state: 'delayed' }) };
@@ -327,7 +322,6 @@ test('nobody waits for a run that its job lets begin later', async () => {
 
 test('a run without the delay of its job is waited for', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, delayMs: 86_400_000 } });
 

@@ -34,7 +34,6 @@ test('a job that stays paused by name is named, however many jobs there are', as
   for (let number = 0; number < 1_100; number += 1) backend.stored.set(`job-${number}`, jobView(`job-${number}`));
   const paused = { reason: '', sinceMs: 0, untilMs: null };
   backend.stored.set('last', { ...jobView('last'), paused });
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 4 } };
   backend.submit = async () => ({ type: 'pauses', pauses: [] });
 
   const { out } = await cli(['job', 'resume', '--all']);

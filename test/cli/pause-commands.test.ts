@@ -6,7 +6,6 @@ import { serve } from './cli.ts';
 
 test('a pause says how many runs it holds, and how many go on', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const listed = { nodes: [], startedMs: null, tookMs: null };
   const open = (id: string, state: 'pending' | 'running') => runView(id, { state, finishedMs: null });
   backend.listed = {
@@ -28,7 +27,6 @@ test('a pause says how many runs it holds, and how many go on', async () => {
 
 test('whoever resumes all jobs is told of all pauses that are left', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const pause = { sinceMs: NOW_MS, untilMs: null, reason: 'the move' };
   const shared = { ...pause, label: ['team', 'db'] as const };
   backend.stored.set('named', { ...jobView('named'), paused: pause });
@@ -42,7 +40,6 @@ test('whoever resumes all jobs is told of all pauses that are left', async () =>
 
 test('a pause is a success, also if its runs cannot be counted', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const paused = { sinceMs: NOW_MS, untilMs: null, reason: 'the move' };
   backend.answer = { type: 'job', job: { ...jobView('a'), paused }, isNew: false };
   backend.allRuns = async () => {
@@ -69,7 +66,6 @@ test('a list of jobs shows whose pause holds each, its end, and what waits for l
 
 test('of all jobs with a label, those with the label are paused', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   backend.answer = { type: 'pauses', pauses: [] };
 
   const { code, error } = await cli(['job', 'pause', '--all', '--label', 'team=db']);
@@ -81,7 +77,6 @@ test('of all jobs with a label, those with the label are paused', async () => {
 
 test('a pause does not count through a backlog, and says that there are more runs', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const run = (id: string) => ({ nodes: [], startedMs: null, tookMs: null, run: runView(id, { state: 'pending' }) });
   const next = { list: 'backlog', at: '0'.repeat(15), run: '0-2a-h1' } as const;
   backend.listed = { items: [run('0-2a-h2'), run('0-2a-h1')], next };

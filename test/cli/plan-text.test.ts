@@ -32,8 +32,7 @@ test('a plan that removes jobs by their label names the new ones that do not hav
     join(folder, 'jobs.json'),
     JSON.stringify([own, { ...own, name: 'other', metadata: { team: 'web' } }]),
   );
-  const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
+  const { cli } = await serve();
 
   const { error } = await cli(['plan', '-f', folder, '--prune', '--label', 'team=db']);
 
@@ -41,8 +40,7 @@ test('a plan that removes jobs by their label names the new ones that do not hav
 });
 
 test('a job without a name is a fault of its file', async () => {
-  const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
+  const { cli } = await serve();
   const job = { schedule: '@daily', command: 'date' };
 
   const { code, error } = await cli(['plan', '-f', '-'], JSON.stringify([job, { ...job, name: '' }]));
@@ -52,9 +50,7 @@ test('a job without a name is a fault of its file', async () => {
 });
 
 test('a parent that is nowhere is told by the field that names it', async () => {
-  const { cli, backend } = await serve();
-  backend.level = 9;
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
+  const { cli } = await serve();
   const jobs = [
     { name: 'a', command: 'date', parent_job: 'load' },
     { name: 'b', command: 'date', after: ['check'] },

@@ -51,7 +51,6 @@ test('a restore names the secrets that another cluster key encrypts, and no othe
     modifiedMs: NOW_MS,
   });
   Object.assign(backend, { secrets: async () => [secret('database', lost), secret('mail', here)] });
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: KNOWN_LEVEL } };
   backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
 
   const { code, out, error } = await cli(['restore', await backupFile()]);
@@ -66,6 +65,9 @@ async function restoreWhileForming(refusals: number) {
   const { backend, cli } = await serve({ skipsPauses: true });
   backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
   Object.assign(backend, { secrets: async () => [] });
+  // A new cluster of a released build starts at feature level 1.
+  backend.level = 1;
+  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 1 } };
   let refused = 0;
   backend.catchUp = async () => {
     if (refused < refusals) refused += 1;
@@ -94,7 +96,6 @@ const runRow = (field: string, key = 'run/1'): BackupRow => ({ key, value: `[2,{
 
 test('verification finds each row that a server rejects, and a restore does not begin', async () => {
   const { backend, cli, url } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: KNOWN_LEVEL } };
   const cases: readonly (readonly [BackupRow, RegExp])[] = [
     [FUTURE_ROW, /"run\/1" is not a row that this version supports/],
     [{ key: 'run/1', value: '[3,{"type":"run"}]' }, /is not a row/],

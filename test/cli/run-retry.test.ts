@@ -6,7 +6,6 @@ import { serve } from './cli.ts';
 
 test('runs are repeated page after page until there are as many as the limit says', async () => {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const run = runView('0-2a-s1795608000000', { state: 'failed' });
   const next = { list: 'ended', at: '000000000000007', run: run.id } as const;
   backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next };

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runIdOf } from '../../src/jobs/ids.ts';
 import { jobView } from '../api/fake-backend.ts';
 import { runView } from '../api/views.ts';
+import { hashedRunId } from '../jobs/hashed-run-id.ts';
 import { serve } from './cli.ts';
 
 test('run stop ends the open runs with a key, and says if there are none', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
-  const runs = ['one', 'two'].map((id) => runView(runIdOf('0-2a', 'h', id), { state: 'cancelled' }));
+  const runs = ['one', 'two'].map((id) => runView(hashedRunId('0-2a', 'h', id), { state: 'cancelled' }));
   const items = runs.map((run) => ({ run, nodes: [], startedMs: null, tookMs: null }));
   for (const run of runs) backend.finished.set(run.id, { job: jobView('a'), run, executions: [] });
   backend.listed = { items, next: null };
@@ -45,8 +44,7 @@ test('run stop wants to know which runs: by ids or by a key', async () => {
 test('job stop says how many delayed runs will begin all the same, and withdraws them if it is told to', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
-  backend.knownServers = { ...backend.knownServers, level: { featureLevel: 9 } };
-  const run = runView(runIdOf('0-2a', 'h', 'later'), { state: 'delayed' });
+  const run = runView(hashedRunId('0-2a', 'h', 'later'), { state: 'delayed' });
   backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next: null };
 
   const stays = await cli(['job', 'stop', 'a']);

@@ -7,7 +7,6 @@ import { serve } from './cli.ts';
 /** With a job `backup`, and all operations. */
 async function door() {
   const { cli, backend } = await serve();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 4 } };
   backend.stored.set('backup', jobView('backup'));
   return { cli, backend };
 }

@@ -4,7 +4,6 @@ import { serve } from './cli.ts';
 
 async function served() {
   const door = await serve({ apiToken: 'of-the-file' });
-  door.backend.knownServers = { known: [], waiting: [], level: { featureLevel: 8 } };
   const as = (token: string) => ({ CARILLON_TOKEN: token });
   return { ...door, admin: (...args: readonly string[]) => door.cli(args, '', as('of-the-file')), as };
 }

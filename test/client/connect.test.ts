@@ -58,7 +58,6 @@ test("a worker's poll is abandoned when its connection closes", async () => {
     abandon: ({ id }) => void registry.emit('abandon', id),
   };
   const { backend, url } = await serveHttp({ workers });
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, executor: 'worker' } });
   const connection = new AbortController();
@@ -94,7 +93,6 @@ for (const [wire, serve] of [
       },
     };
     const { backend, url } = await serve({ workers });
-    backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
     const view = jobView('a');
     backend.stored.set('a', { ...view, job: { ...view.job, executor: 'worker' } });
     const carillon = await connect(url, { token: API_TOKEN, cluster: 'dev' });
@@ -353,7 +351,6 @@ test('a program over HTTP loads no package but Carillon itself', () => {
 
 test('startMany throws if a run is refused, and the error says which runs were accepted', async () => {
   const { backend, url } = await serveHttp();
-  backend.knownServers = { known: [], waiting: [], level: { featureLevel: 9 } };
   backend.stored.set('a', jobView('a'));
   const accepted = { type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) } as const;
   const full = { type: 'refused', code: 'overloaded', message: 'the backlog is full' } as const;

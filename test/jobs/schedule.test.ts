@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { needsLevel9, parseSchedule, type Schedule } from '../../src/jobs/schedule/schedule.ts';
+import { parseSchedule, type Schedule, usesExtendedSyntax } from '../../src/jobs/schedule/schedule.ts';
 import { fc } from '../helpers/seed.ts';
 
 function scheduleOf(text: string): Schedule {
@@ -176,14 +176,14 @@ test('what only lacks its @ is answered with what was meant', () => {
   }
 });
 
-test('a text says whether servers of the last release can read it', () => {
+test('extended syntax is distinguished from classic cron syntax', () => {
   for (const text of [
     '0 3 * JUL,mar wed-Thu',
     'TZ=Europe/London */5 * * * * ?',
     '@daily',
     '@at 2030-01-31T09:30:00+01:00',
   ])
-    assert.equal(needsLevel9(text), false, text);
+    assert.equal(usesExtendedSyntax(text), false, text);
   for (const text of [
     'H 3 * * *',
     '~ 0 3 * * *',
@@ -196,7 +196,7 @@ test('a text says whether servers of the last release can read it', () => {
     '0 3 13 * +5',
     '0 0 3 * * * *',
   ])
-    assert.equal(needsLevel9(text), true, text);
+    assert.equal(usesExtendedSyntax(text), true, text);
 });
 
 test('any text is answered', () => {

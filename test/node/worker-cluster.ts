@@ -6,7 +6,6 @@ import { handleWorkerPoll } from '../../src/api/workers/handlers.ts';
 import { type Clock, pauseOn } from '../../src/base/clock.ts';
 import type { WorkerPort } from '../../src/client/work/port.ts';
 import { type Work, Worker } from '../../src/client/worker.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { VirtualCluster } from '../api/virtual-cluster.ts';
 
 const STEP_MS = 50;
@@ -19,16 +18,12 @@ export interface RunSummary {
 }
 
 export class WorkerCluster {
-  readonly cluster: VirtualCluster;
+  readonly cluster = new VirtualCluster(1);
   #ids = 0;
 
-  private constructor(level: number) {
-    this.cluster = new VirtualCluster(1, level);
-  }
-
   /** Starts a cluster with the worker job `mail`. */
-  static async start(job: object = {}, level = KNOWN_LEVEL): Promise<WorkerCluster> {
-    const world = new WorkerCluster(level);
+  static async start(job: object = {}): Promise<WorkerCluster> {
+    const world = new WorkerCluster();
     await world.cluster.start();
     await world.call('POST', '/v1/jobs', { name: 'mail', schedule: '@manually', executor: 'worker', ...job });
     return world;

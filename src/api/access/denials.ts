@@ -15,11 +15,9 @@ const MINUTE_MS = 60_000;
 const SUM_EVERY_MS = 10_000;
 const RETRY_MS = 5_000;
 const ABOUT_MAX = 255;
-/** The feature level that added the audit log. */
-const LEVEL = 8;
 
 interface Options {
-  readonly backend: Pick<Backend, 'submit' | 'facts'>;
+  readonly backend: Pick<Backend, 'submit'>;
   readonly clock: Clock;
   readonly makeRequestId: () => string;
 }
@@ -38,8 +36,7 @@ export class DenialAuditor {
   }
 
   add({ by, operation, about }: Denial): void {
-    const { backend, clock } = this.#options;
-    if (backend.facts().level < LEVEL) return;
+    const { clock } = this.#options;
     const nowMs = clock.monotonic();
     if (nowMs >= this.#untilMs) [this.#untilMs, this.#windowCount] = [nowMs + MINUTE_MS, 0];
     // Record the denial individually only within the limit. Without a leader they pile up, and must fit in one entry.

@@ -17,7 +17,6 @@ import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
-  requireFeatureLevel,
   wallClockIn,
   warningHeader,
 } from '../request.ts';
@@ -26,7 +25,7 @@ import { writeInstantOrNull } from '../view-json.ts';
 import type { CallerPermissions } from './authenticate.ts';
 import type { Person } from './people.ts';
 import type { TokenAnswer, Whoami } from './schemas.ts';
-import { type Fail, readScope, scopeNeedsLevel10, writeScope } from './scope-parser.ts';
+import { type Fail, readScope, writeScope } from './scope-parser.ts';
 import { findMapping, mappedGroups } from './sso-config.ts';
 import type { Token } from './token-cache.ts';
 import { makeToken } from './token-format.ts';
@@ -62,8 +61,6 @@ async function listTokens({ backend }: ApiContext): Promise<ApiResponse> {
 async function createToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
   const requested = readTokenRequest(request.body, wallClockIn(context));
-  if (scopeNeedsLevel10(requested.limits))
-    await requireFeatureLevel(context, 'tokens with limits, subjects or max_waiting', 10);
   const text = makeToken();
   const hash = sha256Hex(text);
   await setToken(context, request, { name, value: { hash, ...requested }, isNew: true }, hash).catch(

@@ -52,11 +52,6 @@ export function writeScope({
   return maxWaiting === undefined ? others : { ...others, max_waiting: maxWaiting };
 }
 
-/** Whether the scope has fields that servers below feature level 10 would ignore. */
-export function scopeNeedsLevel10({ limits, subjects, maxWaiting }: TokenLimits = {}): boolean {
-  return limits !== undefined || subjects !== undefined || maxWaiting !== undefined;
-}
-
 function readMaxWaiting(given: Json, fail: Fail): number {
   const { read, allowed } = ACCESS_OPERATIONS['token-create'].fields.max_waiting;
   const count = typeof given === 'string' || typeof given === 'number' ? read(String(given).trim()) : undefined;

@@ -20,7 +20,7 @@ export class ClusterInfoCache {
   constructor(reader: DiskReader, cluster: string) {
     this.#reader = reader;
     const { defaultZone, defaultTargets } = DEFAULT_CLUSTER_SETTINGS;
-    this.#info = { cluster, defaultZone, defaultTargets, nodes: null, executors: [], level: 1 };
+    this.#info = { cluster, defaultZone, defaultTargets, nodes: null, executors: [], level: EMPTY_META.featureLevel };
   }
 
   /** The cached information. Its feature level limits what may be stored, so it is re-read until it is the maximum. */

@@ -3,13 +3,12 @@ import { formatCaller } from '../../jobs/caller.ts';
 import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../../jobs/names.ts';
 import { CALENDAR_BYTES_MAX, CLOSURE_SYNTAX, CLOSURES_MAX, readCalendar } from '../../jobs/schedule/calendar.ts';
 import { calendarEnd, endWarnings } from '../../jobs/schedule/calendar-end.ts';
-import { readPeriod } from '../../jobs/schedule/closed-period.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { parseJson, shorten } from '../json.ts';
 import { invalid } from '../problem.ts';
 import { readJobsQuery } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import type { CalendarAnswer } from './schemas.ts';
 
@@ -38,8 +37,6 @@ async function showCalendar({ backend, clock }: ApiContext, { name }: ApiRequest
 async function putCalendar(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
   const closed = readClosed(request);
-  if (closed.some((text) => readPeriod(text) !== undefined))
-    await requireFeatureLevel(context, 'periods in calendars', 10);
   const intent = { type: 'set-record', kind: 'calendar', name, value: { closed } } as const;
   expectResult(await submit(context, request, intent, { body: JSON.stringify(closed) }), 'record');
   return showCalendar(context, request);

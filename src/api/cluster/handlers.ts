@@ -12,14 +12,7 @@ import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { problem } from '../problem.ts';
 import { invalidField, readFields, readLimitChange } from '../query.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  indexHeader,
-  pageHeaders,
-  requireFeatureLevel,
-} from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, pageHeaders } from '../request.ts';
 import { tailOf } from '../runs/read-output.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeExecution, writeLeader, writeMember } from '../view-json.ts';
@@ -53,7 +46,6 @@ async function setSettings(context: ApiContext, request: ApiRequest): Promise<Ap
     keep_fires: keepFiresMs,
     keep_audit: keepAuditMs,
   } = given;
-  if (keepAuditMs !== undefined) await requireFeatureLevel(context, 'keep_audit', 8);
   const zoneProblem = defaultZone === undefined ? undefined : zoneError(context.zones, defaultZone);
   if (zoneProblem !== undefined) throw invalidField('default_zone', defaultZone, ZONE_SYNTAX, zoneProblem);
   const settings = {
@@ -151,7 +143,6 @@ async function setLimit(
   change: Omit<LimitChange, 'name'>,
 ): Promise<ApiResponse> {
   const { units, rate } = change;
-  if (rate !== undefined || units === undefined) await requireFeatureLevel(context, "'rate'", 9);
   const intent = { type: 'set-limit', name: request.name, ...change } as const;
   // This text is hashed to recognise retries. Without a rate, it must stay the same as in older builds.
   const body = JSON.stringify(rate === undefined ? units : [units, rate]);

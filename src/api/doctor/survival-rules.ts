@@ -150,7 +150,7 @@ function checkNats({ cluster: { links, servers } }: Facts): readonly Result[] {
 /** Where a job can run: on no node, on one machine, on several, or on several nodes that may share a machine. */
 type Spread = { readonly type: 'none' | 'several' | 'unsure' } | { readonly type: 'one'; readonly names: string };
 
-function spreadOf(job: JobFacts, nodes: readonly NodeFacts[], level: number): Spread {
+function spreadOf(job: JobFacts, nodes: readonly NodeFacts[]): Spread {
   const candidates: NodeFacts[] = [];
   const machines = new Set<string | null>();
   for (const node of nodes) {
@@ -170,14 +170,14 @@ function spreadOf(job: JobFacts, nodes: readonly NodeFacts[], level: number): Sp
 const MACHINES_MAX = 10;
 
 function checkJobs(facts: Facts): readonly Result[] {
-  const { jobs, nodes, cluster } = facts;
+  const { jobs, nodes } = facts;
   // Most jobs share their executor and tags.
   const spreads = new Map<string, Spread>();
   const stranded = { none: [] as JobFacts[], unsure: [] as JobFacts[] };
   const pinned = new Map<string, JobFacts[]>();
   for (const job of jobs) {
     const key = JSON.stringify([job.executor, job.tags, job.executor === 'worker' ? job.name : '']);
-    const spread = spreads.get(key) ?? spreadOf(job, nodes, cluster.feature_level);
+    const spread = spreads.get(key) ?? spreadOf(job, nodes);
     spreads.set(key, spread);
     if (spread.type === 'one') {
       const place = pinned.has(spread.names) || pinned.size < MACHINES_MAX ? spread.names : 'one machine each';

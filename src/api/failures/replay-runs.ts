@@ -2,7 +2,6 @@
 import { CodedError } from '../../base/errors.ts';
 import { withNearestName } from '../../base/text/nearest-name.ts';
 import { isFinished } from '../../jobs/run.ts';
-import { repeatKey } from '../../jobs/runs/repeat-key.ts';
 import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
 import { missingParents } from '../../jobs/triggers.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
@@ -15,9 +14,8 @@ import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
 import type { RunFilter } from '../reads/list-runs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, type Query } from '../request.ts';
-import { addToParts, type Part, refusal, writeOutcome } from '../runs/bulk-handlers.ts';
+import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
-import { expectResult, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { settleSome } from './settle.ts';
 
@@ -33,7 +31,6 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   const page = await backend.allRuns(filter);
   if (page === undefined) throw unknownJob(filter.job ?? '');
   const listed = page.items.map(({ run }) => run).filter(({ isDiscarded }) => isDiscarded !== true);
-  const replay = (await backend.servers()).level.featureLevel >= 10 ? replayOfJob : replayBelowLevel10;
   // The runs themselves record their retries, so the request needs no id to be idempotent.
   const { requestId: _requestId, ...own } = request;
   const outcomes = new Map<string, object>();
@@ -49,7 +46,7 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
         const missing = view && missingParentsError(run, view);
         if (missing !== undefined) outcomes.set(run.id, refusal(missing));
       }
-      await replay(context, own, { name, runs: left() }, outcomes);
+      await replayOfJob(context, own, { name, runs: left() }, outcomes);
     } catch (error) {
       const replayed = [...outcomes.values()].filter((outcome) => 'id' in outcome).length;
       // A disabled, deleted or full job must not block the other jobs.
@@ -116,34 +113,4 @@ function writeReplay(outcome: SettleOutcome): object {
   if (outcome.type === 'refused') return writeOutcome(outcome);
   if (outcome.type !== 'retried') return refusal(new CodedError('not-found', 'the run is no longer retained'));
   return { id: outcome.run, state: outcome.state, repeated: outcome.isRepeated };
-}
-
-/** Below feature level 10, a failed run is replayed at most once in this period. */
-const REPLAY_KEY_MS = 7 * 86_400_000;
-
-/** A generated deduplication key takes the place of the run's own, and makes the replay idempotent. */
-async function replayBelowLevel10(
-  context: ApiContext,
-  request: ApiRequest,
-  { name, runs }: RunsOfJob,
-  outcomes: Map<string, object>,
-): Promise<void> {
-  const parts: Part[] = [];
-  for (const [index, { id, change, concurrencyKey, priority, scheduledAtMs }] of runs.entries()) {
-    addToParts(parts, index, {
-      ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
-      ...(change === undefined ? {} : { change }),
-      terms: {
-        ...{ delayMs: 0, key: repeatKey(id), keyForMs: REPLAY_KEY_MS },
-        ...(concurrencyKey === undefined ? {} : { concurrencyKey }),
-        ...(priority === undefined ? {} : { priority }),
-      },
-    });
-  }
-  for (const part of parts) {
-    const intent = { type: 'run-jobs', name, runs: part.runs, isLast: true } as const;
-    const result = expectResult(await submit(context, request, intent), 'runs');
-    for (const [order, outcome] of result.runs.entries())
-      outcomes.set(runs[part.places[order] as number]?.id ?? '', writeOutcome(outcome));
-  }
 }

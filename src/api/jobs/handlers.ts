@@ -80,7 +80,7 @@ function bodyOf({ expectedIndex }: VersionCondition): string {
 /** Idempotent: a job already in the requested state is left unchanged. */
 async function setDisabled(context: ApiContext, request: ApiRequest, disabled: boolean): Promise<ApiResponse> {
   const { backend } = context;
-  // Check the job's state here, because a leader with an older build would toggle it regardless.
+  // Check the job's state here, so that a request that changes nothing writes no log entry.
   await backend.catchUp();
   const found = await backend.job(request.name);
   const isUnchanged = found?.job.job.disabled === disabled && request.ifMatch === undefined;

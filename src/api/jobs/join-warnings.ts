@@ -40,8 +40,7 @@ export class JoinChecker {
   ): Promise<Prepared> {
     const { full: job, warnings } = prepared;
     this.#jobs.set(job.name, job);
-    const isChecked = isJoin(job) && this.#context.backend.facts().level >= 10;
-    const warning = isChecked ? await this.#warning(job) : undefined;
+    const warning = isJoin(job) ? await this.#warning(job) : undefined;
     return warning === undefined ? prepared : { ...prepared, warnings: [...warnings, warning] };
   }
 

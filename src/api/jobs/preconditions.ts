@@ -6,14 +6,12 @@ import { writeJob } from '../job-json.ts';
 import { invalid, problem } from '../problem.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 
-/** Since this feature level, the state machine compares versions. */
-const LEVEL = 7;
 /** Compressing proxies mark the ETag as weak or append the encoding. */
 const TAG = /^(?:W\/)?"?([0-9]{1,15})(?:-[a-z]+)?"?$/;
 
 /** Returns the job version that the write must match. `mayBeNew` is set if the request creates a missing job. */
 export async function readExpected(
-  context: ApiContext,
+  { backend }: ApiContext,
   request: ApiRequest,
   name: string,
   { mayBeNew = false } = {},
@@ -22,16 +20,11 @@ export async function readExpected(
   if (expected === undefined) return {};
   // Leave the existence check to the state machine, which can still answer a retried delete after the job is gone.
   if (expected === 'any' && !mayBeNew) return {};
-  const { backend } = context;
-  const isSupported = (await backend.servers()).level.featureLevel >= LEVEL;
-  if (isSupported && expected !== 'any') return { expectedIndex: expected };
-  // Check here for `If-Match: *`, or if older servers cannot compare versions. A concurrent change can be missed.
+  if (expected !== 'any') return { expectedIndex: expected };
+  // The state machine has no condition for `If-Match: *`, so a concurrent delete can be missed.
   await backend.catchUp();
-  const index = (await backend.job(name))?.job.modifiedIndex ?? null;
-  if (expected === 'any' ? index !== null : index === expected) return {};
-  const known =
-    expected === null ? `there is a job '${name}' already` : `job '${name}' has been changed since it was read`;
-  throw new CodedError('changed', index === null ? noSuch('job', name) : known);
+  if ((await backend.job(name)) === undefined) throw new CodedError('changed', noSuch('job', name));
+  return {};
 }
 
 /** Null means the job must not exist, `any` that it must exist, and undefined that there is no precondition. */

@@ -6,10 +6,6 @@ import type { Field } from '../../jobs/fields/field.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
 import { limitWarnings } from '../../jobs/placement/concurrency-limit.ts';
-import { hasExecutor } from '../../jobs/placement/node-executors.ts';
-import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
-import { needsLevel9, parseSchedule } from '../../jobs/schedule/schedule.ts';
-import { pastTimeWarning } from '../../jobs/schedule/schedule-check.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import type { JsonMap } from '../../jobs/values/field-types.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
@@ -20,7 +16,7 @@ import { parseJson, shorten } from '../json.ts';
 import { channelWarnings } from '../notifications/handlers.ts';
 import { invalid, RefusalError } from '../problem.ts';
 import { withRawOptions } from '../raw-options.ts';
-import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel } from '../request.ts';
+import { type ApiContext, type ApiRequest, isPresent } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
@@ -46,17 +42,12 @@ export async function prepareJob(
   assumed?: Pick<PlanRequest, 'limits' | 'schedules'>,
 ): Promise<PreparedJob> {
   const { backend, zones, executors: own, programs, clock, messages } = context;
-  const { defaultZone, defaultTargets, nodes, executors: others, level } = backend.facts();
+  const { defaultZone, defaultTargets, nodes, executors: others } = backend.facts();
   const executors = [...new Set([...own, ...others])];
   const known = programs === undefined ? {} : { programs };
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
   const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
-  if (level < 9 && needsLevel9(job.schedule)) {
-    await requireFeatureLevel(context, `the schedule '${shorten(job.schedule, 60)}'`, 9);
-  }
-  if (level < 10 && job.after?.some((parent) => parent.endsWith(' missed')) === true)
-    await requireFeatureLevel(context, "'missed' in after", 10);
   const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];
@@ -67,8 +58,6 @@ export async function prepareJob(
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [
       ...warnings,
-      ...earlyWarnings(job, level),
-      ...recentTimeWarnings(job, level, checking.nowMs),
       ...(job.limits === null ? [] : limitWarnings(assumed?.limits ?? backend.storedLimits(), job.limits)),
       ...(assumed ?? backend).schedules.calendarWarnings(job, checking.nowMs),
       ...channelWarnings(job, messages),
@@ -92,20 +81,6 @@ async function storedTimes(
   const { name } = withFieldNames({ name: request.name, ...(document as JsonMap) });
   const view = typeof name === 'string' ? (await backend.job(name))?.job : undefined;
   return view === undefined ? {} : { stored: { ...view.job, zone: view.zone } };
-}
-
-/** Below feature level 7, the leader may assign runs to nodes that lack the job's executor. */
-function earlyWarnings(job: Job, level: number): readonly string[] {
-  if (level >= 7 || hasExecutor({}, job)) return [];
-  return [`not every server knows the executor ${job.executor} yet: its runs may fail until all are upgraded`];
-}
-
-/** Below feature level 9, an `@at` time in the last minute does not run. `checkJob` warns about older times. */
-function recentTimeWarnings(job: Job, level: number, nowMs: number): readonly string[] {
-  const parsed = level < 9 && triggersOf(job).isScheduled ? parseSchedule(job.schedule) : undefined;
-  if (parsed?.type !== 'schedule' || parsed.schedule.type !== 'at') return [];
-  const ageMs = nowMs - parsed.schedule.atMs;
-  return ageMs >= 0 && ageMs < CATCH_UP_WINDOW_MS ? [pastTimeWarning(job.schedule)] : [];
 }
 
 /** Adds a warning for each submitted field that was not stored because an older server does not know it. */

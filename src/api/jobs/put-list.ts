@@ -1,7 +1,6 @@
 /**
  * Handlers that save a list of jobs, with a separate outcome for each. Jobs are batched into Raft log entries. They are
- * saved one by one if they changed concurrently, if the batch is too large, or if an older server does not support
- * batches.
+ * saved one by one if they changed concurrently or if the batch is too large.
  */
 import { CodedError, type ErrorCode } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
@@ -23,25 +22,22 @@ import { putSingle } from './put-job.ts';
 
 /** The size limit of a log entry. */
 const LIST_BYTES_MAX = 512 * 1024;
-const LIST_LEVEL = 3;
-const VERSIONS_LEVEL = 8;
 /** Concurrency for individual puts, each of which waits for a quorum to write to disk. */
 const CONCURRENCY = 32;
 
 /** An invalid job does not block the others. */
 export function putList(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  return storeList(context, request, LIST_LEVEL, () => ({}));
+  return storeList(context, request, () => ({}));
 }
 
 /** Like `putList`, but rejects a job whose `modified_index` differs from the stored version. */
 export function applyList(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  return storeList(context, request, VERSIONS_LEVEL, versionIn);
+  return storeList(context, request, versionIn);
 }
 
 async function storeList(
   context: ApiContext,
   request: ApiRequest,
-  level: number,
   expecting: (document: Json) => VersionCondition,
 ): Promise<ApiResponse> {
   const documents = readList(request);
@@ -57,13 +53,12 @@ async function storeList(
     }
   }
   const requestId = requestIdOf(context, request);
-  const isSupported = context.backend.facts().level >= level;
   try {
     // Submit batches in order, since parents precede their children.
     for (let from = 0; from < documents.length; from += JOBS_PER_ENTRY_MAX) {
       const part = new Map([...preparedJobs].filter(([index]) => index >= from && index < from + JOBS_PER_ENTRY_MAX));
       const list = { ...request, requestId: from === 0 ? requestId : sha256Hex(`${requestId} from ${from}`) };
-      const left = isSupported ? await putBatch(context, list, part, answers) : part;
+      const left = await putBatch(context, list, part, answers);
       await putEach(context, { ...request, requestId }, left, answers);
     }
   } catch (error) {

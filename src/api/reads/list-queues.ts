@@ -4,7 +4,7 @@ import { pause } from '../../base/system-clock.ts';
 import { jobsOfWorker } from '../../jobs/placement/node-executors.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { JobView, NodeView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Check } from '../health-checks.ts';
@@ -106,7 +106,6 @@ export class QueueReader {
   }
 
   async #sample(jobs: () => Promise<Iterable<JobEntry>>, isSearching: boolean): Promise<void> {
-    if ((this.#reader.get<MetaRow>(keys.meta)?.featureLevel ?? 0) < 10) return;
     this.#history.sample((uid) => this.#figures(uid));
     if (isSearching || this.#waitedMs >= LONG_WAIT_MS)
       this.#waitedMs = await oldestWaitMs(this.#reader, this.#clock.now());

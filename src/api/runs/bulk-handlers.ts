@@ -72,7 +72,7 @@ interface SubmittedList {
   readonly isWhole: boolean;
 }
 
-export interface Part {
+interface Part {
   readonly runs: Run[];
   /** The position of each run in the request. */
   readonly places: number[];
@@ -242,7 +242,7 @@ function readRun(
   };
 }
 
-export function addToParts(parts: Part[], index: number, run: Run): void {
+function addToParts(parts: Part[], index: number, run: Run): void {
   const size = sizeOf(run);
   let part = parts.at(-1);
   if (part === undefined || (part.runs.length > 0 && !hasRoom(part, size))) {

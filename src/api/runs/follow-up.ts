@@ -8,7 +8,7 @@ import type { FollowUpRequest } from '../../scheduler/state/model/intent.ts';
 import { checkJson } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
-import { type ApiContext, type ApiRequest, requireFeatureLevel, wallClockIn } from '../request.ts';
+import { type ApiContext, type ApiRequest, wallClockIn } from '../request.ts';
 import { parseOverrides } from './overrides.ts';
 import { admitOverrides } from './payload-policy.ts';
 
@@ -30,7 +30,6 @@ export async function readFollowUp(
     const field = unknown === undefined ? 'then' : `then.${unknown}`;
     throw invalid('the body', [{ field, value: null, allowed: ALLOWED, message: 'is not allowed' }]);
   }
-  await requireFeatureLevel(context, 'then', 10);
   const found = await context.backend.jobToRun(name, true);
   if (found === undefined) throw new CodedError('not-found', `then: there is no job ${quotedName(name)}`);
   const job = fullJob(found.job);

@@ -23,7 +23,7 @@ export async function withJobToRun<Answer>(
   name: string,
   submit: (job: JobToRun, version: CheckedVersion) => Promise<Answer>,
 ): Promise<Answer> {
-  const cached = backend.facts().level >= 10 ? backend.cachedJob(name) : undefined;
+  const cached = backend.cachedJob(name);
   try {
     if (cached !== undefined) return await submit(cached, { checkedIndex: cached.modifiedIndex });
   } catch (error) {

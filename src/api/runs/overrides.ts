@@ -8,12 +8,7 @@ import type { Job, Json } from '../../jobs/job.ts';
 import { checkOptions } from '../../jobs/job-check.ts';
 import type { ExecutorConfig } from '../../jobs/options/option-reader.ts';
 import { parseTags, validateSelector } from '../../jobs/placement/placement.ts';
-import {
-  RUN_OVERRIDES_BYTES_MAX,
-  type RunOverrides,
-  type SuppliedOverrides,
-  withRunOverrides,
-} from '../../jobs/run.ts';
+import { RUN_OVERRIDES_BYTES_MAX, type SuppliedOverrides, withRunOverrides } from '../../jobs/run.ts';
 import { ENQUEUE_OPTIONS, type EnqueueOption, type EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
 import { jsonOfText, payloadOptionOf } from '../../jobs/runs/follow-executor.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
@@ -22,7 +17,6 @@ import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.
 import { asWrittenVariables, readInputs, withRunInputs } from '../../jobs/values/inputs.ts';
 import { WRITTEN_INPUT, withInput } from '../../jobs/values/raw-input.ts';
 import {
-  isObjectText,
   joinVariables,
   VARIABLE_NAME,
   VARIABLE_NAME_SYNTAX,
@@ -34,7 +28,7 @@ import { ENQUEUE_PARAMS } from '../operation-definition.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { invalidField, readFields, readFutureTime } from '../query.ts';
-import { type ApiContext, type ApiRequest, requireFeatureLevel } from '../request.ts';
+import type { ApiRequest } from '../request.ts';
 
 export type RequestFields = Readonly<Record<string, Json>>;
 
@@ -168,16 +162,6 @@ function variablesOf(env: Json, fail: Fail): ExecutorConfig {
       fail(`env.${name}`, name, VARIABLE_NAME_SYNTAX, 'is not a valid environment variable name');
   }
   return pairs.length === 0 ? {} : { env: writeVariables(env as Variables) };
-}
-
-/** Throws if an older server or node could not read the overrides. */
-export async function requireOverrideSupport(
-  context: ApiContext,
-  { executorConfig, node }: RunOverrides,
-): Promise<void> {
-  if (node !== undefined) await requireFeatureLevel(context, 'runs on a specific node', 9);
-  const env = executorConfig?.['env'];
-  if (typeof env === 'string' && isObjectText(env)) await requireFeatureLevel(context, 'variables with commas', 7);
 }
 
 /** Maps the payload to the executor's option for it: stdin, function input or request body. */

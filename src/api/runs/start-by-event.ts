@@ -6,10 +6,10 @@ import type { RunOverrides } from '../../jobs/run.ts';
 import type { EventRun, Intent, RunOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend/backend.ts';
 import { RefusalError } from '../problem.ts';
-import { type ApiContext, type ApiResponse, requireFeatureLevel } from '../request.ts';
+import type { ApiContext, ApiResponse } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { messageOverrides, webhookOverrides } from './event-overrides.ts';
-import { type RequestFields, requireOverrideSupport } from './overrides.ts';
+import type { RequestFields } from './overrides.ts';
 
 type Started = Extract<Submitted, { readonly type: 'run' }>;
 
@@ -35,15 +35,13 @@ export async function startByWebhook(context: ApiContext, job: Job, delivery: We
   const { name, gatherMs } = job;
   const { payload, event, inputs, id, isIdSigned, by } = delivery;
   const { change, staged } = webhookOverrides(job, delivery, context.makeRequestId);
-  await requireOverrideSupport(context, change);
   if (change.storedPayload !== undefined) {
-    await requireFeatureLevel(context, 'payloads above 64 KiB', 10);
     for (const [index, data] of staged.entries()) {
       const part = { type: 'stage-payload', name, id: change.storedPayload.id, index, data } as const;
       expectResult(await submit(context, { ...EMPTY, name, body: payload }, part), 'noted');
     }
   }
-  const named = event === undefined || context.backend.facts().level < 10 ? change : { ...change, event };
+  const named = event === undefined ? change : { ...change, event };
   // Deliveries with different inputs ask for different work, so they are neither duplicates nor gathered together.
   const hash = Object.keys(inputs).length === 0 ? '' : sha256Hex(JSON.stringify(inputs)).slice(0, KEY_HASH_LENGTH);
   const terms =
@@ -91,7 +89,7 @@ export type EventOutcome =
 const BATCH_BYTES_MAX = 300_000;
 
 /**
- * Submits events in order, as one Raft log entry since feature level 10. Returns outcomes for a non-empty prefix of
+ * Submits events in order, as one Raft log entry. Returns outcomes for a non-empty prefix of
  * `events`. The rest did not fit in the entry, or came after an event for which the cluster had no capacity.
  */
 export async function startByEvents(
@@ -107,7 +105,7 @@ export async function startByEvents(
       return { type: 'failed', error };
     }
   };
-  if (events.length === 1 || context.backend.facts().level < 10) return Promise.all(events.map(startAlone));
+  if (events.length === 1) return Promise.all(events.map(startAlone));
   const prepared = prepareBatch(events, overridesOf);
   const runs = prepared.flatMap((one) => ('type' in one ? [] : [one]));
   const submitted = runs.length === 0 ? [] : await submitBatch(context, job.name, runs);

@@ -13,14 +13,7 @@ import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  requireFeatureLevel,
-  wallClockIn,
-  whileWaiting,
-} from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { withJobToRun } from './job-to-run.ts';
 import {
@@ -32,7 +25,6 @@ import {
   readBackfillTime,
   readEnqueueOptions,
   readRequestedOverrides,
-  requireOverrideSupport,
 } from './overrides.ts';
 import { admitOverrides } from './payload-policy.ts';
 import { writeFinishedRun } from './read-handlers.ts';
@@ -46,7 +38,6 @@ export const RUN_START_HANDLERS = {
 async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const wanted = hasForeignBody(request) ? null : readRequestedOverrides(request);
   if (wanted === null) return runWithoutOverrides(context, request);
-  await requireFeatureLevel(context, 'per-run overrides', 4);
   return withJobToRun(context, request.name, (view, version) =>
     runWithOverrides(context, request, wanted, { view, version }),
   );
@@ -64,7 +55,6 @@ async function runWithOverrides(
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
   const written = rawEnqueueOptions(wanted);
   const hasTerms = Object.keys(written).length > 0;
-  if (hasTerms) await requireFeatureLevel(context, 'delayed runs and run keys', 9);
   if (hasTerms && scheduledAt !== undefined)
     throw invalidField(
       'scheduled_at',
@@ -77,7 +67,6 @@ async function runWithOverrides(
   const exact = withSuppliedTexts(job.inputs, given, () => decodeText(request.body, 'the body'));
   const parsed = parseOverrides(job, exact, payloadText(request));
   const change = admitOverrides(context, request, { job: name, requested: exact }, parsed);
-  await requireOverrideSupport(context, change);
   const isChanged = Object.keys(change).length > 0;
   return awaitRun(
     context,
@@ -119,7 +108,6 @@ async function awaitRun(
   const { wait, timeoutMs, again } = readRunQuery(request.query);
   const isWaiting = wait === undefined ? !(await isDelayed(context, intent)) : wait === 'true';
   const { backend, clock } = context;
-  if (again !== undefined) await requireFeatureLevel(context, "'again'", 9);
   // Hash the overrides, since a retry must repeat them. Without any, the hashed text is empty, as in older builds.
   const { change, scheduledAtMs } = intent.type === 'run-job' ? intent : {};
   const terms = Object.keys(written).length === 0 ? [] : [written];
@@ -191,7 +179,6 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
   }
   const parsed = parseOverrides(EXEC_JOB, { command, ...rest }, payloadText(request));
   const change = admitOverrides(context, request, { job: EXEC_JOB.name, requested: rest }, parsed);
-  await requireOverrideSupport(context, change);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobToRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };

@@ -88,7 +88,6 @@ export function secretWarnings(
   job: Job,
 ): readonly string[] {
   const config = configWithFields(job);
-  if (backend.facts().level < SECRETS_LEVEL) return secretNames(job.executor, config).length === 0 ? [] : [TOO_EARLY];
   const named = secretNames(job.executor, config);
   const missing = named.filter((name) => !backend.hasSecret(name));
   const missingForWebhook = secretNamesIn(job.webhookSecret).filter((name) => !backend.hasSecret(name));
@@ -110,10 +109,6 @@ export function secretWarnings(
   ];
 }
 
-/** Since this feature level, jobs can refer to secrets. */
-export const SECRETS_LEVEL = 8;
-const TOO_EARLY =
-  'secret:NAME stays text, since not every server knows secrets yet: put the job again after the upgrade';
 const STAYS = `stays text: the name of a secret has ${RECORD_NAME_SYNTAX}; and commands get secrets by env, since others can read a command line`;
 const ADVICE = 'store it with carillon secret set NAME and use secret:NAME instead; pass it to a command through env';
 

@@ -41,7 +41,7 @@ const SERIES: Readonly<Record<string, (queue: QueueView, nowMs: number) => reado
 /** Called before each scrape. */
 export async function refreshQueueMetrics(options: QueueMetricsOptions): Promise<void> {
   const { backend, clock, metrics, isLeader, queuesMax } = options;
-  const isExported = queuesMax > 0 && isLeader() && backend.facts().level >= 10;
+  const isExported = queuesMax > 0 && isLeader();
   const filter = { metadata: {}, text: '', sort: 'backlog', start: 0, end: queuesMax, isLasting: true } as const;
   const { items, total } = isExported ? await backend.queues(filter) : { items: [], total: 0 };
   const nowMs = clock.now();

@@ -14,12 +14,11 @@ export const JOBS_PER_ENTRY = 20;
 /** Deliveries to further jobs are not recorded until some of these are. */
 const WAITING_JOBS_MAX = 1_000;
 const MESSAGE_LENGTH_MAX = 300;
-const LEVEL = 10;
 
 export type UnusedDelivery = Omit<RefusedDelivery, 'count' | 'firstMs' | 'lastMs'>;
 
 interface Options {
-  readonly backend: Pick<Backend, 'submit' | 'facts'>;
+  readonly backend: Pick<Backend, 'submit'>;
   readonly clock: Clock;
   readonly makeRequestId: () => string;
 }
@@ -35,9 +34,9 @@ export class DeliveryRecorder {
   }
 
   add(job: string, delivery: UnusedDelivery): void {
-    const { backend, clock } = this.#options;
+    const { clock } = this.#options;
     const known = this.#waiting.get(job);
-    if (backend.facts().level < LEVEL || (known === undefined && this.#waiting.size >= WAITING_JOBS_MAX)) return;
+    if (known === undefined && this.#waiting.size >= WAITING_JOBS_MAX) return;
     const nowMs = clock.now();
     const message = shorten(delivery.message, MESSAGE_LENGTH_MAX);
     const added = { ...delivery, message, count: 1, firstMs: nowMs, lastMs: nowMs };

@@ -14,9 +14,6 @@ import { readResult } from '../view-json.ts';
 import { readWorkerCall } from './read-call.ts';
 import { isForbidden, ServedJobs } from './served-jobs.ts';
 
-/** The feature level from which every server can host a worker that has a stream. */
-export const STREAM_LEVEL = 10;
-
 export async function handleWorkerPoll(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { body, closed, responseBytesMax } = request;
   const workers = workersOf(context);
@@ -28,8 +25,8 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
     if (answer === undefined) throw new CodedError('conflict', 'the worker has closed its connection');
     const fitting =
       responseBytesMax === undefined ? answer : await withoutOversized(send, call, answer, responseBytesMax);
-    const stream = context.backend.facts().level >= STREAM_LEVEL;
-    return withWarnings({ status: 200, headers: {}, body: { ...writeWorkerResponse(fitting), stream } }, jobs.warnings);
+    const written = { ...writeWorkerResponse(fitting), stream: true };
+    return withWarnings({ status: 200, headers: {}, body: written }, jobs.warnings);
   } catch (error) {
     workers.abandon(call);
     await deregisterIfRejected(workers, { ...call, jobs: jobs.names }, error);

@@ -4,14 +4,8 @@ import type { WorkerAnswer, WorkerCall } from '../../executors/workers/worker-ca
 import { LEADER_HEADER } from '../http-constants.ts';
 import { BODY_BYTES_MAX, writeJson } from '../json.ts';
 import { problem, problemOf } from '../problem.ts';
-import {
-  type ApiContext,
-  type ApiRequest,
-  type ApiResponse,
-  type LineChannel,
-  requireFeatureLevel,
-} from '../request.ts';
-import { awaitWork, deregisterIfRejected, STREAM_LEVEL, workersOf, writeWorkerResponse } from './handlers.ts';
+import type { ApiContext, ApiRequest, ApiResponse, LineChannel } from '../request.ts';
+import { awaitWork, deregisterIfRejected, workersOf, writeWorkerResponse } from './handlers.ts';
 import { readFirstLine, readLaterLine } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
 import { type StreamLine, StreamSession } from './stream-session.ts';
@@ -24,13 +18,6 @@ export async function handleWorkerStream(context: ApiContext, request: ApiReques
   const { channel, rights } = request;
   const openedMs = clock.monotonic();
   if (channel === undefined) throw new CodedError('internal', 'this transport cannot carry a worker stream');
-  try {
-    await requireFeatureLevel(context, 'worker streams', STREAM_LEVEL);
-  } catch (error) {
-    if (!(error instanceof CodedError) || error.reason !== 'upgrade-pending') throw error;
-    // Not the usual 409, which workers take for a job with another executor.
-    return problem(error.code, `${error.message}, or use POST /v1/work`, { reason: error.reason, status: 501 });
-  }
   const workers = workersOf(context);
   const reader = new LineReader(channel);
   const first = readFirstLine(await reader.first);

@@ -1,7 +1,7 @@
 /** The job field `after`: the jobs that this one depends on, and the outcome required of each. */
 import { list } from '../values/field-types.ts';
 
-/** The outcomes that a job can require of a parent. `ended` is a success or a failure. `missed` needs feature level 10. */
+/** The outcomes that a job can require of a parent. `ended` is a success or a failure. */
 export const PARENT_OUTCOMES = ['succeeded', 'failed', 'ended', 'missed'] as const;
 export type ParentOutcome = (typeof PARENT_OUTCOMES)[number];
 

@@ -1,4 +1,4 @@
-/** Below feature level 10, `run again` replays a run under a generated key. Callers' keys must not collide with it. */
+/** Runs that were replayed below feature level 10 have a generated key. Callers' keys must not collide with it. */
 import { parseRunId } from '../ids.ts';
 
 /** Returns the deduplication key for the replay of `run`, which prevents a duplicate replay. */

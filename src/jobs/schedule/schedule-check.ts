@@ -6,7 +6,7 @@ import { CATCH_UP_WINDOW_MS } from './catch-up.ts';
 import type { Cron } from './cron/cron.ts';
 import { type CronList, countWallSeconds, nextWallSecond } from './cron/match-list.ts';
 import { nextInstant } from './next.ts';
-import { needsLevel9, parseSchedule, readDkronAfter, type Schedule } from './schedule.ts';
+import { parseSchedule, readDkronAfter, type Schedule, usesExtendedSyntax } from './schedule.ts';
 import type { ScheduledJob } from './schedule-settings.ts';
 import { scheduleWarnings } from './schedule-warnings.ts';
 import { toGoDuration } from './time/duration.ts';
@@ -134,13 +134,10 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
   return [...warnings.filter((warning) => warning !== undefined), ...scheduleWarnings(job.schedule, schedule)];
 }
 
-export function pastTimeWarning(schedule: string): string {
-  return `the time of '${schedule}' has passed: the job does not run by its schedule`;
-}
-
 function neverFiresWarning(job: TimedJob, schedule: Schedule, zone: ZoneTable, nowMs: number): string | undefined {
   const atMs = schedule.type === 'at' ? schedule.atMs : Number.POSITIVE_INFINITY;
-  if (atMs <= nowMs - CATCH_UP_WINDOW_MS) return pastTimeWarning(job.schedule);
+  if (atMs <= nowMs - CATCH_UP_WINDOW_MS)
+    return `the time of '${job.schedule}' has passed: the job does not run by its schedule`;
   // A time within the last minute still runs.
   const fromMs = Math.min(nowMs, atMs - 1);
   const afterMs = Math.max(fromMs, (job.startsAtMs ?? fromMs) - 1);
@@ -156,7 +153,7 @@ function neverFiresWarning(job: TimedJob, schedule: Schedule, zone: ZoneTable, n
  * step, and then require both: there, `*\/2 * 1` means Mondays with an odd date.
  */
 function dayFieldsWarning(text: string, { eitherDay }: Cron): string | undefined {
-  if (text.includes('@') || needsLevel9(text)) return undefined;
+  if (text.includes('@') || usesExtendedSyntax(text)) return undefined;
   const [dayOfMonth = '', , weekday = ''] = text.split(/\s+/).slice(-3);
   const isEitherInCron = !/^[*?]/.test(dayOfMonth) && !/^[*?]/.test(weekday);
   if (isEitherInCron === eitherDay) return undefined;

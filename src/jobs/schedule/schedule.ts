@@ -41,12 +41,12 @@ export function dependsOnName(text: string): boolean {
   return /~|(?<![a-z\d])H(?![a-z])/i.test(text);
 }
 
-/** Whether the text uses syntax that older servers (below feature level 9) cannot parse, and so would never fire. */
-export function needsLevel9(text: string): boolean {
+/** Whether the text uses syntax beyond that of classic cron, such as comments, several lines, a year, `L` or `H`. */
+export function usesExtendedSyntax(text: string): boolean {
   if (withoutComments(text) !== text) return true;
   const line = text.trim().replace(/^(?:CRON_)?TZ=\S+\s+/i, '');
   if (line.startsWith('@') && !line.includes('\n')) return /^@reboot$/i.test(line);
-  // Older servers accept at most six fields, and letters only in month and weekday names.
+  // The classic syntax has at most six fields, and letters only in month and weekday names.
   return line.split(/\s+/).length > 6 || /[a-z#+~]/i.test(line.replace(NAMES, ''));
 }
 

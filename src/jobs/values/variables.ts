@@ -39,7 +39,7 @@ export function joinVariables(...texts: readonly string[]): string {
   return unreadable ?? writeVariables(Object.fromEntries(all.flatMap((variables) => Object.entries(variables))));
 }
 
-/** Whether the text is in the JSON form, which older nodes (below feature level 7) cannot parse. */
+/** Whether the text is in the JSON form. */
 export function isObjectText(text: string): boolean {
   return text.trimStart().startsWith('{');
 }
