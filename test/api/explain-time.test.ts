@@ -138,7 +138,7 @@ test('who asks about the newest time learns that the job is disabled now', async
 });
 
 test('a time that was missed for lack of nodes says how many there were', async () => {
-  const why = await hourly({ tags: { role: 'db' } }, (machine, uid) => {
+  const why = await hourly({ tags: { role: 'db' }, startWithinMs: 10 * MINUTE_MS }, (machine, uid) => {
     machine.node('n1', { tags: { role: 'db' }, slots: 1 });
     machine.node('n2', { tags: { role: 'db' } });
     machine.node('n3', { tags: { role: 'web' } });
@@ -238,7 +238,7 @@ test('a time that was skipped for another run names it', async () => {
 
   const { answer } = await why();
 
-  assert.match(String(answer), /forbids overlaps: run 0-2-s1767272400000, since 2026-01-01T14:00:00\+01:00$/);
+  assert.match(String(answer), /forbids overlaps: run 0-1-s1767272400000, since 2026-01-01T14:00:00\+01:00$/);
 });
 
 test('a child has no times, and says what keeps it from running after its parent', async () => {

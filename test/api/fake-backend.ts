@@ -184,6 +184,8 @@ export class FakeBackend implements Backend {
         const job = this.stored.get(intent.name);
         if (job === undefined) return { type: 'refused', code: 'not-found', message: noSuch('job', intent.name) };
         if (intent.type === 'delete-job') this.stored.delete(intent.name);
+        if (intent.type === 'run-jobs' && intent.events !== undefined)
+          return { type: 'runs', batch: '', runs: intent.events.map(() => ({ type: 'run', run: this.#run(job) })) };
         if (intent.type === 'run-job') {
           const run = this.#run(job);
           if (waitMs === undefined) return { type: 'run', job, run };

@@ -67,7 +67,8 @@ test('the job that failed at night comes before one that fails each minute, and 
     items.map(({ job, failed, isLasting }) => [job, failed, isLasting]),
     [
       ['backup', 1, true],
-      ['noisy', 5, true],
+      // Five runs in the history, and five older failures.
+      ['noisy', 10, true],
     ],
   );
   assert.equal(isCut, false);

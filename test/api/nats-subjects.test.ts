@@ -26,11 +26,22 @@ function put(backend: FakeBackend, name: string, subjects: readonly string[] | n
   for (const listener of backend.listeners) listener(ALL_CHANGED, backend.index);
 }
 
-/** Runs that messages have started: of which job, and with which payload. */
-function started({ submissions }: FakeBackend): readonly string[] {
-  return submissions.flatMap(({ intent }) =>
-    intent.type === 'run-job' ? [`${intent.name} ${payloadOf(intent.change)}`] : [],
-  );
+/** The submitted messages, whether alone or in a batch. */
+function eventsOf({ submissions }: FakeBackend) {
+  return submissions.flatMap(({ intent, requestId }) => {
+    if (intent.type === 'run-job') return [{ name: intent.name, change: intent.change, requestId }];
+    if (intent.type !== 'run-jobs') return [];
+    return (intent.events ?? []).map((event) => ({
+      name: intent.name,
+      change: event.change,
+      requestId: event.requestId,
+    }));
+  });
+}
+
+/** The job and payload of each run that a message has started. */
+function started(backend: FakeBackend): readonly string[] {
+  return eventsOf(backend).map(({ name, change }) => `${name} ${payloadOf(change)}`);
 }
 
 function payloadOf(change: RunOverrides | undefined): string {
@@ -50,16 +61,16 @@ test('each message on a subject of a job starts one run with the message as its 
 
   await until('the server listens', async () => ((await isHeard(world.client, 'orders.0.paid')) ? true : undefined));
   await untilStarted(backend, 1);
-  const before = backend.submissions.length;
+  const before = started(backend).length;
   for (const id of [1, 2]) world.client.publish('orders.7.paid', `{"try": ${id}}`, { headers });
   world.client.publish('letters.a.b', 'to ann');
   world.client.publish('orders.7.created', 'nobody');
   const runs = (await untilStarted(backend, before + 3)).slice(before);
 
   assert.deepEqual(runs.toSorted(), ['invoice {"try":1}', 'invoice {"try":2}', 'mail to ann']);
-  const ids = backend.submissions
+  const ids = eventsOf(backend)
     .slice(before)
-    .flatMap(({ intent, requestId }) => (intent.type === 'run-job' && intent.name === 'invoice' ? [requestId] : []));
+    .flatMap(({ name, requestId }) => (name === 'invoice' ? [requestId] : []));
   assert.equal(new Set(ids).size, 1);
 });
 

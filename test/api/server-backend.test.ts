@@ -284,7 +284,7 @@ test('facts name the live nodes with slots, with the tags and executors that eve
 test('facts have the feature level as soon as it is stored', async () => {
   const rows = new Map<string, unknown>();
   const backend = backendOver(rows);
-  rows.set(keys.meta, { ...EMPTY_META, featureLevel: KNOWN_LEVEL - 1 });
+  rows.set(keys.meta, { featureLevel: KNOWN_LEVEL - 1 });
   await backend.refreshFacts();
   const before = backend.facts().level;
 

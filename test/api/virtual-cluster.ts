@@ -7,6 +7,7 @@ import type { Task } from '../../src/executors/executor.ts';
 import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryNetwork } from '../cluster/memory-transport.ts';
@@ -73,7 +74,7 @@ export class VirtualCluster {
     return stateOf(this.server);
   }
 
-  /** Starts the nodes that are down, and waits until the server leads at its highest feature level. */
+  /** Starts the nodes that are down, and waits until the server leads at its highest feature level and has registered. */
   async start(): Promise<void> {
     const isServerNew = !this.server.isUp;
     this.server.start();
@@ -81,6 +82,7 @@ export class VirtualCluster {
     await this.#until(() => this.agent.running !== undefined && this.server.running?.progress()?.isReady === true);
     this.agent.recordBoot(this.server);
     await this.#until(() => this.state.meta.featureLevel === this.server.knownLevel);
+    await this.#until(() => this.state.get(keys.node(SERVER_ID)) !== undefined);
     if (!isServerNew) return;
     const { backend, system, work } = this.server.running ?? {};
     assert.ok(backend != null && system !== undefined && work !== undefined);

@@ -33,9 +33,9 @@ for (const word of ['again', 'retry']) {
   test(`run ${word} retries a failed run`, async () => {
     const { cli, backend } = await serve();
     const run = runView('0-2a-s1795608000000', { state: 'failed' });
-    const made = { type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) } as const;
     backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next: null };
-    backend.submit = async () => ({ type: 'runs', batch: 'm1', runs: [made] });
+    const retried = { type: 'retried', run: '0-2a-hrun0', state: 'pending' } as const;
+    backend.answer = { type: 'settled', outcomes: [retried], failedRuns: 0, finishedNext: 1 };
 
     const { code, out, error } = await cli(['run', word]);
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import { runView } from '../api/fake-backend.ts';
 import { serve } from './cli.ts';
 
@@ -9,10 +8,8 @@ test('runs are repeated page after page until there are as many as the limit say
   const run = runView('0-2a-s1795608000000', { state: 'failed' });
   const next = { list: 'ended', at: '000000000000007', run: run.id } as const;
   backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next };
-  backend.submit = async (_submission: Submission) => {
-    const made = { type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) } as const;
-    return { type: 'runs', batch: 'm1', runs: [made] };
-  };
+  const retried = { type: 'retried', run: '0-2a-hrun0', state: 'pending' } as const;
+  backend.answer = { type: 'settled', outcomes: [retried], failedRuns: 0, finishedNext: 1 };
 
   const { code, out, error } = await cli(['run', 'again', '--limit', '2']);
 

@@ -120,7 +120,7 @@ for (const [wire, serve] of [
 
     const stored = await carillon.put({ name: 'a', schedule: '@manually', command: 'date', targets: 1 });
     const { state, executions } = await carillon.run('a');
-    const id = await carillon.start('a', { env: { LEVEL: 'full' } }).catch((error: unknown) => error);
+    const id = await carillon.start('a', { env: { LEVEL: 'full' } });
     const [run] = [...backend.finished.keys()];
     const ended = await carillon.wait(run ?? '');
     const printed: string[] = [];
@@ -131,8 +131,9 @@ for (const [wire, serve] of [
 
     assert.equal(stored.name, 'a');
     assert.deepEqual([state, executions.length, ended.state], ['succeeded', 1, 'succeeded']);
-    // A run that differs from its job needs servers that know it, and these do not.
-    assert.equal((id as { readonly code: string }).code, 'conflict');
+    assert.equal(id, '0-2a-hrun1');
+    const intent = backend.submissions.at(-1)?.intent;
+    assert.equal(intent?.type === 'run-job' && intent.change?.executorConfig?.['env'], 'LEVEL=full');
     assert.deepEqual(printed, ['hello\n']);
     assert.deepEqual(shapeFaults(OPERATIONS.get.answer.schema, job), []);
     assert.deepEqual(jobs, ['a']);
@@ -242,11 +243,11 @@ test('a call takes the members of a query and of a body beside its name', async 
   after(() => carillon.close());
 
   await carillon.call('list', { metadata: { team: 'db' }, q: 'back' });
-  const asGiven = carillon.call('run', { name: 'a', env: { LEVEL: 'full' } });
+  await carillon.call('run', { name: 'a', env: { LEVEL: 'full' } });
 
   assert.deepEqual([{ ...backend.filter?.metadata }, backend.filter?.text], [{ team: 'db' }, 'back']);
-  // The variables have arrived: these servers do not know runs that differ from their job.
-  await assert.rejects(asGiven, { code: 'conflict' });
+  const intent = backend.submissions.at(-1)?.intent;
+  assert.equal(intent?.type === 'run-job' && intent.change?.executorConfig?.['env'], 'LEVEL=full');
   assert.deepEqual(notes, []);
 });
 

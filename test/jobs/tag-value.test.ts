@@ -24,11 +24,7 @@ test('a node without the tag has none of its values', () => {
 });
 
 test('a node whose value is the whole text matches, whatever stands in it', () => {
-  for (const value of ['web|db', '!web', 'web||db', '!']) {
-    assert.equal(matchesSelector(value, value), true);
-    assert.equal(matchesSelector(value, value, false), true);
-  }
-  assert.equal(matchesSelector('web', 'web|db', false), false);
+  for (const value of ['web|db', '!web', 'web||db', '!']) assert.equal(matchesSelector(value, value), true);
 });
 
 test('a value that can mean nothing is a fault that names the tag and says what is allowed', () => {

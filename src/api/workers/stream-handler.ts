@@ -3,7 +3,7 @@ import { CodedError } from '../../base/errors.ts';
 import type { WorkerAnswer, WorkerCall } from '../../executors/workers/worker-call.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
 import { BODY_BYTES_MAX, writeJson } from '../json.ts';
-import { problem, problemOf } from '../problem.ts';
+import { problemOf } from '../problem.ts';
 import type { ApiContext, ApiRequest, ApiResponse, LineChannel } from '../request.ts';
 import { awaitWork, deregisterIfRejected, workersOf, writeWorkerResponse } from './handlers.ts';
 import { readFirstLine, readLaterLine } from './read-call.ts';
