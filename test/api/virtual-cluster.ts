@@ -89,7 +89,7 @@ export class VirtualCluster {
     this.#http = setup({
       backend,
       clock: system.clock,
-      executors: ['shell', 'worker'],
+      executors: ['shell', 'http', 'worker'],
       workers: work.workers,
       log: new SimLog({}, (level, message, fields) => this.#noteLine(level, message, fields)),
       joinTerms: () => ({ pin: undefined, flags: '--join s1' }),
