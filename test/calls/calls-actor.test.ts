@@ -36,9 +36,9 @@ test('without a leader a call is answered before clients that wait five seconds 
 });
 
 test('a job field of a higher feature level is proposed only once the cluster has reached it', (context) => {
- const { graceMs } = JOB_FIELDS;
- Object.assign(JOB_FIELDS, { graceMs: { ...graceMs, level: NEXT_LEVEL } });
- context.after(() => Object.assign(JOB_FIELDS, { graceMs }));
+  const { graceMs } = JOB_FIELDS;
+  Object.assign(JOB_FIELDS, { graceMs: { ...graceMs, level: NEXT_LEVEL } });
+  context.after(() => Object.assign(JOB_FIELDS, { graceMs }));
   const server = leadingServer();
   const put = { ...PUT, job: makeJob({ graceMs: 3_000 }) };
 

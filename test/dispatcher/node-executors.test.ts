@@ -63,7 +63,7 @@ test('a node that gets or loses an executor while it runs says so with a heartbe
   assert.equal(executed(server, 'n1'), 1);
   assert.deepEqual(
     server.commands('note-executors').map(({ node }) => node),
-    ['s1', 'n1'],
+    ['n1'],
   );
   assert.equal(server.commands('open-session').length, 2);
 });

@@ -55,7 +55,11 @@ test('a fire for a job that is gone is dropped', () => {
   machine.apply({ type: 'fire', nowMs: machine.nowMs, items: [item] });
 
   const left = [...machine.rows().values()].map((row) => row.type);
-  assert.deepEqual(new Set(left), new Set(['request']), 'only the answers are kept');
+  assert.deepEqual(
+    new Set(left),
+    new Set(['request', 'audit', 'version', 'versions']),
+    'only responses and history are kept',
+  );
 });
 
 test('forbid skips what overlaps a pending or running run', () => {

@@ -376,7 +376,7 @@ test('a new job cannot descend from the children that wait for its name', () => 
   const result = machine.submit({ type: 'put-job', job, runOnCreate: false });
 
   assert.ok(result.type === 'refused' && result.code === 'invalid');
-  assert.equal(result.message, "descends from 'parent' itself");
+  assert.equal(result.message, "descends from 'parent' itself: parent → child → parent");
 });
 
 test('genesis counts once', () => {
@@ -411,6 +411,6 @@ test('an unknown command, version or place in the log is never skipped', () => {
   const unknown = { type: 'frobnicate', nowMs: NOON_MS } as unknown as Command;
 
   assert.throws(() => machine.apply(unknown), /unknown type 'frobnicate'/);
-  assert.throws(() => decodeCommand(Buffer.from('[3,{"type":"purge"}]')), { code: 'newer-directory' });
+  assert.throws(() => decodeCommand(Buffer.from('[4,{"type":"purge"}]')), { code: 'newer-directory' });
   assert.throws(() => apply(new Machine().state, { index: 2, term: 1 }, null), /hole/);
 });

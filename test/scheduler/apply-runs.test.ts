@@ -111,7 +111,7 @@ test('a failed attempt is tried again on its node after 1, 2, 4 … at most 30 s
     machine.finish(`${run}-0-${attempt}`, attempt % 2 === 0 ? 'failed' : 'timed-out');
     const waiting = wait(0) as WaitRow;
     assert.equal(waiting.node, 'n0');
-    assert.equal(waiting.untilMs - waiting.fromMs, 10 * MINUTE_MS);
+    assert.equal(waiting.endMs, waiting.fromMs + 10 * MINUTE_MS);
     delays.push(waiting.fromMs - machine.nowMs);
     machine.nowMs = waiting.fromMs;
     assign(0, [target]);
@@ -159,6 +159,7 @@ test('a refused attempt is placed again, costs no retry and counts nowhere', () 
   const waiting = wait(0) as WaitRow;
   assert.deepEqual([waiting.node, waiting.attempt, waiting.tries], [null, 2, 0]);
   assert.deepEqual(machine.ledger(uid), ['open 1 12:01:00']);
+  machine.nowMs = waiting.fromMs;
   assign(0, [target]);
   machine.finish(`${run}-0-2`, 'succeeded');
 
@@ -172,8 +173,8 @@ test('a run whose order came when its time was over has its time anew where catc
     [{ startWithinMs: 2 * SECOND_MS }, MINUTE_MS, 2 * SECOND_MS],
     [{ startWithinMs: 2 * SECOND_MS }, MINUTE_MS + 1, null],
     // The newest runs however old it is.
-    [{ schedule: '0 1 * * * *' }, 59 * MINUTE_MS, 10 * MINUTE_MS],
-    [{ schedule: '0 1 * * * *' }, 60 * MINUTE_MS, null],
+    [{ schedule: '0 1 * * * *', startWithinMs: 10 * MINUTE_MS }, 59 * MINUTE_MS, 10 * MINUTE_MS],
+    [{ schedule: '0 1 * * * *', startWithinMs: 10 * MINUTE_MS }, 60 * MINUTE_MS, null],
   ];
   for (const [changes, lateMs, anewMs] of cases) {
     const { machine, run, wait } = setup(changes);
@@ -181,7 +182,11 @@ test('a run whose order came when its time was over has its time anew where catc
 
     machine.finish(`${run}-0-1`, 'refused');
 
-    assert.equal(wait(0)?.untilMs, anewMs === null ? undefined : machine.nowMs + anewMs, JSON.stringify(changes));
+    assert.equal(
+      wait(0)?.endMs ?? wait(0)?.untilMs,
+      anewMs === null ? undefined : machine.nowMs + anewMs,
+      JSON.stringify(changes),
+    );
     checkState(machine);
   }
 });
@@ -208,14 +213,14 @@ test('a retry that is refused is placed again, even when its run may start no mo
   machine.finish(`${run}-0-2`, 'refused');
 
   assert.deepEqual([wait(0)?.attempt, wait(0)?.tries], [3, 1]);
-  assert.ok((wait(0)?.untilMs ?? 0) > machine.nowMs + 9 * MINUTE_MS);
+  assert.ok((wait(0)?.endMs ?? 0) > machine.nowMs + 9 * MINUTE_MS);
   checkState(machine);
 });
 
 test('a retry that is refused again and again gives up when its own time is over', () => {
   const { machine, run, target, wait, assign } = setup({ retries: 1 });
   machine.finish(`${run}-0-1`, 'failed');
-  const untilMs = wait(0)?.untilMs as number;
+  const untilMs = wait(0)?.endMs as number;
 
   let attempt = 2;
   for (; wait(0) !== undefined && attempt < 200; attempt += 1) {
@@ -356,8 +361,7 @@ test('children that could only wait beyond the bound are missed: shed', () => {
 
   assert.equal(machine.openRuns(first).length, 1);
   assert.equal(machine.openRuns(second).length, 0);
-  const missed = [...machine.rows().values()].find((row) => row.type === 'run' && row.job === 'second');
-  assert.deepEqual(missed?.type === 'run' && [missed.state, missed.reason], ['missed', 'shed']);
+  assert.deepEqual(machine.ledger(second), ['missed:shed 1 12:01:00']);
   checkState(machine);
 });
 
@@ -450,7 +454,7 @@ test('a run on all nodes waits two minutes for one that goes before it has begun
   assign(0, [target]);
   machine.finish(`${run}-0-2`, 'refused', { reason: 'no-slot' });
 
-  assert.equal(wait(0)?.untilMs, firedMs + 10 * MINUTE_MS);
+  assert.equal(wait(0)?.endMs, firedMs + 10 * MINUTE_MS);
   checkState(machine);
 });
 

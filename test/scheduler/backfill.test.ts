@@ -6,13 +6,12 @@ import { priorityOfCause } from '../../src/scheduler/leader/cache/priorities.ts'
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
 
-test('a run that makes up for a past time waits for its turn behind all others, and leaves the record of that time alone', () => {
+test('a run that makes up for a past time waits for its turn behind all others, and keeps the outcome of that time', () => {
   const machine = new Machine();
   const node = machine.node('n1');
   const uid = machine.put({ schedule: '* * * * *', targets: 1, disabled: true });
   machine.nowMs += 3 * MINUTE_MS;
   machine.submit({ type: 'toggle-job', name: 'job', disabled: false });
-  const ledger = machine.ledger(uid);
   const scheduledAtMs = NOON_MS + MINUTE_MS;
 
   const result = machine.submit({ type: 'run-job', name: 'job', scheduledAtMs });
@@ -25,7 +24,7 @@ test('a run that makes up for a past time waits for its turn behind all others, 
   assert.deepEqual([machine.run(run)?.state, machine.run(run)?.scheduledAtMs], ['succeeded', scheduledAtMs]);
   const finished = machine.events.find((event) => event.type === 'finished');
   assert.equal(finished?.latenessMs, null);
-  assert.deepEqual(machine.ledger(uid), ledger);
+  assert.deepEqual(machine.ledger(uid), ['skipped:disabled 1 12:01:00', 'skipped:disabled 2 12:02:00-12:03:00']);
 });
 
 /** Six times, of which none found a node. */

@@ -5,7 +5,7 @@ import type { Command } from '../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { FORMAT_2_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, Result } from '../../src/scheduler/state/model/intent.ts';
-import { NEVER_MS } from '../../src/scheduler/state/model/rows.ts';
+import { NEVER_MS, type StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { Machine } from './machine.ts';
 
 const { loadStateMachine } = await import(packageFile('dist/format-1/server.js'));
@@ -30,6 +30,16 @@ export class FrozenMachine extends Machine {
   override submit(intent: Intent, requestId = this.nextRequest(), callId = requestId, again?: string): Result {
     this.#requestId = requestId;
     return super.submit(intent, requestId, callId, again);
+  }
+
+  /** Decodes the stored rows with the current code, whose encoder recognises only its own default values. */
+  override rows(): Map<string, StateRow> {
+    const { state } = this;
+    this.flush();
+    this.state = new State(state.storage);
+    const rows = super.rows();
+    this.state = state;
+    return rows;
   }
 
   /** Applies what the frozen leader proposes before the switch, and opens the stored rows with the current code. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { executeItem } from '../../src/dispatcher/orders.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import { jobOfRun } from '../../src/scheduler/state/core/apply-context.ts';
-import { Machine } from './machine.ts';
+import { Machine, SECOND_MS } from './machine.ts';
 
 test('a run by hand keeps what it was given, for its retries too, whatever becomes of its job', () => {
   const machine = new Machine();
@@ -19,6 +19,7 @@ test('a run by hand keeps what it was given, for its retries too, whatever becom
   assert.equal(machine.execution(run, 0, 1)?.nodeName, 'n1');
   machine.put({ targets: 1, retries: 1, tags: { role: 'nobody' } });
   machine.finish(executionIdOf(run, 0, 1), 'failed');
+  machine.nowMs += SECOND_MS;
   machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [node] }] });
 
   assert.deepEqual(executeItem(machine.state, executionIdOf(run, 0, 2))?.config, executorConfig);

@@ -259,7 +259,7 @@ test('every instant of every generation has exactly one outcome, over edits and 
       const machine = new Machine();
       const node = machine.node('n1');
       const uid = machine.put({ schedule: pick(random, SCHEDULES) });
-      const spans = [{ generation: 1, fromMs: machine.state.meta.loggedMs, row: machine.job(uid) }];
+      const spans = [{ generation: 1, fromMs: machine.state.meta.loggedMs, row: machine.job(uid), isPut: true }];
       for (let at = 0; at < 40; at += 1) {
         machine.nowMs += randomInteger(random, 0, 8_000);
         const kind = random();
@@ -268,14 +268,17 @@ test('every instant of every generation has exactly one outcome, over edits and 
         else machine.fire(uid, random() < 0.7 ? [node] : []);
         const { generation } = machine.job(uid);
         if (generation !== spans.length)
-          spans.push({ generation, fromMs: machine.state.meta.loggedMs, row: machine.job(uid) });
+          spans.push({ generation, fromMs: machine.state.meta.loggedMs, row: machine.job(uid), isPut: kind < 0.2 });
       }
       machine.submit({ type: 'toggle-job', name: 'job' });
 
-      spans.forEach(({ generation, fromMs, row }, at) => {
+      spans.forEach(({ generation, fromMs, row, isPut }, at) => {
         const toMs = spans[at + 1]?.fromMs ?? machine.state.meta.loggedMs;
         const { schedule, context } = schedules.sourceOf(row, 0);
-        const said = countInstants(schedule, context, fromMs, toMs);
+        // A put also runs an `@at` time of the last minute, unless that or a later time has an outcome.
+        const decidedMs = machine.fires(uid).findLast((fire) => fire.generation < generation)?.lastMs ?? 0;
+        const looksBack = isPut && schedule.type === 'at' && !row.job.disabled;
+        const said = countInstants(schedule, context, looksBack ? Math.max(decidedMs, fromMs - 60_000) : fromMs, toMs);
         const own = machine.fires(uid).filter((fire) => fire.generation === generation);
         assert.deepEqual(
           {

@@ -124,7 +124,9 @@ function tell(server: Server, random: Random): readonly Node[] {
   for (const job of jobs) server.submit({ type: 'put-job', job, runOnCreate: false });
   let told = 0;
   for (let step = 0; step < FAULTY_STEPS + QUIET_STEPS; step += 1) {
-    if (step === FAULTY_STEPS) for (const { name } of jobs) server.submit({ type: 'toggle-job', name });
+    // Disabling the jobs would also hold their retries.
+    for (const job of step === FAULTY_STEPS ? jobs : [])
+      server.submit({ type: 'put-job', job: { ...job, schedule: '@manually' }, runOnCreate: false });
     for (const node of nodes) node.step(step < FAULTY_STEPS);
     server.advance(STEP_MS);
     for (const { node, message } of server.toNodes.slice(told)) {

@@ -5,7 +5,7 @@ import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 
 test('a row or a command of another version is refused, with what to do', () => {
   for (const decode of [decodeRow, decodeCommand]) {
-    assert.throws(() => decode(Buffer.from('[3,{"type":"due"}]')), /of version 3: start a newer carillon/);
+    assert.throws(() => decode(Buffer.from('[4,{"type":"due"}]')), /of version 4: start a newer carillon/);
     assert.throws(() => decode(Buffer.from('[1,{"type":"due"}]')), /of version 1, .* start with an empty directory/);
   }
 });
