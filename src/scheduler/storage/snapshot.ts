@@ -41,7 +41,13 @@ export function stateMeta(storage: Storage): SnapshotMeta {
 }
 
 export function holdsFormat1(storage: Storage): boolean {
-  return isOfFormat1(storage.get(keys.meta) ?? NO_BYTES);
+  try {
+    return isOfFormat1(storage.get(keys.meta) ?? NO_BYTES) && readMeta(storage).type === 'meta';
+  } catch (error) {
+    // The row is torn or holds another row's content, which verification reports as corruption.
+    if (error instanceof SyntaxError || error instanceof TypeError) return false;
+    throw error;
+  }
 }
 
 export function createSnapshotPort(options: {

@@ -37,7 +37,7 @@ const DROPPED_PER_ENTRY = 100;
 const EARLY_MS = 60_000;
 
 export function callOf(submission: Submission, callId: string, awaitsEnd = false): WriteCall {
-  const { bodyHash, intent, by, again, cap } = submission;
+  const { requestId, bodyHash, intent, by, again, cap } = submission;
   const key = {
     scope: scopeOf(submission),
     bodyHash: bodyHash.slice(0, 32),
@@ -46,7 +46,7 @@ export function callOf(submission: Submission, callId: string, awaitsEnd = false
     ...(cap === undefined ? {} : { cap }),
   };
   const request = by === undefined ? key : { ...key, by };
-  return { request, intent, ...(awaitsEnd ? { awaitsEnd } : {}) };
+  return { requestId, request, intent, ...(awaitsEnd ? { awaitsEnd } : {}) };
 }
 
 /**

@@ -217,6 +217,8 @@ export interface RequestKey extends Attributed {
 
 /** A submission forwarded to the leader. The receiving server may send identical copies. */
 export interface WriteCall {
+  /** Lets the study benchmark trace a request through the leader. */
+  readonly requestId: string;
   readonly request: RequestKey;
   readonly intent: Intent;
   /** The caller waits for the run to end, so the commit of its start need not be announced promptly. */
