@@ -74,13 +74,10 @@ export function uidFromKey(key: string): string | undefined {
   return place <= POSITION_MAX && index <= INDEX_MAX ? uidOf(place, index) : undefined;
 }
 
-/** The key of a scheduled run is its scheduled time in ms. The key of any other run is a text, which is hashed. */
-export function runIdOf(uid: string, cause: typeof CAUSE.schedule, nominalMs: number): string;
-export function runIdOf(uid: string, cause: Exclude<Cause, typeof CAUSE.schedule>, key: string): string;
-export function runIdOf(uid: string, cause: Cause, key: number | string): string {
-  if (typeof key === 'string') return `${uid}-${cause}${hashKey(key)}`;
-  assert(isIndex(key, TIME_MS_MAX), `not a scheduled time: ${key}`);
-  return `${uid}-${cause}${key}`;
+/** The id of a scheduled run. Other runs get theirs from `orderedRunIdOf`. */
+export function runIdOf(uid: string, cause: typeof CAUSE.schedule, nominalMs: number): string {
+  assert(isIndex(nominalMs, TIME_MS_MAX), `not a scheduled time: ${nominalMs}`);
+  return `${uid}-${cause}${nominalMs}`;
 }
 
 /** What makes a run's key unique: its creation time and a tie-breaker within the job, and its log entry's index. */

@@ -1,6 +1,7 @@
 /** Observes the conversion of a data directory from outside, and suspends a node in the middle of it. */
+import { dataFormatOf } from './data-format.ts';
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -19,11 +20,6 @@ export type Stage = (typeof STAGES)[number];
 const COPYING_BYTES = 10_000;
 const STARTS_MAX = 10;
 const WAIT_MS_MAX = 60_000;
-
-export function formatOf(directory: string): 1 | 2 {
-  const pointer = join(directory, 'state-name');
-  return existsSync(pointer) && readFileSync(pointer, 'utf8').split('\n')[2] === 'format 2' ? 2 : 1;
-}
 
 /** The names of the directory's states, whether complete or not. */
 export function statesIn(directory: string): string[] {
@@ -61,7 +57,7 @@ export async function suspendAt(
 }
 
 function stageIndex(node: Begun, directory: string): number {
-  if (formatOf(directory) === 2) return 3;
+  if (dataFormatOf(directory) === 2) return 3;
   if (node.log().includes('converted the state to data format 2')) return 2;
   const copy = statesIn(directory).find((name) => name.startsWith('state-converted-'));
   if (copy !== undefined && bytesIn(join(directory, copy)) > COPYING_BYTES) return 1;

@@ -1,4 +1,5 @@
 /** A single node converts the data of the last format-1 release to format 2. */
+import { dataFormatOf } from '../helpers/data-format.ts';
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFile, rm, statfs, writeFile } from 'node:fs/promises';
@@ -7,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { connect } from '../../src/client/connect.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { TinyDisk } from '../chaos/tiny-disk.ts';
-import { bytesIn, formatOf, STAGES, statesIn, suspendAt } from '../helpers/conversion-stages.ts';
+import { bytesIn, STAGES, statesIn, suspendAt } from '../helpers/conversion-stages.ts';
 import { beginNode, carillon, type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { contentsOf, copyOf, createFormat1Data, releasedCli, WAITING } from '../helpers/format-1-data.ts';
 import { newGate, newMark } from '../helpers/mark.ts';
@@ -137,7 +138,7 @@ if (IS_LONG) {
       await disk.fill();
       kill('SIGCONT');
       const { code, error } = await ended;
-      assert.deepEqual([code, formatOf(directory)], [7, 1], error);
+      assert.deepEqual([code, dataFormatOf(directory)], [7, 1], error);
       await disk.free();
       const freeSpace = await leaveTooLittleSpace(disk);
       const waiting = await beginNode('dev', { directory, args: ['--http-addr', '127.0.0.1:0', ...SMALL_RESERVE] });
@@ -155,7 +156,7 @@ if (IS_LONG) {
     const directory = await copyOf(data.killed);
 
     await recover(directory);
-    assert.equal(formatOf(directory), 1);
+    assert.equal(dataFormatOf(directory), 1);
     const node = await startDevNode({ directory });
 
     await assertWhole(node, 2);
@@ -168,7 +169,7 @@ if (IS_LONG) {
     await ended;
 
     await recover(directory);
-    assert.equal(formatOf(directory), 2);
+    assert.equal(dataFormatOf(directory), 2);
     const node = await startDevNode({ directory });
 
     await assertWhole(node, 2);
@@ -223,7 +224,7 @@ if (IS_LONG) {
 }
 
 async function assertWhole(node: DevNode, format: 1 | 2, headers = {}): Promise<void> {
-  assert.equal(formatOf(node.directory), format, node.log());
+  assert.equal(dataFormatOf(node.directory), format, node.log());
   assert.deepEqual(await contentsOf(node, headers), data.contents);
   assert.equal(await levelOf(node, headers), format === 1 ? 10 : KNOWN_LEVEL);
   assert.equal(statesIn(node.directory).length, 1, 'an unused state is left');
@@ -243,12 +244,17 @@ async function assertQueueContinues(node: DevNode): Promise<void> {
   assert.deepEqual(payloads, [...WAITING, 'new']);
 }
 
-/** Every request must succeed, except that a busy machine may exceed the 4.5 s for which the node holds one. */
+/**
+ * Every request must succeed, with two exceptions: the one write that is in flight at the switch entry, and requests that a
+ * busy machine holds for more than 4.5 s.
+ */
 async function requestUntilConverted(node: DevNode, method: string, path: string, headers = {}): Promise<void> {
+  let refusalsLeft = method === 'GET' ? 0 : 1;
   const succeedsInFormat2 = async (): Promise<true | undefined> => {
-    const [format, sentMs] = [formatOf(node.directory), performance.now()];
+    const [format, sentMs] = [dataFormatOf(node.directory), performance.now()];
     const { status, text } = await node.call(method, path, { headers });
     if (status === 503 && performance.now() - sentMs > 4_000) return undefined;
+    if ((status === 503 || status === 504) && format === 1 && refusalsLeft-- > 0) return undefined;
     assert.equal(status, 200, `${method} ${path}: ${text}\n${node.log()}`);
     return format === 2 || undefined;
   };

@@ -9,6 +9,7 @@ import { OutcomeCounter, Report } from '../../src/scheduler/leader/report.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { runView } from '../api/fake-backend.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
+import { hashedRunId } from '../jobs/hashed-run-id.ts';
 
 function setup() {
   const lines: unknown[] = [];
@@ -99,7 +100,7 @@ test('a child that somebody holds back is counted with each success of its paren
 
 test('a missed run is told once: as its nominal time, or by its id where it has none', () => {
   const { report, lines } = setup();
-  const byHand = runIdOf('0-2a', 'h', 'request');
+  const byHand = hashedRunId('0-2a', 'h', 'request');
 
   report.onEvent({ type: 'fired', uid: '0-2a', firstMs: 0, count: 1, outcome: 'missed', reason: 'no-target' });
   report.onEvent(missed(runIdOf('0-2a', 's', 0), 's'));

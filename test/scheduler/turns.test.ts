@@ -5,6 +5,7 @@ import { causeOfRun, parseExecutionId, parseRunId, runIdOf } from '../../src/job
 import { PriorityTurns, priorityOfCause } from '../../src/scheduler/leader/cache/priorities.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
+import { hashedRunId } from '../jobs/hashed-run-id.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
 
@@ -20,7 +21,12 @@ function slots(turns: PriorityTurns, waiting: readonly number[], count: number):
 }
 
 test('a run has its priority by what caused it', () => {
-  const runs = [runIdOf('0-1', 'h', 'x'), runIdOf('0-1', 's', 1), runIdOf('0-1', 'p', 'x'), runIdOf('0-1', 'b', 'x')];
+  const runs = [
+    hashedRunId('0-1', 'h', 'x'),
+    runIdOf('0-1', 's', 1),
+    hashedRunId('0-1', 'p', 'x'),
+    hashedRunId('0-1', 'b', 'x'),
+  ];
 
   assert.deepEqual(runs.map(causeOfRun).map(priorityOfCause), [6, 5, 5, 1]);
 });

@@ -29,8 +29,6 @@ export function readBlocker(
   if (row === undefined || run === undefined || job === undefined || run.targets > 1) return null;
   const wait = source.get<WaitRow>(keys.wait(id, run.state === 'running' ? 0 : null));
   if (wait === undefined) return blockerOf(source, run, wait, { nowMs });
-  // A wait from below feature level 10 has no phase, so its time alone shows whether it is in a backoff.
-  const phased: WaitRow = { phase: 'backoff', ...wait };
   const lack = (nodes === null ? run.lack : shortageAmong(nodes, job)) ?? { matching: 1, full: 1, drained: 0 };
-  return blockerOf(source, run, phased, { nowMs, isBlackout: schedules.isBlackout(row, nowMs), lack });
+  return blockerOf(source, run, wait, { nowMs, isBlackout: schedules.isBlackout(row, nowMs), lack });
 }

@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Marks } from '../../../bench/study/marks.ts';
 import { meanStages, summarize } from '../../../bench/study/way-of-a-run.ts';
-import { executionIdOf, hashKey, runIdOf, uidOf } from '../../../src/jobs/ids.ts';
+import { executionIdOf, hashKey, uidOf } from '../../../src/jobs/ids.ts';
 import { CAUSE } from '../../../src/jobs/run.ts';
+import { hashedRunId } from '../../jobs/hashed-run-id.ts';
 
-const RUN = runIdOf(uidOf(1, 1), CAUSE.hand, hashKey('a'));
+const RUN = hashedRunId(uidOf(1, 1), CAUSE.hand, hashKey('a'));
 const EXECUTION = executionIdOf(RUN, 0, 1);
 
 test('the notes of three nodes make the way of one run', async (context) => {
