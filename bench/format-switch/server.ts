@@ -34,10 +34,13 @@ export async function upgradeServer(group: ChildGroup, name: string, directory: 
   const sampler = setInterval(() => (anonymousMax = Math.max(anonymousMax, anonymousBytes(child.pid))), SAMPLE_MS);
   void child.ended.then(() => clearInterval(sampler));
   let startedMs = Number.NaN;
+  const preparations: Measured[] = [];
   let conversion: Conversion | undefined;
   createInterface(child.process.stderr as NodeJS.ReadableStream).on('line', (line) => {
-    if (!line.includes('the state to data format 2')) return;
+    if (!line.includes(' to data format 2')) return;
     const { time, msg, rows, ms } = JSON.parse(line) as { time: string; msg: string; rows: number; ms: number };
+    if (msg.startsWith('prepared'))
+      preparations.push({ label: `${name}: draft, and its rows`, measures: { maxMs: ms, count: rows } });
     if (msg.startsWith('converting')) startedMs ||= Date.parse(time);
     if (msg.startsWith('converted')) conversion = { startedMs, finishedMs: Date.parse(time), rows, ms };
   });
@@ -48,6 +51,7 @@ export async function upgradeServer(group: ChildGroup, name: string, directory: 
       const [state = '', , format] = readFileSync(join(directory, 'state-name'), 'utf8').split('\n');
       if (conversion === undefined || format !== 'format 2') throw new Error(`${name} has not switched to format 2`);
       return [
+        ...preparations,
         { label: `${name}: conversion, and its rows`, measures: { maxMs: conversion.ms, count: conversion.rows } },
         memoryBefore,
         memory(`${name}: peak resident during the switch`, child.pid, anonymousMax),

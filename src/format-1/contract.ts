@@ -67,8 +67,10 @@ export interface HostExecutors {
 export interface Converter {
   /** Returns why this server cannot convert now, or null if it can. Polled every second. */
   whyNotReady(): Promise<string | null>;
-  /** Writes the new state beside the old one. A rejection stops the process. */
-  convert(state: HaltedState, log: Log): Promise<void>;
+  /** Called every second while all servers could convert, with a state that still changes. The switch waits for the first call. */
+  prepare(state: OldState, log: Log): Promise<void>;
+  /** Completes the new state beside the old one, which has halted. A rejection of either function stops the process. */
+  convert(state: OldState, log: Log): Promise<void>;
 }
 
 interface OldRow {
@@ -76,10 +78,11 @@ interface OldRow {
   readonly value: Uint8Array;
 }
 
-/** The state after the switch entry, which no later entry changes. */
-export interface HaltedState {
+export interface OldState {
   readonly index: number;
-  /** Yields all rows in key order, except the row hash. Throws at the end if they do not match that hash. */
+  /** Returns the keys that have changed since the last call, or null if they are unknown, as at the first call. */
+  takeChangedKeys(): readonly string[] | null;
+  /** Yields all rows of a snapshot in key order, except the row hash. Throws at the end if they do not match that hash. */
   pages(): AsyncIterable<readonly OldRow[]>;
   /** Returns the first `limit` rows with `from <= key < to`. */
   scan(range: { readonly from: string; readonly to: string; readonly limit: number }): Promise<readonly OldRow[]>;

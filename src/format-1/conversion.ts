@@ -2,18 +2,18 @@
  * Converts a state from data format 1 to format 2. The result depends only on the old rows, so it is the same on every
  * server. The pointer file is the only commit point: until it changes, a restart discards the new state and begins again.
  *
- *   old rows ──page by page──► new storage ──reopen, rehash──► pointer file ──► the next server removes the old state
+ *   old rows ──page by page──► new storage ──reopen, rehash──► later changes, if any ──► pointer file
  */
 import type { MetaRow } from '../scheduler/state/model/rows.ts';
 import { CodedError } from '../base/errors.ts';
-import { HASH_KEY, hashRow } from '../scheduler/state/core/state.ts';
+import { HASH_KEY, hashRow, readRowHash } from '../scheduler/state/core/state.ts';
 import { decodeRow, encodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { FIRST_NAME, pointToState, readStateNames, replaceWithEmptyState } from '../scheduler/storage/state-names.ts';
 import { findCorruption, recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
-import type { PutWrite, Row, Storage } from '../store/storage.ts';
-import type { HaltedState } from './contract.ts';
+import type { PutWrite, Row, Storage, Write } from '../store/storage.ts';
+import type { OldState } from './contract.ts';
 
 export interface ConversionProgress {
   readonly stage: 'writing' | 'verifying';
@@ -22,10 +22,12 @@ export interface ConversionProgress {
 
 /** One batch is written while the next one is filled, which bounds the memory. */
 const BATCH_BYTES = 1024 * 1024;
+/** A row can have half a megabyte. */
+const KEYS_PER_BATCH = 200;
 
 /** Writes and verifies the new state, and returns the name of its storage. After a failure, the storage is removed. */
 export async function convertState(
-  old: HaltedState,
+  old: OldState,
   disk: Disk,
   onProgress: (progress: ConversionProgress) => void,
 ): Promise<string> {
@@ -45,6 +47,28 @@ export async function convertState(
 }
 
 /**
+ * Converts the rows with these keys again. Returns true if the new state now matches the old one, which can be expected
+ * only after the old one has halted.
+ */
+export async function updateState(old: OldState, storage: Storage, changed: readonly string[]): Promise<boolean> {
+  let rowHash = readRowHash(storage);
+  for (let from = 0; from < changed.length; from += KEYS_PER_BATCH) {
+    const batch: Write[] = [];
+    for (const key of changed.slice(from, from + KEYS_PER_BATCH)) {
+      const source = old.get(key);
+      const value = source && convertRow({ key, value: source }).value;
+      rowHash = (rowHash + hashOf(key, value) - hashOf(key, storage.get(key))) >>> 0;
+      batch.push(value === undefined ? { type: 'delete', key } : { type: 'put', key, value });
+    }
+    batch.push({ type: 'put', key: HASH_KEY, value: Buffer.from(String(rowHash)) });
+    const error = await new Promise<Error | null>((resolve) => storage.write(batch, resolve));
+    if (error !== null) throw error;
+  }
+  // Both formats have the same hashed rows.
+  return rowHash === readRowHash(old);
+}
+
+/**
  * Moves the directory to format 2, after the frozen server has closed it. `name` is the result of `convertState`, or
  * null if the leader will send the new state.
  */
@@ -60,7 +84,7 @@ export async function commitConversion(disk: Disk, name: string | null): Promise
 
 /** Returns the number of old rows. */
 async function writeRows(
-  old: HaltedState,
+  old: OldState,
   storage: Storage,
   onProgress: (progress: ConversionProgress) => void,
 ): Promise<number> {
@@ -78,7 +102,7 @@ async function writeRows(
   for await (const page of old.pages()) {
     for (const row of page) {
       const { key, value } = convertRow(row);
-      if (key !== keys.meta) rowHash = (rowHash + hashRow(key, value)) >>> 0;
+      rowHash = (rowHash + hashOf(key, value)) >>> 0;
       batch.push({ type: 'put', key, value });
       bytes += key.length + value.length;
     }
@@ -92,6 +116,10 @@ async function writeRows(
   await startWrite();
   await finishWrite();
   return rows;
+}
+
+function hashOf(key: string, value: Uint8Array | undefined): number {
+  return value === undefined || key === keys.meta ? 0 : hashRow(key, value);
 }
 
 /** The formats differ only in the `meta` row. */

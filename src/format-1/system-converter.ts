@@ -1,25 +1,32 @@
-/** Converts a real data directory: checks the disk space, logs the progress, and commits the result. */
-
+/**
+ * Converts a real data directory: checks the disk space, logs the progress, and commits the result. A large state is
+ * converted to a draft while the cluster still runs, so that the switch has to convert only the latest changes.
+ */
 import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
 import { readStateNames } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import { formatFreeSpace } from '../store/disk-space.ts';
-import { openSystemDisk, type SystemDiskOptions } from '../store/system-disk.ts';
+import type { Storage } from '../store/storage.ts';
+import { openSystemDisk } from '../store/system-disk.ts';
 import { SystemDiskSpace, sizeOfFolder } from '../store/system-disk-space.ts';
-import type { Converter, HaltedState } from './contract.ts';
-import { type ConversionProgress, commitConversion, convertState } from './conversion.ts';
+import type { Converter, OldState } from './contract.ts';
+import { type ConversionProgress, commitConversion, convertState, updateState } from './conversion.ts';
 
-/** One copy for the new state, and one for LevelDB's compactions and the growth before the switch. */
-const STATE_COPIES = 2;
+/** A smaller state takes less than a second, and needs no draft. */
+const LARGE = { rows: 40_000, bytes: 32 * 1024 * 1024 } as const;
 const PROGRESS_MS = 5_000;
 
 export class DirectoryConverter implements Converter {
   readonly #directory: string;
   readonly #minFreeBytes: number;
   readonly #space: SystemDiskSpace;
-  #converted: string | null = null;
+  /** Shares the frozen server's lock. */
+  #sharedDisk: Promise<Disk> | undefined;
+  #isLarge: boolean | undefined;
+  #draft: { readonly name: string; readonly storage: Storage } | null = null;
+  #isConverted = false;
 
   constructor(directory: string, minFreeBytes = 0) {
     this.#directory = directory;
@@ -31,44 +38,75 @@ export class DirectoryConverter implements Converter {
     return this.#findShortage().catch((error: unknown) => `its disk space cannot be measured: ${messageOf(error)}`);
   }
 
+  async prepare(state: OldState, log: Log): Promise<void> {
+    this.#isLarge ??= await isLarge(state);
+    if (!this.#isLarge) return;
+    const changed = state.takeChangedKeys();
+    if (changed !== null && this.#draft !== null) return void (await updateState(state, this.#draft.storage, changed));
+    const startedMs = performance.now();
+    log.info('preparing the switch to data format 2');
+    const { storage, rows } = await this.#writeDraft(state, log);
+    // If these keys are unknown, the check at the switch fails and everything is converted again.
+    await updateState(state, storage, state.takeChangedKeys() ?? []);
+    log.info('prepared the switch to data format 2', { rows, ms: Math.round(performance.now() - startedMs) });
+  }
+
+  async convert(state: OldState, log: Log): Promise<void> {
+    const startedMs = performance.now();
+    log.info('converting the state to data format 2', { index: state.index });
+    const changed = state.takeChangedKeys();
+    const isUpdated =
+      changed !== null && this.#draft !== null && (await updateState(state, this.#draft.storage, changed));
+    const rows = isUpdated ? changed.length : (await this.#writeDraft(state, log)).rows;
+    this.#isConverted = true;
+    log.info('converted the state to data format 2', { rows, ms: Math.round(performance.now() - startedMs) });
+  }
+
+  /** Call after the frozen server has closed the directory. Without a conversion, the new state is empty. */
+  async commit(): Promise<void> {
+    await (await this.#sharedDisk)?.close();
+    const disk = await openSystemDisk(this.#directory);
+    try {
+      await commitConversion(disk, this.#isConverted ? (this.#draft?.name ?? null) : null);
+    } finally {
+      await disk.close();
+    }
+  }
+
+  async #writeDraft(state: OldState, log: Log): Promise<{ readonly storage: Storage; readonly rows: number }> {
+    const [disk, outdated] = [await this.#disk(), this.#draft];
+    this.#draft = null;
+    if (outdated !== null) await outdated.storage.close().then(() => disk.removeStorage(outdated.name));
+    let progress: ConversionProgress = { stage: 'writing', rows: 0 };
+    const timer = setInterval(() => log.info('the conversion continues', { ...progress }), PROGRESS_MS);
+    const name = await convertState(state, disk, (latest) => (progress = latest)).finally(() => clearInterval(timer));
+    this.#draft = { name, storage: await disk.openStorage(name) };
+    return { ...this.#draft, rows: progress.rows };
+  }
+
   async #findShortage(): Promise<string | null> {
-    const { name } = await this.#withDisk({ lock: 'shared' }, readStateNames);
-    const neededBytes = STATE_COPIES * (await sizeOfFolder(join(this.#directory, name))) + this.#minFreeBytes;
+    const { name } = await readStateNames(await this.#disk());
+    // One copy for LevelDB's compactions and later growth, and one for the new state unless that has been started.
+    const copies = this.#isLarge === true ? 1 : 2;
+    const neededBytes = copies * (await sizeOfFolder(join(this.#directory, name))) + this.#minFreeBytes;
     const { freeBytes } = await this.#space.measure();
     if (freeBytes >= neededBytes) return null;
     const [needed, free] = [formatFreeSpace({ freeBytes: neededBytes }), formatFreeSpace({ freeBytes })];
     return `it needs ${needed} of free disk space in ${this.#directory}, and ${free} are free`;
   }
 
-  async convert(state: HaltedState, log: Log): Promise<void> {
-    const startedMs = performance.now();
-    log.info('converting the state to data format 2', { index: state.index });
-    let progress: ConversionProgress = { stage: 'writing', rows: 0 };
-    const timer = setInterval(() => log.info('the conversion continues', { ...progress }), PROGRESS_MS);
-    try {
-      this.#converted = await this.#withDisk({ lock: 'shared' }, (disk) =>
-        convertState(state, disk, (latest) => (progress = latest)),
-      );
-    } finally {
-      clearInterval(timer);
-    }
-    log.info('converted the state to data format 2', {
-      rows: progress.rows,
-      ms: Math.round(performance.now() - startedMs),
-    });
+  #disk(): Promise<Disk> {
+    this.#sharedDisk ??= openSystemDisk(this.#directory, { lock: 'shared' });
+    return this.#sharedDisk;
   }
+}
 
-  /** Call after the frozen server has closed the directory. Without a conversion, the new state is empty. */
-  commit(): Promise<void> {
-    return this.#withDisk({ lock: 'take' }, (disk) => commitConversion(disk, this.#converted));
+async function isLarge(state: OldState): Promise<boolean> {
+  let [rows, bytes] = [0, 0];
+  for await (const page of state.pages()) {
+    rows += page.length;
+    for (const { value } of page) bytes += value.length;
+    if (rows >= LARGE.rows || bytes >= LARGE.bytes) return true;
   }
-
-  async #withDisk<Result>(options: SystemDiskOptions, use: (disk: Disk) => Promise<Result>): Promise<Result> {
-    const disk = await openSystemDisk(this.#directory, options);
-    try {
-      return await use(disk);
-    } finally {
-      await disk.close();
-    }
-  }
+  return false;
 }

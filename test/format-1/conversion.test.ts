@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { seededRandom } from '../../src/base/random.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
-import type { HaltedState } from '../../src/format-1/contract.ts';
+import type { OldState } from '../../src/format-1/contract.ts';
 import { commitConversion, convertState } from '../../src/format-1/conversion.ts';
 import { EMPTY_META, readMeta } from '../../src/scheduler/state/core/state.ts';
 import { openVerifiedState } from '../../src/scheduler/storage/open-state.ts';
@@ -21,8 +21,9 @@ const PAYLOADS = ['a', 'b', 'c', 'd', 'e'].map((id) =>
 );
 const ROWS = [rowOf('meta', META), ...PAYLOADS];
 
-const OLD: HaltedState = {
+const OLD: OldState = {
   index: META.appliedIndex,
+  takeChangedKeys: () => null,
   get: (key) => ROWS.find((row) => row.key === key)?.value,
   scan: async ({ from, to, limit }) => ROWS.filter(({ key }) => from <= key && key < to).slice(0, limit),
   async *pages() {

@@ -31,6 +31,29 @@ const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
+    title: 'a server that is killed while it prepares a large state can be rolled back, and the switch follows later',
+    async steps({ cluster, load, attempts }) {
+      await load.enlargeState();
+      await cluster.restart(['s1', 's2']);
+      await attempts.start(['s1', 's2']);
+      await cluster.stop('s3');
+      await cluster.makeLeader('s2');
+      const isPreparing = async () => cluster.server('s2').log().includes('preparing the switch') || undefined;
+      await Promise.all([
+        until('s2 prepares', isPreparing, WAIT_MS).then(() => cluster.kill('s2')),
+        cluster.start('s3'),
+      ]);
+      await cluster.start('s2', 'released');
+      await checkStaysInFormat1({ cluster, load });
+      await cluster.restart(['s2']);
+      await untilFormat(cluster, 2);
+      for (const [name, server] of cluster.servers) {
+        const rowsAt = (step: string) => Number(new RegExp(`"rows":(\\d+).*"msg":"${step} `).exec(server.log())?.[1]);
+        assert.ok(rowsAt('converted') < rowsAt('prepared') / 2, `${name} has not used its draft`);
+      }
+    },
+  },
+  {
     title: 'the leader is killed during its conversion',
     async steps(upgrade) {
       await upgrade.cluster.start(await upgradeAndKill(upgrade, 'leader', 'converting'));

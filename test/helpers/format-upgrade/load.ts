@@ -29,6 +29,12 @@ export class Load {
     this.#client = client;
   }
 
+  /** Adds so many rows that the servers convert them ahead of the switch. */
+  async enlargeState(): Promise<void> {
+    const filler = await this.#client.queue('filler');
+    for (const _ of range(4)) await filler.enqueueMany(range(5_000).map((payload) => ({ payload, delay: '24h' })));
+  }
+
   async start(): Promise<void> {
     const delayed = await this.#client.queue('delayed');
     await delayed.enqueueMany(range(DELAYED_RUNS).map((payload) => ({ payload, delay: '24h' })));

@@ -1,0 +1,64 @@
+/** A large state is converted ahead of the switch, on a real LevelDB. */
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { silentLog } from '../../src/base/telemetry.ts';
+import type { OldState } from '../../src/format-1/contract.ts';
+import { DirectoryConverter } from '../../src/format-1/system-converter.ts';
+import { EMPTY_META, hashRow, readMeta } from '../../src/scheduler/state/core/state.ts';
+import { openCurrentState } from '../../src/scheduler/storage/state-names.ts';
+import { findCorruption } from '../../src/scheduler/storage/verify.ts';
+import { openSystemDisk } from '../../src/store/system-disk.ts';
+
+const PADDING = Buffer.alloc(512 * 1024);
+const metaAt = (appliedIndex: number) => Buffer.from(JSON.stringify([2, { ...EMPTY_META, appliedIndex }]));
+
+const CASES = [
+  { title: 'only the changed rows', changed: ['meta', 'new', 'row/1', 'row/2', 'gone'], scans: 0 },
+  { title: 'all rows if the changes are unknown', changed: null, scans: 1 },
+  { title: 'all rows if a change was not reported', changed: ['meta', 'new', 'row/1'], scans: 1 },
+];
+
+for (const { title, changed, scans } of CASES) {
+  test(`after a draft, the switch converts ${title}`, async (context) => {
+    const directory = await mkdtemp(join(tmpdir(), 'carillon-converter-'));
+    context.after(() => rm(directory, { recursive: true }));
+    const rows = new Map(Array.from({ length: 64 }, (_, number) => [`row/${number}`, PADDING])).set('meta', metaAt(5));
+    const converter = new DirectoryConverter(directory);
+    await converter.prepare(stateOf(rows, 5, null), silentLog);
+
+    rows.set('meta', metaAt(9)).set('new', Buffer.from('added')).set('row/1', Buffer.from('changed')).delete('row/2');
+    const halted = stateOf(rows, 9, changed);
+    const pages = context.mock.method(halted, 'pages');
+    await converter.convert(halted, silentLog);
+    await converter.commit();
+
+    const disk = await openSystemDisk(directory);
+    const { name, storage } = await openCurrentState(disk);
+    const found = ['new', 'row/1', 'row/2', 'row/3'].map((key) => storage.get(key)?.length);
+    assert.deepEqual(found, ['added'.length, 'changed'.length, undefined, PADDING.length]);
+    assert.equal(readMeta(storage).appliedIndex, 9);
+    assert.equal(await findCorruption(disk, 'not cleanly stopped', storage), null);
+    assert.deepEqual(await disk.storageNames(), [name]);
+    assert.equal(pages.mock.callCount(), scans);
+    await disk.close();
+  });
+}
+
+function stateOf(rows: ReadonlyMap<string, Buffer>, index: number, changed: readonly string[] | null): OldState {
+  const rowHash = [...rows].reduce(
+    (sum, [key, value]) => (key === 'meta' ? sum : (sum + hashRow(key, value)) >>> 0),
+    0,
+  );
+  return {
+    index,
+    takeChangedKeys: () => changed,
+    get: (key) => (key === 'hash' ? Buffer.from(String(rowHash)) : rows.get(key)),
+    scan: () => assert.fail('not used'),
+    async *pages() {
+      for (const [key, value] of rows) yield [{ key, value }];
+    },
+  };
+}
