@@ -24,8 +24,8 @@ export const SUITES = {
     debian: SYSTEM_TOOLS,
   },
   upgrade: {
-    about: 'a rolling upgrade from the release before the latest',
-    command: `CARILLON_UPGRADE_FROM=9c52d5a6 ${filesOf('upgrade')} integration/upgrade-from`,
+    about: 'a rolling upgrade from the release before the latest, and the switch to data format 2',
+    command: `CARILLON_UPGRADE_FROM=9c52d5a6 ${filesOf('upgrade')} integration/upgrade-from && ${TEST} --long integration/format-conversion`,
   },
   page: { about: 'the web UI in Chromium', command: filesOf('page'), debian: ['chromium'] },
   clients: {
