@@ -67,8 +67,8 @@ export interface HostExecutors {
 export interface Converter {
   /** Returns why this server cannot convert now, or null if it can. Polled every second. */
   whyNotReady(): Promise<string | null>;
-  /** Called every second while all servers could convert, with a state that still changes. The switch waits for the first call. */
-  prepare(state: OldState, log: Log): Promise<void>;
+  /** Called every second while all servers could convert, with a state that still changes. The switch waits for true. */
+  prepare(state: OldState, log: Log): Promise<boolean>;
   /** Completes the new state beside the old one, which has halted. A rejection of either function stops the process. */
   convert(state: OldState, log: Log): Promise<void>;
 }

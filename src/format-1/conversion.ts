@@ -4,11 +4,12 @@
  *
  *   old rows ──page by page──► new storage ──reopen, rehash──► later changes, if any ──► pointer file
  */
-import type { MetaRow } from '../scheduler/state/model/rows.ts';
+
 import { CodedError } from '../base/errors.ts';
 import { HASH_KEY, hashRow, readRowHash } from '../scheduler/state/core/state.ts';
 import { decodeRow, encodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { MetaRow } from '../scheduler/state/model/rows.ts';
 import { FIRST_NAME, pointToState, readStateNames, replaceWithEmptyState } from '../scheduler/storage/state-names.ts';
 import { findCorruption, recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';

@@ -17,6 +17,7 @@ import { type ConversionProgress, commitConversion, convertState, updateState } 
 /** A smaller state takes less than a second, and needs no draft. */
 const LARGE = { rows: 40_000, bytes: 32 * 1024 * 1024 } as const;
 const PROGRESS_MS = 5_000;
+const RETRY_MS = 60_000;
 
 export class DirectoryConverter implements Converter {
   readonly #directory: string;
@@ -26,6 +27,8 @@ export class DirectoryConverter implements Converter {
   #sharedDisk: Promise<Disk> | undefined;
   #isLarge: boolean | undefined;
   #draft: { readonly name: string; readonly storage: Storage } | null = null;
+  #isDrafting = false;
+  #failure: { readonly reason: string; readonly untilMs: number } | null = null;
   #isConverted = false;
 
   constructor(directory: string, minFreeBytes = 0) {
@@ -34,11 +37,24 @@ export class DirectoryConverter implements Converter {
     this.#space = new SystemDiskSpace(directory);
   }
 
-  whyNotReady(): Promise<string | null> {
+  async whyNotReady(): Promise<string | null> {
+    if (this.#failure !== null && performance.now() < this.#failure.untilMs) return this.#failure.reason;
     return this.#findShortage().catch((error: unknown) => `its disk space cannot be measured: ${messageOf(error)}`);
   }
 
-  async prepare(state: OldState, log: Log): Promise<void> {
+  /** A failure only postpones the switch: all servers prepare at once, and may fail for the same reason. */
+  async prepare(state: OldState, log: Log): Promise<boolean> {
+    try {
+      await this.#catchUp(state, log);
+      return true;
+    } catch (error) {
+      this.#failure = { reason: messageOf(error), untilMs: performance.now() + RETRY_MS };
+      await this.#discardDraft();
+      return false;
+    }
+  }
+
+  async #catchUp(state: OldState, log: Log): Promise<void> {
     this.#isLarge ??= await isLarge(state);
     if (!this.#isLarge) return;
     const changed = state.takeChangedKeys();
@@ -64,7 +80,7 @@ export class DirectoryConverter implements Converter {
 
   /** Call after the frozen server has closed the directory. Without a conversion, the new state is empty. */
   async commit(): Promise<void> {
-    await (await this.#sharedDisk)?.close();
+    await this.close();
     const disk = await openSystemDisk(this.#directory);
     try {
       await commitConversion(disk, this.#isConverted ? (this.#draft?.name ?? null) : null);
@@ -73,10 +89,23 @@ export class DirectoryConverter implements Converter {
     }
   }
 
-  async #writeDraft(state: OldState, log: Log): Promise<{ readonly storage: Storage; readonly rows: number }> {
-    const [disk, outdated] = [await this.#disk(), this.#draft];
+  /** Aborts any conversion in progress. */
+  async close(): Promise<void> {
+    await (await this.#sharedDisk)?.close();
+  }
+
+  async #discardDraft(): Promise<void> {
+    const draft = this.#draft;
     this.#draft = null;
-    if (outdated !== null) await outdated.storage.close().then(() => disk.removeStorage(outdated.name));
+    this.#isDrafting = false;
+    await draft?.storage.close();
+    if (draft !== null) await (await this.#disk()).removeStorage(draft.name);
+  }
+
+  async #writeDraft(state: OldState, log: Log): Promise<{ readonly storage: Storage; readonly rows: number }> {
+    await this.#discardDraft();
+    this.#isDrafting = true;
+    const disk = await this.#disk();
     let progress: ConversionProgress = { stage: 'writing', rows: 0 };
     const timer = setInterval(() => log.info('the conversion continues', { ...progress }), PROGRESS_MS);
     const name = await convertState(state, disk, (latest) => (progress = latest)).finally(() => clearInterval(timer));
@@ -86,8 +115,8 @@ export class DirectoryConverter implements Converter {
 
   async #findShortage(): Promise<string | null> {
     const { name } = await readStateNames(await this.#disk());
-    // One copy for LevelDB's compactions and later growth, and one for the new state unless that has been started.
-    const copies = this.#isLarge === true ? 1 : 2;
+    // One copy for the new state, and one for LevelDB's compactions and later growth. A draft already uses that space.
+    const copies = this.#isDrafting ? 0 : 2;
     const neededBytes = copies * (await sizeOfFolder(join(this.#directory, name))) + this.#minFreeBytes;
     const { freeBytes } = await this.#space.measure();
     if (freeBytes >= neededBytes) return null;

@@ -24,7 +24,6 @@ function serverWithWorkers() {
     return answer;
   };
   const world = setup({ workers: { call: hear, abandon() {} } });
-  const {} = world;
   const view = jobView('resize');
   const job = { ...view, job: { ...view.job, executor: 'worker' } };
   return { ...world, calls, job };

@@ -1,6 +1,6 @@
 /** A large state is converted ahead of the switch, on a real LevelDB. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -46,6 +46,25 @@ for (const { title, changed, scans } of CASES) {
     await disk.close();
   });
 }
+
+test('a failed draft is removed, and postpones the switch with its reason', async (context) => {
+  const directory = await mkdtemp(join(tmpdir(), 'carillon-converter-'));
+  context.after(() => rm(directory, { recursive: true }));
+  const converter = new DirectoryConverter(directory);
+  const unreadable = {
+    ...stateOf(new Map(), 5, null),
+    async *pages() {
+      for (let number = 0; number < 64; number += 1) yield [{ key: `row/${number}`, value: PADDING }];
+      throw new Error('input/output error');
+    },
+  };
+
+  assert.equal(await converter.prepare(unreadable, silentLog), false);
+
+  assert.equal(await converter.whyNotReady(), 'input/output error');
+  assert.deepEqual(await readdir(directory), []);
+  await converter.close();
+});
 
 function stateOf(rows: ReadonlyMap<string, Buffer>, index: number, changed: readonly string[] | null): OldState {
   const rowHash = [...rows].reduce(

@@ -1,11 +1,12 @@
 /** Observes the conversion of a data directory from outside, and suspends a node in the middle of it. */
-import { dataFormatOf } from './data-format.ts';
+
 import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Begun } from './cluster.ts';
+import { dataFormatOf } from './data-format.ts';
 import { beginNode } from './dev-node.ts';
 
 export const STAGES = [

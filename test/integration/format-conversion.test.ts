@@ -1,5 +1,5 @@
 /** A single node converts the data of the last format-1 release to format 2. */
-import { dataFormatOf } from '../helpers/data-format.ts';
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFile, rm, statfs, writeFile } from 'node:fs/promises';
@@ -9,6 +9,7 @@ import { connect } from '../../src/client/connect.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { TinyDisk } from '../chaos/tiny-disk.ts';
 import { bytesIn, STAGES, statesIn, suspendAt } from '../helpers/conversion-stages.ts';
+import { dataFormatOf } from '../helpers/data-format.ts';
 import { beginNode, carillon, type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { contentsOf, copyOf, createFormat1Data, releasedCli, WAITING } from '../helpers/format-1-data.ts';
 import { newGate, newMark } from '../helpers/mark.ts';

@@ -1,5 +1,5 @@
 /** Data directories that released builds wrote are opened whole by this one. README.md says where they come from. */
-import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
+
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
+import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
 import { type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { assertNoHole, type Door, type Fire } from '../helpers/fires.ts';
 import { freeJoinPort } from '../helpers/free-port.ts';

@@ -56,7 +56,7 @@ export async function runFrozenNode(
       return { ...created, executors: shared.forFrozenServer, detach: () => shared.detach() };
     },
   };
-  const handOver = await withFrozenServer((server) => server.run(host));
+  const handOver = await withFrozenServer((server) => server.run(host)).finally(() => converter?.close());
   if (handOver === null) return null;
   assert(converter !== null && executors !== undefined);
   await converter.commit();

@@ -4,6 +4,7 @@ import { forbidsOverlap } from '../../../jobs/job.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
+import { isRetentionTimer } from '../core/retention-timer.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
@@ -17,7 +18,6 @@ import { settleWithPurge } from './apply-queue-purge.ts';
 import { startWaiting } from './apply-runs.ts';
 import { startFollowUp } from './follow-ups.ts';
 import { onRetentionTimer } from './retention.ts';
-import { isRetentionTimer } from '../core/retention-timer.ts';
 import { onWorkflowTimer } from './review-workflow.ts';
 import { endDelay, holdBehindKey, postponeRun } from './transitions.ts';
 

@@ -9,6 +9,7 @@ import { isFinished } from '../../../jobs/run.ts';
 import { countCalendars } from '../cluster/records.ts';
 import { type ApplyContext, linkedRun, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
 import { contain, endQuarantine } from '../core/quarantine.ts';
+import { setRetentionTimer } from '../core/retention-timer.ts';
 import { detachFromParent, orphanChildren } from '../dependencies/children.ts';
 import { purgePayload } from '../events/stored-payloads.ts';
 import { detachFailures } from '../failures/kept-failures.ts';
@@ -25,7 +26,6 @@ import { releaseKey } from '../queue/run-keys.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';
 import { trimWorkflows } from '../workflows/workflow-retention.ts';
-import { setRetentionTimer } from '../core/retention-timer.ts';
 import { removeRun } from './transitions.ts';
 
 /** Approximate number of rows that one entry removes. */
