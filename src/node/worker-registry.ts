@@ -68,6 +68,7 @@ export class WorkerRegistry {
   async call(call: WorkerCall): Promise<WorkerAnswer> {
     const node = this.#nodeIdOf(call);
     for (let asked: WorkerLocation | null = null; ; ) {
+      if (this.#isClosed) throw shuttingDown();
       const own = await this.#localWorker(node, call, parseLocation(call.place)?.boot ?? 0);
       if (own !== undefined) return own.call(withoutMove(call));
       if (this.#isAbandoned(call)) throw new CodedError('no-leader', 'the worker has closed its connection');
@@ -191,6 +192,7 @@ export class WorkerRegistry {
   close(): void {
     this.#isClosed = true;
     for (const worker of [...this.#workers.values()]) worker.drop();
+    for (const request of [...this.#forwarded.values()]) request.end(null);
   }
 
   /** Forwards a request. Returns null if that server is unreachable or does not host the worker. */
@@ -225,7 +227,7 @@ export class WorkerRegistry {
     const executions = call.runs.map(({ execution }) => execution);
     // This fails without a leader, which prevents takeovers while the latest assignments are unknown.
     const begun = await this.#options.begun(node, executions);
-    if (this.#isClosed) throw new CodedError('no-leader', 'this server is shutting down; retry the request');
+    if (this.#isClosed) throw shuttingDown();
     if (call.jobs.length === 0 && begun.length === 0)
       throw new CodedError('not-found', 'the worker has no active attempts, and none of its jobs is available to it');
     const boot = this.#uniqueBoot(
@@ -254,6 +256,10 @@ export class WorkerRegistry {
     const remainder = servers.indexOf(this.#options.server) + 1;
     return least + ((remainder - (least % count) + count) % count);
   }
+}
+
+function shuttingDown(): CodedError {
+  return new CodedError('no-leader', 'this server is shutting down; retry the request');
 }
 
 function withoutMove(call: WorkerCall): WorkerCall {
