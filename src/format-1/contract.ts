@@ -6,6 +6,7 @@
  *
  * These types describe code that cannot change. If an imported type changes, adapt the values in this folder.
  */
+import type { JobMessage } from '../api/transports/nats-buffer.ts';
 import type { Server } from 'node:http';
 import type { Log } from '../base/telemetry.ts';
 import type { Executor } from '../executors/executor.ts';
@@ -50,7 +51,7 @@ interface User {
   readonly uid: number;
   readonly gid: number;
   readonly groups: readonly number[];
-  readonly environment: Readonly<Record<'HOME' | 'USER' | 'LOGNAME', string>>;
+  readonly environment: Readonly<Record<'HOME' | 'USER' | 'LOGNAME' | 'SHELL', string>>;
 }
 
 export interface HostExecutors {
@@ -81,6 +82,8 @@ export interface HandOver {
   readonly isConverted: boolean;
   /** The node's first session in this process. An attempt of this or a later session started only if it left a record. */
   readonly firstSession: number | null;
+  /** Messages on job subjects that were received and have started no run yet, in order. */
+  readonly messages: readonly { readonly job: string; readonly message: JobMessage }[];
   /** Still listening. It answers liveness probes, and holds other requests for up to 4.5 s. */
   readonly server: Server;
   readonly url: string;

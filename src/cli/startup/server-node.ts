@@ -71,8 +71,8 @@ export async function startServerNode(
   const encryption = openNatsEncryption(settings, issued, secrets.authorities, log);
   const managed = { settings, secrets, apiToken, encryption, log };
   const agents = admitsIdentities(settings) ? new KnownAgents() : undefined;
-  const peerPort = peers === null ? undefined : await startManagedNats({ ...managed, peers, agents });
-  const own = peerPort === undefined ? undefined : await OwnAddress.find(settings, peerPort, peers?.addresses ?? []);
+  const nats = peers === null ? undefined : await startManagedNats({ ...managed, peers, agents });
+  const own = nats === undefined ? undefined : await OwnAddress.find(settings, nats.port, peers?.addresses ?? []);
   const door = withPeerAddresses(secrets.nats, peers, own);
   const startNats = ({ context, ...rest }: Waiting) =>
     startWaitingNatsService({ door, cluster, version, ...rest, context: { ...context, operations: API } });

@@ -22,7 +22,7 @@ import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from '
 import type { NatsEncryption } from './nats-encryption.ts';
 import type { NatsPeers } from './nats-peers.ts';
 import { readCertificate } from './own-address.ts';
-import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats-server.ts';
+import { findNatsServer, reloadNatsServer, startNatsServer, stopNatsServer } from './system-nats-server.ts';
 
 const RESTART_MS = 1_000;
 const POLL_MS = 10_000;
@@ -46,11 +46,17 @@ interface ManagedNatsOptions {
   readonly log: Log;
 }
 
+export interface ManagedNats {
+  readonly port: number;
+  /** Needed only if the process continues: the `nats-server` exits with it. */
+  stop(): Promise<void>;
+}
+
 /**
- * Starts the `nats-server` and returns its port. Restarts it if it exits, and reloads it when its peers, users or
+ * Starts the `nats-server`. Restarts it if it exits, and reloads it when its peers, users or
  * certificate change. Throws `settings` if it is not installed.
  */
-export async function startManagedNats(options: ManagedNatsOptions): Promise<number> {
+export async function startManagedNats(options: ManagedNatsOptions): Promise<ManagedNats> {
   const { settings, log } = options;
   const binary = findNatsServer();
   if (binary === undefined) {
@@ -65,19 +71,22 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<num
   await writeFile(file, written.config, { mode: 0o600 });
   // Rate-limit the logged errors, because rejected clients retry every second.
   const faults = rateLimited(log, new SystemClock(), ERRORS_PER_MINUTE);
+  let isStopped = false;
   const start = () => {
     const started = startNatsServer(binary, ['--config', file]);
     started.stderr?.setEncoding('utf8').on('data', (text: string) => logErrors(text, faults));
     started.once('exit', (code) => {
+      if (isStopped) return;
       log.warn(`nats-server exited: restarting it in ${RESTART_MS / 1_000} s`, { code });
       setTimeout(() => {
-        child = start();
+        if (!isStopped) child = start();
       }, RESTART_MS).unref();
     });
     return started;
   };
   let child = start();
   const reloadIfChanged = async (): Promise<void> => {
+    if (isStopped) return;
     const wanted = await readDesired(options, port);
     if (wanted.config === written.config && wanted.certificate === written.certificate) return;
     await writeFile(file, wanted.config, { mode: 0o600 });
@@ -101,7 +110,14 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<num
   options.encryption?.onChange(() => void reload());
   await warnOfCertificate(settings, log);
   log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
-  return port;
+  return {
+    port,
+    async stop() {
+      isStopped = true;
+      await reloading;
+      await stopNatsServer(child);
+    },
+  };
 }
 
 async function warnOfCertificate({ natsTlsCert }: PeerSettings, log: Log): Promise<void> {
