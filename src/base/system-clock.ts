@@ -24,6 +24,13 @@ export function runLooseTimers(): void {
   for (const timer of due) timer.run();
 }
 
+let areBackgroundTimersOff = false;
+
+/** Stops the timers that would otherwise run until the process exits: those of clocks with `unref`. */
+export function stopBackgroundTimers(): void {
+  areBackgroundTimersOff = true;
+}
+
 /** The real clock. Leases rely on a timer never firing even slightly early, unless it is loose. */
 export class SystemClock implements Clock {
   readonly #isUnref: boolean;
@@ -78,7 +85,7 @@ class SystemTimer implements Timer {
   run(): void {
     const run = this.#run;
     this.cancel();
-    run?.();
+    if (!(this.#isUnref && areBackgroundTimersOff)) run?.();
   }
 
   #arm(delayMs: number): NodeJS.Timeout {

@@ -154,6 +154,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
         return this.#finishApplied();
       case 'progress':
         this.#finishApplied();
+        if (message.halted) for (const pending of this.#pending.values()) this.#giveUp(pending);
         this.#watchers.follow(message.storageName);
         return this.#onLeaderChange(message.leader === this.#options.node && !message.isReady ? null : message.leader);
       case 'forwarded':
@@ -168,6 +169,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
 
   #submit(submission: Submission, reply: Reply<CallsAnswer>, waitMs: number | null): void {
     const { state } = this.#options;
+    if (state.halted !== null) return reply(CONVERTING);
     const call = callOf(limitToFeatureLevel(state, submission), newCallId(this.#context.random), waitMs !== null);
     const same = this.#pending.get(call.request.scope);
     if (same?.order.type === 'forward') {
@@ -421,6 +423,12 @@ const NOT_EXECUTED: SubmitAnswer = {
   type: 'failed',
   code: 'no-leader',
   message: 'the cluster has no leader, so the request was not executed: try again in a few seconds',
+};
+
+const CONVERTING: SubmitAnswer = {
+  type: 'failed',
+  code: 'no-leader',
+  message: 'the cluster is converting its data, so the request was not executed: try again in a few seconds',
 };
 
 const CATCHING_UP: SubmitAnswer = {

@@ -10,6 +10,7 @@
  * be lost, so a periodic review resends them. A faster timer, the "beat", confirms leadership with a quorum and
  * broadcasts the beacon, which tells the nodes who the leader is.
  */
+import { SWITCH_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import type { AskOutcome } from '../actors/actor.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -27,7 +28,7 @@ import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts
 import { DiskShortages } from './disk-shortages.ts';
 import { LeaderLease } from './failure-detector.ts';
 import { abandonedFinish, Orders, Outgoing, rowsOf } from './orders.ts';
-import { raiseLevel } from './raise-level.ts';
+import { proposeSwitch, raiseLevel } from './raise-level.ts';
 import { openNames, Sessions } from './sessions.ts';
 
 export interface DispatcherOptions {
@@ -165,6 +166,11 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   take(message: FromNode): void {
     const { node } = message;
+    // A server that has converted its state can schedule again, however long this one still takes.
+    if (message.type === 'hello' && message.isServer && (message.knownLevel ?? 1) >= SWITCH_LEVEL) {
+      if (this.#options.state.halted !== null)
+        this.#leader.askRaft({ type: 'transfer', to: node }, READ_INDEX_MS, () => {});
+    }
     switch (message.type) {
       case 'hello':
       case 'heartbeat':
@@ -270,6 +276,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     if (isConfirmed && (this.#beats <= INITIAL_BEACONS || this.#beats % 2 === 0)) this.#sendBeacon();
     this.#options.time.report();
     this.#recordShortage();
+    proposeSwitch(this.#options, this.#sessions, this.#leader);
     this.#refreshAllNodes();
     // A quorum's confirmation is valid for `marginMs`. The next must arrive by then, or heartbeats go unanswered.
     this.#leader.after(Math.min(BEAT_MS, this.#options.marginMs / 2), () => this.#beat(), BEAT_LOOSE_MS);
@@ -295,7 +302,13 @@ export class Dispatcher implements Dispatching<FromNode> {
   /** Broadcasts the beacon. Requires a recent quorum confirmation, since a deposed leader may not know it yet. */
   #sendBeacon(): void {
     const { node, toAllNodes } = this.#options;
-    toAllNodes({ type: 'beacon', leader: node, term: this.#leader.term });
+    const areAble = this.#options.servers()?.every((server) => this.#sessions.switchStageOf(server) !== undefined);
+    toAllNodes({
+      type: 'beacon',
+      leader: node,
+      term: this.#leader.term,
+      ...(areAble ? { preparesSwitch: true as const } : {}),
+    });
   }
 
   /** Transfers leadership if this server's disk is nearly full. If that fails, the next review tries again. */

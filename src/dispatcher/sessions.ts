@@ -11,7 +11,7 @@
 import type { Clock } from '../base/clock.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
-import type { FromNode, NodeState, ToNode } from '../executors/protocol.ts';
+import type { FromNode, NodeState, SwitchStage, ToNode } from '../executors/protocol.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import type { Command, Target } from '../scheduler/state/model/command.ts';
@@ -90,6 +90,8 @@ export class Sessions {
   readonly #full = new Set<string>();
   /** Workers that have stopped polling, but may return. */
   readonly #away = new Set<string>();
+  /** The incarnation of each server that is ready to convert its state. */
+  readonly #switchable = new Map<string, { readonly boot: number; readonly switchStage: SwitchStage }>();
 
   /** Rate-limited, because a long NATS outage closes all sessions at once. */
   readonly #lossLog: Pick<Log, 'warn'>;
@@ -108,6 +110,7 @@ export class Sessions {
     this.#executors.clear();
     this.#full.clear();
     this.#away.clear();
+    this.#switchable.clear();
     this.#detector.restart(this.#monotonicMs);
   }
 
@@ -201,6 +204,12 @@ export class Sessions {
     );
   }
 
+  switchStageOf(node: string): SwitchStage | undefined {
+    const announced = this.#switchable.get(node);
+    const row = announced && this.row(node);
+    return row !== undefined && this.isPresent(row) && announced?.boot === row.boot ? announced.switchStage : undefined;
+  }
+
   /** Whether the node has too little disk space to take work. */
   isFull(row: NodeRow): boolean {
     return row.isOpen && this.#full.has(row.node);
@@ -251,7 +260,17 @@ export class Sessions {
     return this.#options.state.get<NodeRow>(keys.node(node));
   }
 
-  #recordStatus({ node, boot, isDraining, isAway, shortage, executors }: NodeMessage<'hello' | 'heartbeat'>): void {
+  #recordStatus({
+    node,
+    boot,
+    isDraining,
+    isAway,
+    shortage,
+    executors,
+    switchStage,
+  }: NodeMessage<'hello' | 'heartbeat'>): void {
+    if (switchStage !== undefined) this.#switchable.set(node, { boot, switchStage });
+    else this.#switchable.delete(node);
     this.heard(node);
     if (executors !== undefined) this.#executors.set(node, executors);
     if (shortage?.isScarce === true) this.#full.add(node);

@@ -88,6 +88,10 @@ export class Attempts {
     }
   }
 
+  get firstSession(): number | null {
+    return this.#firstSession;
+  }
+
   get hasLeftWork(): boolean {
     return this.#detached.size > 0;
   }

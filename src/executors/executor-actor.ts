@@ -33,6 +33,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
   readonly #attempts: Attempts;
   readonly #writes: WriteBehind;
   #isAnswered = false;
+  #isHandingOver = false;
   #drainReplies: Reply<ExecutorReply>[] = [];
 
   constructor(options: ExecutorActorOptions, context: ActorContext<ExecutorMessage, ExecutorReply>) {
@@ -53,6 +54,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
       case 'for-worker':
         return this.#options.toWorkers?.(message);
       case 'beacon':
+        if (message.preparesSwitch === true) this.#options.formatSwitch?.prepare();
         this.#options.toWorkers?.(message);
         return this.#onBeacon(message.leader, message.term);
       case 'welcome':
@@ -87,6 +89,9 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
       case 'tick':
         return this.#onTick();
       case 'drain':
+        return this.#onDrain(reply);
+      case 'hand-over':
+        this.#isHandingOver = true;
         return this.#onDrain(reply);
       case 'leave-running':
         return reply({ type: 'left-running', count: this.#attempts.leaveRunning(), running: this.#attempts.size });
@@ -160,7 +165,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
   }
 
   #answerDrain(): void {
-    if (!this.#membership.isDraining || this.#attempts.size > 0) return;
+    if (!this.#membership.isDraining || (this.#attempts.size > 0 && !this.#isHandingOver)) return;
     // All results must be durable first; `written` calls this method again.
     if (!this.#writes.isIdle) return this.#writes.flush();
     for (const reply of this.#drainReplies) reply({ type: 'drained' });
@@ -181,6 +186,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
       type: 'state',
       leader: this.#membership.leader,
       session: this.#membership.session,
+      firstSession: this.#attempts.firstSession,
       mayStart: this.#membership.mayStart,
       waiting: this.#attempts.size - this.#attempts.slotsUsed,
       running: this.#attempts.running,

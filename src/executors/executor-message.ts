@@ -11,6 +11,7 @@ import type {
   OutputStored,
   PartRequest,
   PartResponse,
+  SwitchStage,
   ToNode,
 } from './protocol.ts';
 import type { NodeStoreState } from './results/node-store.ts';
@@ -23,6 +24,8 @@ export type ExecutorMessage =
   | ForWorker
   /** Stops starting attempts. Replies `drained` once nothing is running and all results are durable. */
   | { readonly type: 'drain' }
+  /** Like `drain`, but does not wait for running attempts. */
+  | { readonly type: 'hand-over' }
   /** Detaches the work that can outlive the node, ahead of a restart. Replies `left-running`. */
   | { readonly type: 'leave-running' }
   /** The drain has timed out: cancels running attempts. Replies `ending`. */
@@ -52,6 +55,7 @@ export type ExecutorReply =
       readonly type: 'state';
       readonly leader: string | null;
       readonly session: number | null;
+      readonly firstSession: number | null;
       readonly mayStart: boolean;
       readonly waiting: number;
       readonly running: readonly string[];
@@ -76,6 +80,7 @@ export interface ExecutorActorOptions
   readonly isResumedWhole?: () => boolean;
   /** For workers only: whether the worker should get no new work for now. */
   readonly isAway?: () => boolean;
+  readonly formatSwitch?: { readonly stage: SwitchStage | null; prepare(): void } | undefined;
   /** Delivery is not guaranteed, as with all messages between nodes. */
   readonly toLeader: (leader: string, message: FromNode) => void;
   readonly toServer: (server: string, message: OutputChunk | PartResponse) => void;

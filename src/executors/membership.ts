@@ -172,7 +172,16 @@ export class Membership {
     const { clock } = this.#context;
     const shortage = this.#shortage === null ? {} : { shortage: this.#shortage };
     const away = this.#options.isAway?.() === true ? { isAway: true as const } : {};
-    return { isDraining: this.#isDraining, ...shortage, ...away, sentAtMs: clock.monotonic(), wallMs: clock.now() };
+    const switchStage = this.#options.formatSwitch?.stage;
+    const ready = switchStage ? { switchStage } : {};
+    return {
+      isDraining: this.#isDraining,
+      ...shortage,
+      ...away,
+      ...ready,
+      sentAtMs: clock.monotonic(),
+      wallMs: clock.now(),
+    };
   }
 
   /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */

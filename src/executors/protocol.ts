@@ -31,7 +31,7 @@ export interface ExecuteItem
 
 export type ToNode =
   /** Broadcast every second to announce the leader. Unlike `welcome`, it does not allow a node to start work. */
-  | { readonly type: 'beacon'; readonly leader: string; readonly term: number }
+  | { readonly type: 'beacon'; readonly leader: string; readonly term: number; readonly preparesSwitch?: true }
   /** Confirms that the session is open. Answers every `hello`, and heartbeats without `isContent`. */
   | {
       readonly type: 'welcome';
@@ -86,11 +86,15 @@ export interface NodeFacts {
   readonly outlivedMs?: number;
 }
 
+/** A server is `able` to convert its state to data format 2, and then `prepared` to do so quickly. */
+export type SwitchStage = 'able' | 'prepared';
+
 /** Node attributes that change over time. */
 export interface NodeState {
   /** The node starts no more attempts during this boot. */
   readonly isDraining: boolean;
   readonly shortage?: Shortage;
+  readonly switchStage?: SwitchStage;
   /** A worker that takes no new work for now. Older leaders ignore this, and their assignments are refused. */
   readonly isAway?: true;
   /** The node's monotonic clock. Opaque to the leader, which echoes it back. */

@@ -30,6 +30,8 @@ export interface Host {
   readonly given: ReadonlySet<string>;
   /** The content of secret files that can be read only once, by path. */
   readonly pipedFiles: ReadonlyMap<string, Uint8Array>;
+  /** Whether a SIGHUP has arrived since `sources` were read. */
+  hadSighup(): boolean;
   /** Called on SIGHUP. Rejects if the settings are invalid. */
   reload(): Promise<SettingSources>;
   /** Null without `job-user`. */
@@ -64,22 +66,33 @@ export interface HostExecutors {
 export interface Converter {
   /** Returns why this server cannot convert now, or null if it can. Polled every second. */
   whyNotReady(): Promise<string | null>;
-  /** Writes the new state beside the old one. A rejection stops the process. */
-  convert(state: HaltedState, log: Log): Promise<void>;
+  /** Called every second while all servers could convert, with a state that still changes. The switch waits for true. */
+  prepare(state: OldState, log: Log): Promise<boolean>;
+  /** Completes the new state beside the old one, which has halted. A rejection of either function stops the process. */
+  convert(state: OldState, log: Log): Promise<void>;
 }
 
-/** The state after the switch entry, which no later entry changes. */
-export interface HaltedState {
+interface OldRow {
+  readonly key: string;
+  readonly value: Uint8Array;
+}
+
+export interface OldState {
   readonly index: number;
-  /** Yields all rows in key order, except the row hash. Throws at the end if they do not match that hash. */
-  pages(): AsyncIterable<readonly { readonly key: string; readonly value: Uint8Array }[]>;
+  /** Returns the keys that have changed since the last call, or null if they are unknown, as at the first call. */
+  takeChangedKeys(): readonly string[] | null;
+  /** Yields all rows of a snapshot in key order, except the row hash. Throws at the end if they do not match that hash. */
+  pages(): AsyncIterable<readonly OldRow[]>;
+  /** Returns the first `limit` rows with `from <= key < to`. */
+  scan(range: { readonly from: string; readonly to: string; readonly limit: number }): Promise<readonly OldRow[]>;
   get(key: string): Uint8Array | undefined;
 }
 
-/** The frozen server has closed its directory and its NATS connections, and has stopped its `nats-server`. */
+/**
+ * The frozen server has closed its directory and its NATS connections, and has stopped its `nats-server`. If it missed the
+ * switch entry, it has not called `convert`, and the leader must send the new state.
+ */
 export interface HandOver {
-  /** False if the server missed the switch entry, and needs the new state from the leader. */
-  readonly isConverted: boolean;
   /** The node's first session in this process. An attempt of this or a later session started only if it left a record. */
   readonly firstSession: number | null;
   /** Messages on job subjects that were received and have started no run yet, in order. */

@@ -2,6 +2,7 @@
  * Assembles the consensus side of a server: the Raft log, the replicated state, and the actors for Raft, scheduling and
  * client writes (`calls`). It can run on any thread. Production and the simulator differ only in their options.
  */
+import { SWITCH_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
 import { CodedError } from '../base/errors.ts';
@@ -21,7 +22,7 @@ import type { NotifierRef } from '../messages/notifier-actor.ts';
 import type { RaftActorOptions, RaftMessage } from '../raft/actor/driver.ts';
 import { ballotFileOn } from '../raft/log/ballot.ts';
 import { findStateSource, hasLog, openLogStore } from '../raft/log/log-open.ts';
-import type { LogStore } from '../raft/log/log-store.ts';
+import { durable, type LogStore } from '../raft/log/log-store.ts';
 import { serversOf, votesAlone } from '../raft/model/membership.ts';
 import type { Entry, RaftAnswer, SnapshotMeta } from '../raft/model/raft-protocol.ts';
 import { createRaftActor } from '../raft/raft-actor.ts';
@@ -104,7 +105,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     findSource: () => findStateSource({ journal, ballot, clusterUuid, node: self.node }),
   });
   let storageName = opened.name;
-  const state = new State(opened.storage, self.knownLevel);
+  const state = new State(opened.storage, self.hasConverter === true ? SWITCH_LEVEL : self.knownLevel);
   const meta = stateMeta(opened.storage);
   const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta });
   warnOfCorruption(damage, logStore.isWounded, system.log);
@@ -116,6 +117,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     state,
     names: opened,
     clock,
+    onMissedSwitch: () => stateActor.send({ type: 'continue' }),
     onReplaced: (name) => {
       storageName = name;
     },
@@ -149,7 +151,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     fires: 'carillon_server_fires_total',
     runs: 'carillon_server_runs_total',
   });
-  const stateActor = system.spawn<StateMessage, StoredAnswer>({
+  const stateActor: Consensus['stateActor'] = system.spawn<StateMessage, StoredAnswer>({
     name: 'state',
     ...LARGE_MAILBOX,
     create: createStateActor({
@@ -267,8 +269,25 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       const error = await new Promise<Error | null>((resolve) => state.flushLast(resolve));
       // Without this marker, the next start verifies every row.
       if (error === null) await recordCleanStop(disk, storageName, state.storage);
+      if (error === null && state.halted !== null && state.meta.cluster !== '')
+        await dropOldEntries(logStore, state.meta.appliedIndex);
     },
   };
+}
+
+/** Entries kept for followers that have yet to reach the switch entry. */
+const KEPT_AT_SWITCH = 500;
+
+/** The next server cannot apply format-1 entries. Without entry 1, an empty state is rebuilt from a snapshot instead. */
+async function dropOldEntries(logStore: LogStore, appliedIndex: number): Promise<void> {
+  const compact = async (index: number): Promise<boolean> => {
+    const before = logStore.base.index;
+    await durable((done) => logStore.compact(index, done));
+    return logStore.base.index > before;
+  };
+  let index = Math.max(1, appliedIndex - KEPT_AT_SWITCH);
+  while (await compact(index));
+  for (; logStore.base.index === 0 && index <= appliedIndex; index += 1) await compact(index);
 }
 
 /** Warns of log corruption. The disk needs checking even if the damaged entries were no longer needed. */

@@ -35,6 +35,7 @@ export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
     voters,
     settings: { ...DEFAULT_CLUSTER_SETTINGS, ...config.settings },
     knownLevel,
+    hasConverter: config.hasConverter === true,
   };
 }
 

@@ -92,6 +92,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     slots,
     version,
     address,
+    formatSwitch: platform.formatSwitch,
     isTraced: config.isTraced === true,
     servers: () => server?.servers ?? platform.servers?.() ?? self.voters,
     isJobGone: (uid) => server?.isJobGone(uid) === true,

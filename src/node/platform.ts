@@ -1,4 +1,5 @@
 /** What a node is started with: its configuration, and the platform that provides its clock, disk and network. */
+import type { SwitchStage } from '../executors/protocol.ts';
 import { askPromise } from '../actors/ask.ts';
 import type { ActorSystem, Turns } from '../actors/system.ts';
 import type { HealthView, KnownServer } from '../api/backend/backend.ts';
@@ -42,6 +43,7 @@ export interface NodeConfig {
   readonly version: string;
   /** The highest supported feature level. Only the simulator overrides it. */
   readonly knownLevel?: number;
+  readonly hasConverter?: boolean;
   /** The API address, shown in the member list. */
   readonly address: string;
   /** Whether attempts receive their trace context. Default: false. */
@@ -65,6 +67,13 @@ export interface Platform {
   readonly messenger?: (tools: NotifierTools) => Notifier;
   /** Returns a random id of 32 hex characters. */
   readonly mint: () => string;
+  readonly formatSwitch?: {
+    readonly stage: SwitchStage | null;
+    prepare(): void;
+    onProgress(progress: Progress): void;
+    /** Adds the state of the switch to a health check. */
+    annotate(check: HealthView['checks'][number]): HealthView['checks'][number];
+  };
   readonly checks?: () => HealthView['checks'];
   /** Returns the metrics of all threads, for `/metrics`. */
   readonly metricsText?: () => Promise<string>;

@@ -7,6 +7,8 @@
  *   state         applies all log entries; ids then jump far ahead, and the leader ends active runs, as after a restore
  *   log, ballot   restart at the state's index, with this server as the only voter
  */
+import { SWITCH_LEVEL } from '../scheduler/state/model/feature-level.ts';
+import type { Storage } from '../store/storage.ts';
 import { CodedError } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
 import { successorUuid } from '../cluster/discovery/announcement.ts';
@@ -39,11 +41,13 @@ export interface RecoveryOptions {
   readonly knownLevel: number;
   readonly nowMs: number;
   readonly mint: () => string;
+  /** Called instead of the recovery if the log contains the switch entry. */
+  readonly convert?: (storage: Storage) => Promise<void>;
 }
 
 const MARKER_FILE = 'recovery';
 
-export async function recoverServer(options: RecoveryOptions): Promise<Recovered> {
+export async function recoverServer(options: RecoveryOptions): Promise<Recovered | null> {
   const { disk, log, version, knownLevel, nowMs } = options;
   const found = await readIdentity(disk);
   if (found === undefined || found.clusterUuid === null || !found.hasLog)
@@ -60,7 +64,7 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
     return source === 'peers' ? 'nobody' : source;
   };
   const { name, storage } = await openVerifiedState({ disk, log, findSource });
-  const state = new State(storage, knownLevel);
+  const state = new State(storage, options.convert === undefined ? knownLevel : SWITCH_LEVEL);
   const { restoring } = state.meta;
   const marker = savedMarker ?? { oldUuid, oldNode, ...successorOf(found, restoring?.backup, options.mint()) };
   const { parentUuid, node } = marker;
@@ -71,6 +75,11 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
     ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(storage) })
     : undefined;
   if (store !== undefined) await applyAll(state, store);
+  if (state.halted !== null) {
+    await flush(state);
+    await options.convert?.(storage);
+    return null;
+  }
   if (isRestoring(state) && state.meta.restoring?.isComplete !== true)
     throw new CodedError('directory-unusable', 'a backup was being restored here: restore it into a new cluster');
 
@@ -120,7 +129,7 @@ const UNFLUSHED_ROWS_MAX = 10_000;
 
 /** Applies all entries, including uncommitted ones: no quorum is left to decide which were committed. */
 async function applyAll(state: State, store: LogStore): Promise<void> {
-  while (state.meta.appliedIndex < store.lastIndex) {
+  while (state.meta.appliedIndex < store.lastIndex && state.halted === null) {
     const from = state.meta.appliedIndex + 1;
     const entries =
       store.slice(from, store.lastIndex + 1, BATCH_BYTES) ??
@@ -134,7 +143,8 @@ async function applyAll(state: State, store: LogStore): Promise<void> {
         'directory-unusable',
         `the state ends at entry ${from - 1}, and the next entry is missing from the log`,
       );
-    for (const entry of entries) apply(state, entry, entry.kind === 'command' ? decodeCommand(entry.data) : null);
+    for (const entry of entries)
+      if (state.halted === null) apply(state, entry, entry.kind === 'command' ? decodeCommand(entry.data) : null);
     if (state.unflushed >= UNFLUSHED_ROWS_MAX) await flush(state);
   }
 }

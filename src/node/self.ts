@@ -13,6 +13,8 @@ export interface Self {
   readonly settings: ClusterSettings;
   /** The highest feature level that the node supports. */
   readonly knownLevel: number;
+  /** The host can convert the state to data format 2. */
+  readonly hasConverter?: boolean;
   /** The level that a new cluster starts at, and this build's version. Omitted if a server may not support it. */
   readonly firstLevel?: { readonly level: number; readonly version: string };
   /** Whether the machine has rebooted since the node last ran. Omitted if unknown. */

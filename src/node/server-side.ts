@@ -88,6 +88,7 @@ export class ServerSide {
           this.progress = progress;
           this.consensus?.follow(progress);
           this.#changes.onProgress(progress);
+          options.platform.formatSwitch?.onProgress(progress);
         },
         onConfiguration: (message) => this.#configure(message),
         onNatsProblem: ({ purpose, problem }) => options.platform.onNatsProblem?.(purpose, problem),
@@ -199,11 +200,12 @@ export class ServerSide {
     const { config, platform, self, diskSpace } = this.#options;
     const { isDraining } = this;
     const [leader, reachability] = [this.progress?.leader ?? null, this.#reachability];
+    const state = stateCheck(reader, platform.clock.now());
     return [
       leaderCheck(reader, leader, reachability),
       { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
       logCheck(this.progress?.isDiskHanging === true),
-      stateCheck(reader, platform.clock.now()),
+      platform.formatSwitch?.annotate(state) ?? state,
       sessionCheck(reader, self, config.slots),
       diskSpaceCheck(reader, diskSpace.shortage),
       // Without a leader, the leader check already lists the unreachable servers.

@@ -31,6 +31,7 @@ export interface WorkOptions
   readonly diskSpace: DiskSpaceMonitor;
   /** Whether attempts receive their trace context. */
   readonly isTraced: boolean;
+  readonly formatSwitch: Platform['formatSwitch'];
   readonly transport: Transport | null;
   readonly servers: () => readonly string[];
   /** Whether a job was deleted, as far as this server knows. */

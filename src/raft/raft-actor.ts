@@ -86,6 +86,8 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
         return this.#compaction.consider(message.index);
       case 'status':
         return reply(statusOf(this.raft.state));
+      case 'retire':
+        return this.#retire(message.keepsLeading);
       case 'attended':
         return this.#peers.attend(message.isAttended);
       case 'unreachable':
@@ -122,6 +124,14 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
   #transfer(to: string | null, reply: Reply<RaftAnswer>): void {
     this.#proposals.append();
     this.#transfers.begin(to, this.context.clock.monotonic() + this.#electionMs, reply);
+    this.scheduleFlush();
+  }
+
+  #retire(keepsLeading: boolean): void {
+    const { state } = this.raft;
+    state.isRetired = true;
+    if (state.role === 'follower' || (state.role === 'leader' && keepsLeading)) return;
+    state.becomeFollower(state.term, null);
     this.scheduleFlush();
   }
 

@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { LINES_TYPE } from '../http-constants.ts';
 import type { ApiResponse, ChannelListener, LineChannel } from '../request.ts';
-import { queryOf, sendResponse } from './fastify-server.ts';
+import { onStreamsEnd, queryOf, sendResponse } from './fastify-server.ts';
 
 /** Unsent bytes above which the handler is asked to wait. */
 const BUFFER_BYTES = 1024 * 1024;
@@ -17,10 +17,9 @@ export function addDuplexRoute(
 ): void {
   const open = new Set<HttpChannel>();
   let isClosing = false;
-  instance.addHook('preClose', (done) => {
+  onStreamsEnd(instance, () => {
     isClosing = true;
     for (const channel of open) channel.shutDown();
-    done();
   });
   // In a scope of its own, because all other routes buffer their body.
   void instance.register((scope, _options, registered) => {

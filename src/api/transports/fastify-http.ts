@@ -21,6 +21,7 @@ import {
   isBodyTooLarge,
   JSON_TYPE,
   notFound,
+  onStreamsEnd,
   queryOf,
   sendResponse,
   textOf,
@@ -70,10 +71,7 @@ function sendCallback(request: FastifyRequest, reply: FastifyReply): FastifyRepl
 
 function addOperations(instance: FastifyInstance, context: ApiContext): void {
   const streams = new HttpEvents(context);
-  instance.addHook('preClose', (done) => {
-    streams.close();
-    done();
-  });
+  onStreamsEnd(instance, () => streams.close());
   const routes = context.operations.flatMap((operation) => operation.http.map((route) => ({ operation, route })));
   for (const { operation, route } of routes) {
     const [method = '', url = ''] = route.split(' ');

@@ -168,12 +168,29 @@ export function createBaseServer(
       server.removeAllListeners('request');
       server.on('request', (request, response) => instance.server.emit('request', request, response));
       instance.server.once('close', () => server.closeAllConnections());
+      // A server that takes over from this one knows nothing of the first.
+      const closeOwn = instance.server.closeAllConnections.bind(instance.server);
+      instance.server.closeAllConnections = () => {
+        closeOwn();
+        server.closeAllConnections();
+      };
     },
     async close(graceMs) {
       const timer = context.clock.after(graceMs, closeAll);
       await instance.close().finally(() => timer.cancel());
     },
   };
+}
+
+/** The server event that ends all streams without closing the server. */
+export const END_STREAMS = 'end-streams';
+
+export function onStreamsEnd(instance: FastifyInstance, end: () => void): void {
+  instance.server.once(END_STREAMS, end);
+  instance.addHook('preClose', (done) => {
+    end();
+    done();
+  });
 }
 
 function refuseSchema(): never {

@@ -115,6 +115,14 @@ export class MessageBuffer {
     return true;
   }
 
+  /** Closes the buffer and returns its messages, including those in flight: their request IDs deduplicate them. */
+  takeAll(): { readonly job: string; readonly message: JobMessage }[] {
+    this.#isClosed = true;
+    const queues = [...this.#queues];
+    this.#queues.clear();
+    return queues.flatMap(([job, queue]) => this.#take(queue, queue.length).map(({ message }) => ({ job, message })));
+  }
+
   /** Submits what is buffered for up to `SHUTDOWN_MS`, and drops the rest. */
   async close(): Promise<void> {
     if (this.#queues.size > 0) {

@@ -17,7 +17,7 @@ import { dispatchRequest } from '../dispatch.ts';
 import { notReadyYet } from '../problem.ts';
 import type { ApiContext, ApiResponse, Operation } from '../request.ts';
 import { type Dispatch, NatsRequests, type TransportContext } from './nats-requests.ts';
-import { JobSubjects } from './nats-subjects.ts';
+import { JobSubjects, type MessageKeeper } from './nats-subjects.ts';
 
 interface NatsServiceOptions extends TransportOptions {
   readonly context: ApiContext;
@@ -37,7 +37,7 @@ export interface NatsService {
   /** A server that is not ready leaves the queue group; see `nats-queue-group.ts`. Initially true. */
   setReady(isReady: boolean): void;
   /** Leaves the group, submits buffered messages, waits up to `graceMs` for in-flight requests, then disconnects. */
-  stop(graceMs: number): Promise<void>;
+  stop(graceMs: number, keep?: MessageKeeper): Promise<void>;
 }
 
 export function startNatsService(options: NatsServiceOptions): NatsService {
@@ -102,12 +102,12 @@ class NatsApiService implements NatsService {
     this.#change();
   }
 
-  async stop(graceMs: number): Promise<void> {
+  async stop(graceMs: number, keep?: MessageKeeper): Promise<void> {
     this.#stopping.abort();
     this.#retry?.cancel();
     this.#restart?.cancel();
     this.#change();
-    await this.#subjects?.close();
+    await this.#subjects?.close(keep);
     await new Promise<void>((resolve) => {
       // A hung NATS server never confirms.
       const timer = this.#options.context.clock.after(graceMs + LEAVE_MS, resolve);

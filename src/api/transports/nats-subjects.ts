@@ -24,6 +24,9 @@ const DISCONNECTS = 'carillon_nats_subject_disconnects_total';
  */
 const RESERVED = /^(carillon\.|\$)/;
 
+/** Receives the buffered messages, which are then not submitted. */
+export type MessageKeeper = (messages: ReturnType<MessageBuffer['takeAll']>) => void;
+
 export class JobSubjects {
   readonly #context: ApiContext;
   readonly #queue: string;
@@ -77,7 +80,7 @@ export class JobSubjects {
   }
 
   /** Unsubscribes, and settles all buffered messages. */
-  async close(): Promise<void> {
+  async close(keep?: MessageKeeper): Promise<void> {
     this.use(null);
     await new Promise<void>((resolve) => {
       const timer = this.#context.clock.after(DRAIN_MS, resolve);
@@ -86,6 +89,7 @@ export class JobSubjects {
         resolve();
       });
     });
+    keep?.(this.#buffer.takeAll());
     await this.#buffer.close();
   }
 

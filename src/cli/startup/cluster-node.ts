@@ -18,7 +18,7 @@ export interface ClusterNode {
   /** Set if HTTPS uses a certificate from the cluster's CA. */
   readonly caPin?: string;
   /** Resolves when the node has stopped after a signal. */
-  readonly ended: Promise<void>;
+  readonly ended: Promise<unknown>;
 }
 
 export function initProcess(

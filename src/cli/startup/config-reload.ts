@@ -3,6 +3,7 @@
  * at run time. On error, logs it and changes nothing. NATS credentials need no reload, because they are read on every
  * connection.
  */
+import { onSignal as listen } from '../../frozen/signals.ts';
 import { isatty } from 'node:tty';
 import type { SsoConfig } from '../../api/access/sso-config.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -28,9 +29,10 @@ let hasEarlySighup = false;
  * Remembers a SIGHUP during start-up for later; call it before reading the settings. By default the signal would kill
  * the node, which systemd treats as a clean exit. On a terminal, the default is kept.
  */
-export function deferEarlySighup(): void {
+export function deferEarlySighup(hasArrived: boolean): void {
+  hasEarlySighup = hasArrived;
   if (isatty(STDERR)) return;
-  process.on('SIGHUP', () => {
+  listen('SIGHUP', () => {
     hasEarlySighup = true;
   });
 }
@@ -59,7 +61,7 @@ export class ConfigReloader {
     this.#apiToken = secrets.apiToken;
     this.#post = post;
     this.#sso = sso;
-    process.on('SIGHUP', () => {
+    listen('SIGHUP', () => {
       if (this.#hadTerminal && !isatty(STDERR)) endWithTerminal();
       else void this.#reload();
     });

@@ -1,4 +1,5 @@
 /** Starts `carillon dev`: a single-node cluster for development, with NATS if it is available. */
+import type { FormatSwitch } from '../../frozen/format-switch.ts';
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
@@ -43,6 +44,7 @@ export async function startDevNode(
   version: string,
   load: () => Promise<LoadedConfig>,
   afterHttp: (ask: LocalRequest) => Promise<void>,
+  formatSwitch: FormatSwitch,
 ): Promise<DevNode> {
   const sinceMs = performance.now();
   const { settings, secrets } = loaded;
@@ -64,10 +66,10 @@ export async function startDevNode(
     temporary.forget();
   };
   try {
-    const options = { settings, version, log, stop, renewal, secrets, address, directory, afterHttp };
+    const options = { settings, version, log, stop, renewal, secrets, address, directory, afterHttp, formatSwitch };
     const { close, ...urls } = await startOn(disk, startingNats, options);
     const startMs = Math.round(performance.now() - sinceMs);
-    const ended = stop.asked.then(close).then(removeTemporary);
+    const ended = formatSwitch.isHandOverBefore(stop.asked).then(close).then(removeTemporary);
     return { ...urls, directory, isTemporary: temporary !== null, version, startMs, ended };
   } catch (error) {
     await (await startingNats.catch(() => null))?.stop();
@@ -78,6 +80,7 @@ export async function startDevNode(
 }
 
 interface StartOptions {
+  readonly formatSwitch: FormatSwitch;
   readonly settings: ServerSettings;
   readonly version: string;
   readonly log: Log;
@@ -89,10 +92,10 @@ interface StartOptions {
   readonly afterHttp: (ask: LocalRequest) => Promise<void>;
 }
 
-type Started = Pick<DevNode, 'url' | 'natsUrl'> & { readonly close: () => Promise<void> };
+type Started = Pick<DevNode, 'url' | 'natsUrl'> & { readonly close: (isHandOver: boolean) => Promise<void> };
 
 async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, options: StartOptions): Promise<Started> {
-  const { settings, version, log, renewal, address } = options;
+  const { settings, version, log, renewal, address, formatSwitch } = options;
   const metrics = createPromMetrics({ process: true });
   const slow = { clock: new SystemClock({ unref: true }), log };
   const { apiToken, certificate } = renewal;
@@ -110,10 +113,13 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
   });
   const http = createHttpTransport({ context, nodeName: settings.nodeName, version, apiToken, certificate });
   let url: string;
+  let isServing: boolean;
   try {
+    await formatSwitch.start({ node, http, disk, log, onStopProcess: stopProcessWith(log) });
     address.release();
     url = await http.listen(address);
-    await warnIfSlow(slow, 'the leadership of its cluster of one', waitUntilRunnable(backend, node));
+    isServing = await Promise.race([formatSwitch.isServing, options.stop.asked.then(() => false)]);
+    if (isServing) await warnIfSlow(slow, 'the leadership of its cluster of one', waitUntilRunnable(backend, node));
   } catch (error) {
     await http.close(1_000);
     await node.stop();
@@ -121,21 +127,29 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
   }
   await backend.refreshFacts();
   const endRefreshing = keepFresh(log);
-  const sample = options.afterHttp((request) => http.instance.inject(request));
-  await warnIfSlow(slow, 'an answer of its own API', sample);
+  if (isServing)
+    await warnIfSlow(
+      slow,
+      'an answer of its own API',
+      options.afterHttp((request) => http.instance.inject(request)),
+    );
   const nats = await warnIfSlow(slow, 'nats-server', startingNats);
   const natsUrl = nats?.url ?? (settings.natsUrl === '' ? null : settings.natsUrl);
   const door = natsEndpointOf(options, nats?.url);
-  const service = door === null ? null : await startNatsApi(options, context, door);
+  const service = door === null || !isServing ? null : await startNatsApi(options, context, door);
   if (service === null) metrics.gauge('carillon_nats_connected', 0, { connection: 'api' });
-  const close = async () => {
+  const closeNode = async () => {
+    await endRefreshing();
+    await node.stop();
+    await nats?.stop();
+  };
+  const close = async (isHandOver: boolean) => {
+    if (isHandOver) return formatSwitch.handOver(url, service, closeNode);
     service?.setReady(false);
     await options.stop.drain(node);
     // Close after the drain, so that clients waiting for a run get its result.
     await Promise.all([service?.stop(GRACE_MS), http.close(GRACE_MS)]);
-    await endRefreshing();
-    await node.stop();
-    await nats?.stop();
+    await closeNode();
   };
   return { url, natsUrl, close };
 }

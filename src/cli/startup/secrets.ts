@@ -42,6 +42,9 @@ export interface Secrets {
   readonly warnings: readonly string[];
 }
 
+/** Files that the host has read, and that cannot be read again. */
+export const pipedFiles = new Map<string, Uint8Array>();
+
 const FILE_BYTES_MAX = 65_536;
 const OTHERS_READ = 0o004;
 const OTHERS_SEARCH = 0o001;
@@ -135,7 +138,8 @@ export class SecretFileReader {
     kind: 'secret' | 'public' = 'secret',
   ): Promise<Value | undefined> {
     if (path === undefined || path === '') return undefined;
-    const file = await readBounded(path);
+    const piped = pipedFiles.get(path);
+    const file = piped === undefined ? await readBounded(path) : { bytes: piped, isOpenToOthers: false };
     const reading = typeof file === 'string' ? file : file.bytes.length === 0 ? 'is empty' : parse(file.bytes);
     if (typeof reading === 'string') return this.reject(name, path, reading);
     // Secrets mounted by an orchestrator are visible only inside the container.

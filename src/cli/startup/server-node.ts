@@ -1,4 +1,5 @@
 /** Starts and stops `carillon server`, a node that takes part in Raft consensus, serves clients and can run jobs. */
+import type { FormatSwitch } from '../../frozen/format-switch.ts';
 import type { HealthView } from '../../api/backend/backend.ts';
 import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import { whyNoLeader } from '../../api/backend/state-checks.ts';
@@ -59,6 +60,7 @@ export async function startServerNode(
   version: string,
   load: () => Promise<LoadedConfig>,
   onFresh: (directory: string) => void,
+  formatSwitch: FormatSwitch,
 ): Promise<ClusterNode | null> {
   const { settings, secrets } = loaded;
   const { nodeName } = settings;
@@ -116,6 +118,7 @@ export async function startServerNode(
   const links = new LinkHealth(member, clock);
   let isMember = () => true;
   const { node, backend, context, keepFresh, moveNats } = await startServing({
+    formatSwitch,
     settings,
     version,
     log: plainLog,
@@ -173,6 +176,7 @@ export async function startServerNode(
     },
   });
   const http = createHttpTransport({ context, nodeName, version, apiToken, certificate });
+  await formatSwitch.start({ node, http, disk, log, onStopProcess });
   const url = await waiting.handOver(http);
   const endRefreshing = keepFresh(log);
   const service = startNatsService({ context, cluster, nodeName, version, door: natsAccess.door });
@@ -183,7 +187,7 @@ export async function startServerNode(
     const reader = new DiskReader(node.consensus.reader);
     mesh.storedName = (id) => reader.get<NodeRow>(keys.node(id))?.name;
     // The state is closed before the mesh.
-    void Promise.race([stop.asked, removed]).then(() => {
+    void Promise.race([stop.asked, removed, formatSwitch.converted]).then(() => {
       mesh.storedName = () => undefined;
     });
   }
@@ -210,7 +214,14 @@ export async function startServerNode(
       log,
     });
   const parts = { http, service, node, member, gateway, endRefreshing, endWatching, endJobsWatch, stop, log };
-  const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
+  const ended = formatSwitch.isHandOverBefore(Promise.race([stop.asked, removed])).then(async (isHandOver) => {
+    if (!isHandOver) return close(parts);
+    endWatching();
+    await formatSwitch.handOver(url, service, async () => {
+      await closeNode(parts);
+      await nats?.stop();
+    });
+  });
   const pin = issued !== null && certificate === issued ? { caPin: caPinOf(secrets.clusterKey) } : {};
   return { url, address, directory, nats: member.connection.server, ...pin, ended };
 }
@@ -274,7 +285,7 @@ async function close(parts: {
   readonly endWatching: () => void;
   readonly endJobsWatch: () => Promise<void>;
 }): Promise<void> {
-  const { node, service, http, member, log } = parts;
+  const { node, service, http, log } = parts;
   parts.endWatching();
   service.setReady(false);
   const isLeading = node.progress()?.leader === node.self.node;
@@ -287,13 +298,17 @@ async function close(parts: {
   await parts.stop.drain(node);
   // Close after the drain, so that clients waiting for a run get its result.
   await Promise.all([service.stop(GRACE_MS), http.close(GRACE_MS)]);
+  await closeNode(parts);
+  log.info('server has stopped');
+}
+
+async function closeNode(parts: Parameters<typeof close>[0]): Promise<void> {
   await parts.endRefreshing();
   await parts.gateway?.close();
   // The watcher reads the state, so stop it before the node closes the store.
   await parts.endJobsWatch();
-  await node.stop();
-  await member.close();
-  log.info('server has stopped');
+  await parts.node.stop();
+  await parts.member.close();
 }
 
 /** Warn after this long without a leader, which is longer than any successful election. */

@@ -44,13 +44,14 @@ import type { ServerSettings } from '../settings/read-settings.ts';
 import type { ConfigReloader } from './config-reload.ts';
 import { MainMetrics } from './main-metrics.ts';
 import { createAccess } from './node-access.ts';
-import { createExecutors } from './node-executors.ts';
+import type { FormatSwitch } from '../../frozen/format-switch.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
 import type { SurveyMember } from './node-survey.ts';
 import { openDoctorPort } from './server-survey.ts';
 
 export interface ServingOptions {
+  readonly formatSwitch: FormatSwitch;
   readonly settings: ServerSettings;
   readonly version: string;
   /** A logger without the node name, which `startNode` adds. */
@@ -106,11 +107,11 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   renewal.onLogLevel((level) => thread?.setLogLevel(level));
   const zones = openZones();
   const { sender, messenger, close: closeMessenger } = startMessenger({ ...options, ...config, zones });
-  const { executors, executorsHere, programs } = createExecutors(settings, version, log, directory);
+  const { executors, executorsHere, programs } = options.formatSwitch.openExecutors(settings, directory);
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' });
   const mainText = () => mainMetrics.text();
   const started = await startNode(
-    { ...config, isServer: true },
+    { ...config, isServer: true, hasConverter: options.formatSwitch.hasConverter },
     {
       clock: new SystemClock(),
       random: Math.random,
@@ -124,6 +125,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       executorsHere,
       ...(secretKey === undefined ? {} : { secretBox: secretKey.box }),
       mint,
+      formatSwitch: options.formatSwitch,
       onStopProcess,
       metricsText: thread === null ? mainText : () => thread.metricsText(mainText),
       ...(thread === null ? {} : { placeConsensus: thread.place }),

@@ -37,9 +37,9 @@ export function addSettingOptions(command: Command, node: NodeCommand): Command 
 /** Loads the settings and the files they refer to. Throws `settings` with all errors. */
 export async function loadSettings<Read extends NodeSettings>(
   node: NodeCommand,
-  options: NodeOptions,
+  sources: SettingSources,
 ): Promise<LoadedConfig<Read>> {
-  const { settings, faults } = checkSettings(node, await readSources(node, options), openZones());
+  const { settings, faults } = checkSettings(node, sources, openZones());
   const { secrets, faults: ofFiles } = await checkSecrets(settings);
   const {
     faults: ofJoin = [],

@@ -1,4 +1,5 @@
 /** Shutdown signals: the first drains the node and stops it gracefully, the second exits immediately. */
+import { onSignal as listen } from '../../frozen/signals.ts';
 import { exitWithCode } from '../../base/process/system-native-work.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
@@ -35,8 +36,8 @@ export class StopSignals {
         this.#exitWithin(drainMs + STOP_MS);
         resolve();
       };
-      process.on('SIGINT', onSignal);
-      process.on('SIGTERM', onSignal);
+      listen('SIGINT', onSignal);
+      listen('SIGTERM', onSignal);
     });
   }
 

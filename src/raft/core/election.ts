@@ -75,7 +75,7 @@ export function handleVoteAnswer(state: RaftState, message: VoteAnswer): void {
 
 function canCampaign(state: RaftState): boolean {
   if (state.role === 'leader' || !isOrWasVoter(state) || state.isWounded || state.isInstalling) return false;
-  return state.log.unstable.snapshot === null;
+  return state.log.unstable.snapshot === null && !state.isRetired;
 }
 
 /**

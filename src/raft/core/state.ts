@@ -153,6 +153,7 @@ export class RaftState {
   isReadingToDeliver = false;
   /** A snapshot is being installed, so no entries are delivered. */
   isInstalling = false;
+  isRetired = false;
   /**
    * The state machine lacks entries that are already compacted, so none are delivered until a snapshot arrives. The log
    * is intact, so this server still votes and acknowledges. If it wins an election, it hands leadership to another

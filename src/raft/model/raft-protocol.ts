@@ -64,6 +64,8 @@ export type RaftRequest =
   | { readonly type: 'stored'; readonly index: number }
   | { readonly type: 'applied'; readonly index: number }
   | { readonly type: 'status' }
+  /** The state machine has halted, so this server must not become the leader. It still votes and stores entries. */
+  | { readonly type: 'retire'; readonly keepsLeading: boolean }
   /** Whether clients are waiting on this server, so that it must learn of each commit at once. Initially true. */
   | { readonly type: 'attended'; readonly isAttended: boolean }
   /** The transport's hint that `node` is unreachable. It can speed up an election but never affects safety. */

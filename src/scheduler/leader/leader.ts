@@ -28,6 +28,7 @@ export type SchedulerMessage<NodeMessage> =
 export interface Leader {
   readonly cache: LeaderCache;
   readonly quarantine: LeaderQuarantine;
+  readonly hasIndexedOldWaits: boolean;
   readonly term: number;
   /** Cluster time of the newest entry when this leader took office. */
   readonly sinceMs: number;

@@ -30,13 +30,20 @@ export class OldWaitIndexer {
   #againMs = 0;
   /** Where the next page of timers starts; null while one is being handled, and after the last. */
   #timersFrom: string | null = NEVER_TIMERS.from;
+  #hasSeenAllTimers = false;
 
   constructor(state: State, leader: Proposer) {
     this.#state = state;
     this.#leader = leader;
   }
 
+  /** Whether every entry of the migration is in the log. */
+  get isDone(): boolean {
+    return this.#hasSeenAllTimers && !hasOldWaits(this.#state) && this.#leader.cache.waiting.old.size === 0;
+  }
+
   restart(): void {
+    this.#hasSeenAllTimers = false;
     this.#left = [];
     this.#isProposed = false;
     this.#againMs = 0;
@@ -56,11 +63,13 @@ export class OldWaitIndexer {
   #indexRunsBehindKeys(nowMs: number): void {
     const from = this.#timersFrom;
     this.#timersFrom = null;
-    if (from === null || (this.#state.meta.later ?? 0) === 0) return;
+    this.#hasSeenAllTimers ||= (this.#state.meta.later ?? 0) === 0;
+    if (from === null || this.#hasSeenAllTimers) return;
     const onRows = afterRead(this.#leader, (rows: readonly { key: string }[], nextFrom: string | null) => {
       const ids = rows.map(({ key }) => key.slice(NEVER_TIMERS.from.length));
       const continueAt = (next: string | null): void => {
         this.#timersFrom = next;
+        this.#hasSeenAllTimers = next === null;
         if (next !== null) this.#leader.pollSoon();
       };
       if (ids.length === 0) return continueAt(nextFrom);

@@ -190,7 +190,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
         if (this.#isLeading) this.#onEvents(message.events);
         return;
       case 'complete':
-        if (!this.#isLeading) return reply({ type: 'refused', code: 'not-leader' });
+        if (!this.#isLeading || this.#options.state.halted !== null)
+          return reply({ type: 'refused', code: 'not-leader' });
         return this.#calls.take(message.call, reply);
       case 'from-node':
         if (this.#isLeading) this.#dispatcher.take(message.message);
@@ -278,11 +279,16 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
 
   fillSlots(): void {
     const { nowMs } = this;
-    if (isRestoring(this.#options.state)) return;
+    if (isRestoring(this.#options.state) || this.#options.state.halted !== null) return;
     if (!this.cache.waiting.isEmpty || this.#firing.wantsSlots(nowMs)) this.#fillSlots(nowMs);
   }
 
+  get hasIndexedOldWaits(): boolean {
+    return this.#indexer.isDone;
+  }
+
   #poll(): void {
+    if (this.#options.state.halted !== null) return;
     this.#proposeGenesis();
     if (isRestoring(this.#options.state)) return;
     this.#startChildren();
@@ -358,6 +364,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   }
 
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void {
+    // Entries after the switch entry would be skipped.
+    if (request.type === 'propose' && this.#options.state.halted !== null) return;
     this.#ask(this.#options.raft, request, deadlineMs, answered);
   }
 
@@ -396,6 +404,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.cache.reservations.releaseOlderThan(this.#context.clock.monotonic() - this.#pace.sweepMs);
     for (const uid of found.purges) if (!this.cache.reservations.has(keys.purge(uid))) this.#purge(uid);
     this.#dispatcher.review(isFirst);
+    if (this.#options.state.halted !== null) return;
     this.#replanner.poll();
     this.#notifications.poll();
     this.#poll();

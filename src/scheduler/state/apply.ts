@@ -25,12 +25,12 @@ import { setShortage } from './limits/backpressure.ts';
 import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
 import type { StateEvent } from './model/event.ts';
-import { checkLevel, isAtLevel } from './model/feature-level.ts';
+import { checkLevel, isAtLevel, SWITCH_LEVEL } from './model/feature-level.ts';
 import type { Result } from './model/intent.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { applyChecks } from './notifications/sla-deadlines.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
-import { indexOldWait } from './queue/job-queue.ts';
+import { hasOldWaits, indexOldWait } from './queue/job-queue.ts';
 import { setPause } from './queue/pauses.ts';
 import { stopRun } from './runs/apply-ends.ts';
 import { runJob, runJobs } from './runs/apply-enqueue.ts';
@@ -271,6 +271,8 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       if (isAtLevel(state, command.level)) return;
       const raised = { featureLevel: command.level, featureVersion: command.version };
       checkLevel(raised, state.knownLevel);
+      // A restore may have started since the leader proposed the switch.
+      if (command.level >= SWITCH_LEVEL && (isRestoring(state) || hasOldWaits(state))) return;
       const meta = { ...state.meta, ...raised };
       state.meta = {
         ...meta,

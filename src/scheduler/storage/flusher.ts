@@ -1,4 +1,5 @@
 /** Writes changed rows to disk in the background, one synced batch at a time. Readers wait for their log index. */
+import { SWITCH_LEVEL } from '../state/model/feature-level.ts';
 import type { Reply } from '../../actors/actor.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { State } from '../state/core/state.ts';
@@ -53,6 +54,8 @@ export class Flusher {
   #isHurried = false;
   /** Whether any client subscribes to changes, in which case each flush is summarised. */
   isFollowed = false;
+  /** The keys of the last or current flush, if the host can convert the state. */
+  flushedKeys: readonly string[] | undefined;
   /** The meta row of the last or current flush. */
   #flushedMeta: MetaRow;
   /** Monotonic start time of the last flush. */
@@ -99,6 +102,13 @@ export class Flusher {
     this.#isHurried = true;
   }
 
+  /** Call when no further entry will be applied. Refuses the reads that wait for one. */
+  halt(): void {
+    this.hurry();
+    while ((this.#waiting.at(-1)?.index ?? 0) > this.#options.state.meta.appliedIndex)
+      this.#waiting.pop()?.reply({ type: 'unreadable', code: 'no-leader' });
+  }
+
   /** Writes the applied changes now, or schedules that. */
   flush(): void {
     const { state, clock, flushAfter, onFlushed } = this.#options;
@@ -117,6 +127,7 @@ export class Flusher {
     this.#isHurried = false;
     const changes = this.isFollowed ? unflushedChanges(state, this.#flushedMeta) : null;
     this.#flushedMeta = state.meta;
+    if (state.knownLevel >= SWITCH_LEVEL) this.flushedKeys = state.unflushedKeys();
     state.beginFlush((error) => onFlushed(index, error, changes));
     this.encode();
   }

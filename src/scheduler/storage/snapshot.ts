@@ -15,7 +15,7 @@ import {
   type StorageSnapshot,
 } from '../../store/storage.ts';
 import { HASH_KEY, hashRow, readMeta, readRowHash, type State } from '../state/core/state.ts';
-import { checkLevel } from '../state/model/feature-level.ts';
+import { checkLevel, isOfLaterFormat, SWITCH_LEVEL } from '../state/model/feature-level.ts';
 import { decodeRow } from '../state/model/row-bytes.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { MetaRow } from '../state/model/rows.ts';
@@ -47,8 +47,9 @@ export function createSnapshotPort(options: {
   readonly clock: Clock;
   /** Called when the state moves to another storage, so that read handles can follow. */
   readonly onReplaced: (name: string) => void;
+  readonly onMissedSwitch?: () => void;
 }): SnapshotPort & { close(): void } {
-  const { disk, state, clock } = options;
+  const { disk, state, clock, onMissedSwitch = () => {} } = options;
   const leftovers = new Leftovers(disk);
   let { name: present, kept } = options.names;
   let attempts = 0;
@@ -76,6 +77,7 @@ export function createSnapshotPort(options: {
     },
     receive(meta, done) {
       const { appliedIndex } = state.meta;
+      if (state.halted !== null) return done(switching(), null);
       if (meta.index <= appliedIndex) {
         return done(
           new Error(`a state for index ${meta.index} is of no use: ${appliedIndex} is applied already`),
@@ -87,7 +89,8 @@ export function createSnapshotPort(options: {
       const name = `${FIRST_NAME}-${meta.index}-${meta.term}-${attempts}`;
       leftovers.remove();
       disk.openStorage(name).then(
-        (storage) => done(null, new RowWriter({ disk, state, name, storage, meta, leftovers, onInstalled })),
+        (storage) =>
+          done(null, new RowWriter({ disk, state, name, storage, meta, leftovers, onInstalled, onMissedSwitch })),
         (error: Error) => done(error, null),
       );
     },
@@ -151,7 +154,12 @@ class RowReader implements SnapshotReader {
   }
 }
 
+function switching(): Error {
+  return new Error('this server is switching to data format 2');
+}
+
 interface Receiving {
+  readonly onMissedSwitch: () => void;
   readonly disk: Disk;
   readonly state: State;
   /** `closing` resolves when the previous storage is closed. */
@@ -200,6 +208,15 @@ class RowWriter implements SnapshotWriter {
   write(chunk: Uint8Array, done: (error: Error | null) => void): void {
     const { rows: batch, rest } = rowsOfChunk(Buffer.concat([this.#partial, chunk]));
     if (rest.length > PARTIAL_BYTES_MAX || !batch.every(({ key }) => isStorageKey(key))) return done(this.#damaged());
+    const { state, onMissedSwitch } = this.#receiving;
+    if (
+      state.knownLevel >= SWITCH_LEVEL &&
+      batch.some(({ key, value }) => key === keys.meta && isOfLaterFormat(value))
+    ) {
+      state.hasMissedSwitch = true;
+      onMissedSwitch();
+    }
+    if (state.halted !== null) return done(switching());
     this.#partial = rest;
     for (const { key, value } of batch) {
       if (key !== keys.meta && key !== HASH_KEY) this.#rowHash = (this.#rowHash + hashRow(key, value)) >>> 0;
@@ -213,6 +230,7 @@ class RowWriter implements SnapshotWriter {
 
   finish(done: (error: Error | null) => void): void {
     const { disk, state, storage, meta, name, onInstalled } = this.#receiving;
+    if (state.halted !== null) return done(switching());
     const found = stateMeta(storage);
     if (this.#partial.length > 0 || found.index !== meta.index || readRowHash(storage) !== this.#rowHash) {
       return done(this.#damaged());

@@ -3,6 +3,7 @@
  * flushes changed rows in the background (`flusher.ts`), and publishes events.
  */
 
+import { isOfLaterFormat, SWITCH_LEVEL } from '../state/model/feature-level.ts';
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
@@ -57,6 +58,8 @@ export interface Progress extends RoleStatus {
   readonly loggedMs: number;
   /** Name of the state's storage; changes when a snapshot is installed. */
   readonly storageName: string;
+  readonly flushedKeys?: readonly string[];
+  readonly halted?: State['halted'];
   /** What reached the disk since the previous message. Sent only to the backend, while it follows changes. */
   readonly changes?: Changes;
 }
@@ -130,6 +133,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   /** Job reads waiting for this server to apply an index. */
   #behind: { readonly index: number; readonly reader: Reader }[] = [];
   #isAskingRaft = false;
+  #isHalted = false;
 
   constructor(options: StateOptions, context: ActorContext<StateMessage, StoredAnswer>) {
     this.#options = options;
@@ -146,6 +150,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       onFlushed: (index, error, changes) =>
         context.self.send({ type: 'flushed', index, error: error?.message ?? null, changes }),
     });
+    if (options.state.halted !== null) this.#continue();
   }
 
   receive(message: StateMessage, reply: Reply<StoredAnswer>): void {
@@ -198,13 +203,23 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     if (state.meta.records !== records || state.meta.agents !== agents) this.#storing.hurry();
     if (this.#next < this.#queue.length) {
       // If the disk is behind, the end of the current flush resumes applying.
-      if (!this.#storing.isBehind) this.#continue();
+      if (!this.#storing.isBehind && state.halted === null) this.#continue();
     } else {
       this.#queue.length = 0;
       this.#next = 0;
     }
     this.#publish(events);
+    this.#announceHalt();
     this.#storing.flush();
+  }
+
+  #announceHalt(): void {
+    if (this.#isHalted || this.#options.state.halted === null) return;
+    this.#isHalted = true;
+    // Only a leader whose dispatcher is running can renew leases, and notice a successor.
+    this.#options.raft().send({ type: 'retire', keepsLeading: isLeading(this.#role) && this.#nextRole === null });
+    this.#storing.halt();
+    this.#publishProgress();
   }
 
   #continue(): void {
@@ -218,8 +233,12 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     const startMs = clock.monotonic();
     const all: StateEvent[] = [];
     const first = this.#next;
-    while (this.#next < this.#queue.length && !this.#storing.isBehind) {
+    while (this.#next < this.#queue.length && !this.#storing.isBehind && state.halted === null) {
       const entry = this.#queue[this.#next] as Entry;
+      if (state.knownLevel >= SWITCH_LEVEL && entry.kind === 'command' && isOfLaterFormat(entry.data)) {
+        state.hasMissedSwitch = true;
+        break;
+      }
       this.#next += 1;
       if (entry.index <= state.meta.appliedIndex) continue;
       const command = entry.kind === 'command' ? decodeCommand(entry.data) : null;
@@ -282,6 +301,8 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   #read(reader: Reader, index: number): void {
     const { job, reply } = reader;
     const { state } = this.#options;
+    if (state.halted !== null && index > state.meta.appliedIndex)
+      return reply({ type: 'unreadable', code: 'no-leader' });
     if (job === null) return this.#storing.whenStored(index, reply);
     if (index <= state.meta.appliedIndex) return reply({ type: 'job', job: jobNamed(state, job) ?? null });
     if (this.#behind.length >= READERS_MAX) return reply({ type: 'unreadable', code: 'overloaded' });
@@ -320,7 +341,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#storing.flushed(index);
     this.#options.raft().send({ type: 'stored', index: this.#storing.storedIndex });
     // A flush that started before anyone followed changes has no summary.
-    this.#publishProgress(changes ?? ALL_CHANGED);
+    this.#publishProgress(changes ?? ALL_CHANGED, this.#storing.flushedKeys);
     if (this.#next < this.#queue.length && !this.#isContinuing) this.#continue();
     this.#storing.flush();
   }
@@ -332,9 +353,10 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#storing.installed(index);
     this.#readBehind();
     this.#publishProgress(ALL_CHANGED);
+    this.#announceHalt();
   }
 
-  #publishProgress(changes?: Changes): void {
+  #publishProgress(changes?: Changes, flushedKeys?: readonly string[]): void {
     const { meta } = this.#options.state;
     this.#context.metrics.gauge('carillon_jobs', meta.jobs);
     this.#context.metrics.gauge('carillon_quarantined_jobs', meta.quarantined ?? 0);
@@ -348,6 +370,8 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       storedIndex: this.#storing.storedIndex,
       loggedMs: meta.loggedMs,
       storageName: this.#options.storageName(),
+      ...(flushedKeys && { flushedKeys }),
+      ...(this.#isHalted ? { halted: this.#options.state.halted } : {}),
     };
     this.#options.calls().send(progress);
     this.#options

@@ -15,7 +15,7 @@ import { crc32Of, mix32 } from '../../../base/hash.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Row, ScanRange, Storage, Write } from '../../../store/storage.ts';
-import { checkLevel, isAtLevel, KNOWN_LEVEL } from '../model/feature-level.ts';
+import { checkLevel, isAtLevel, KNOWN_LEVEL, SWITCH_LEVEL } from '../model/feature-level.ts';
 import { decodeRow, encodeRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow, StateRow } from '../model/rows.ts';
@@ -90,6 +90,14 @@ export class State {
     this.meta = readMeta(storage);
     checkLevel(this.meta, knownLevel);
     this.#rowHash = readRowHash(storage);
+  }
+
+  /** Set when this server meets an entry or a snapshot of a later format, without having applied the switch entry. */
+  hasMissedSwitch = false;
+
+  /** Why no further entry is applied, or null. */
+  get halted(): 'at-switch' | 'missed-switch' | null {
+    return isAtLevel(this, SWITCH_LEVEL) ? 'at-switch' : this.hasMissedSwitch ? 'missed-switch' : null;
   }
 
   /** The durable rows, for snapshots. */

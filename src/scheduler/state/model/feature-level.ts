@@ -15,6 +15,9 @@ import { CodedError } from '../../../base/errors.ts';
 /** The highest feature level that this build supports. */
 export const KNOWN_LEVEL = 10;
 
+/** The first level of data format 2. This server applies the entry that raises it, and nothing after it. */
+export const SWITCH_LEVEL = 11;
+
 export interface ClusterLevel {
   /** Never decreases. */
   readonly featureLevel: number;
@@ -56,3 +59,8 @@ export function checkVersion(what: string, version: number, known: number): void
 }
 
 export type WrittenRow = readonly [version: number, row: object];
+
+/** Whether an encoded command or `meta` row belongs to a later data format. */
+export function isOfLaterFormat(bytes: Uint8Array): boolean {
+  return Number(/^\[(\d+),/.exec(String.fromCharCode(...bytes.subarray(0, 8)))?.[1]) > 2;
+}
