@@ -26,9 +26,7 @@ import type { MembershipAnswer, MembershipRequest } from '../../src/calls/member
 import type { OutputPart, OutputRange } from '../../src/executors/executor.ts';
 import { fullJob, jobAtLevel, type ShortJob } from '../../src/jobs/job.ts';
 import type { LiveNode } from '../../src/jobs/job-check.ts';
-import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import type { Staleness } from '../../src/jobs/staleness.ts';
-import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { FinishedRun, JobResult, Result, Submission } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
@@ -36,12 +34,11 @@ import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settin
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../src/scheduler/state/model/views.ts';
 import { ALL_CHANGED, NOTHING_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
+import { schedules } from '../scheduler/machine.ts';
 import { node } from './node-view.ts';
 import { executionView, GROUP, jobView, NOW_MS, runView } from './views.ts';
 
 export { executionView, GROUP, jobView, NOW_MS, node, runView };
-
-const schedules = new Schedules(createIntlZones());
 
 export class FakeBackend implements Backend {
   readonly schedules = schedules;
