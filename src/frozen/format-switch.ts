@@ -197,7 +197,12 @@ export class FormatSwitch {
   }
 
   /** Stops the server, except for its HTTP socket and its running attempts. */
-  async handOver(url: string, service: NatsService | null, closeNode: () => Promise<void>): Promise<void> {
+  async handOver(
+    url: string,
+    service: NatsService | null,
+    closeNode: () => Promise<void>,
+    standIn?: NatsService,
+  ): Promise<void> {
     const gate = this.#gate;
     assert(this.#parts !== undefined && gate !== undefined);
     const { node, http } = this.#parts;
@@ -207,6 +212,7 @@ export class FormatSwitch {
     const status = await askPromise(node.work.executor, { type: 'inspect' }, STORE_MS);
     if (stored.type !== 'answer' || status.type !== 'answer' || status.answer.type !== 'state')
       throw new CodedError('storage-failed', 'the results of finished attempts could not be stored');
+    if (standIn !== undefined) await Promise.race([standIn.connected, pauseFor(POLL_MS)]);
     let messages: HandOver['messages'] = [];
     const answered = [gate.holdAll(GRACE_MS), service?.stop(GRACE_MS, (buffered) => (messages = buffered))];
     node.consensus?.calls.send({ type: 'let-go' });
@@ -219,6 +225,7 @@ export class FormatSwitch {
       messages,
       server: http.instance.server,
       url,
+      stopAnsweringNats: async () => standIn?.stop(0),
       release() {
         gate.release();
         repeatSignals();

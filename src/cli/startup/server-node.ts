@@ -217,10 +217,16 @@ export async function startServerNode(
   const ended = formatSwitch.isHandOverBefore(Promise.race([stop.asked, removed])).then(async (isHandOver) => {
     if (!isHandOver) return close(parts);
     endWatching();
-    await formatSwitch.handOver(url, service, async () => {
-      await closeNode(parts);
-      await nats?.stop();
-    });
+    const standIn = waiting.startStandIn('it is switching to data format 2');
+    await formatSwitch.handOver(
+      url,
+      service,
+      async () => {
+        await closeNode(parts);
+        await nats?.stop();
+      },
+      standIn,
+    );
   });
   const pin = issued !== null && certificate === issued ? { caPin: caPinOf(secrets.clusterKey) } : {};
   return { url, address, directory, nats: member.connection.server, ...pin, ended };
