@@ -90,7 +90,7 @@ export interface OldState {
 }
 
 /**
- * The frozen server has closed its directory and its NATS connections, and has stopped its `nats-server`. If it missed the
+ * The frozen server has closed its directory and left the cluster, and has stopped its `nats-server`. If it missed the
  * switch entry, it has not called `convert`, and the leader must send the new state.
  */
 export interface HandOver {
@@ -103,6 +103,8 @@ export interface HandOver {
   readonly url: string;
   /** Call after replacing the `request` listener of `server`. Emits the held requests and any missed signal again. */
   release(): void;
+  /** Until this call, a server answers NATS requests with 503. Clients retry that, but not a request without responders. */
+  stopAnsweringNats(): Promise<void>;
 }
 
 export interface RecoverOptions {

@@ -6,12 +6,12 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect } from 'nats';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import {
   beginNode,
   type DevNode,
   type DevNodeOptions,
   type Ended,
+  NEWEST_LEVEL,
   type Reply,
   temporaryDirectory,
   until,
@@ -183,7 +183,7 @@ export class Cluster {
       await until('the cluster works at the newest feature level', async () => {
         const options = { headers: this.#headers, timeoutMs: 2_000 };
         const reply = await server.call('GET', '/v1/cluster', options).catch(() => undefined);
-        return reply?.body['feature_level'] === KNOWN_LEVEL ? true : undefined;
+        return reply?.body['feature_level'] === NEWEST_LEVEL ? true : undefined;
       });
     }
   }

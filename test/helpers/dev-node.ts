@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { answerFaults } from './fits.ts';
 
 export interface DevNodeOptions {
@@ -76,6 +77,7 @@ export const MODULES_COMMAND: readonly [string, ...string[]] = [process.execPath
 
 /** Test nodes use data format 2, and so run the server in `src/`. With `CARILLON_TEST_FORMAT_2=0` they run the frozen one. */
 export const FORMAT = { CARILLON_TEST_FORMAT_2: process.env['CARILLON_TEST_FORMAT_2'] ?? '1' };
+export const NEWEST_LEVEL = FORMAT.CARILLON_TEST_FORMAT_2 === '1' ? KNOWN_LEVEL : FORMAT_2_LEVEL - 1;
 
 /** Only what hangs takes longer: a cluster starts on a machine that is busy with other tests, too. */
 const START_MS_MAX = 90_000;

@@ -4,8 +4,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { type ConnectionOptions, connect, headers as createHeaders } from 'nats';
 import { Subjects } from '../../src/cluster/nats/nats-transport.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
-import { beginNode, carillon, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { beginNode, carillon, NEWEST_LEVEL, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { insist } from '../helpers/insist.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 
@@ -50,7 +49,7 @@ test('publishers and clients start jobs by messages in a --join cluster', async 
   for (const server of servers)
     await until('the feature level has risen', async () => {
       const { body } = await server.call('GET', '/v1/cluster', { headers });
-      return body['feature_level'] === KNOWN_LEVEL || undefined;
+      return body['feature_level'] === NEWEST_LEVEL || undefined;
     });
   const body = { name: 'order', executor: 'worker', targets: 1, nats_subjects: ['orders.*'] };
   await insist(() => servers, 'POST', '/v1/jobs', { body, headers, status: 201 });

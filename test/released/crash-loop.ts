@@ -6,8 +6,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
-import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { type DevNode, NEWEST_LEVEL, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
 export async function startCrashLoopNode(context: TestContext): Promise<DevNode> {
@@ -17,7 +16,7 @@ export async function startCrashLoopNode(context: TestContext): Promise<DevNode>
   const node = await startDevNode({ directory: join(folder, 'single'), args: ['--node-name', 'one'] });
   context.after(() => node.stop());
   await until('the feature level has risen', async () =>
-    (await node.call('GET', '/v1/cluster')).body['feature_level'] === KNOWN_LEVEL ? true : undefined,
+    (await node.call('GET', '/v1/cluster')).body['feature_level'] === NEWEST_LEVEL ? true : undefined,
   );
   return node;
 }

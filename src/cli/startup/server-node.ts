@@ -211,7 +211,10 @@ export async function startServerNode(
     member.connection.tryOther();
     moveNats();
   };
-  const endWatching = watchHealth({ service, backend, clock, log, onLeader });
+  let onServing = (): void => {};
+  const serving = new Promise<void>((resolve) => (onServing = resolve));
+  void Promise.race([serving, stop.asked, removed]).then(() => predecessor?.stopAnsweringNats());
+  const endWatching = watchHealth({ service, backend, clock, log, onLeader, onServing });
   const { connection } = member;
   const gateway =
     agents &&
@@ -255,8 +258,10 @@ function watchHealth(parts: {
   readonly clock: Clock;
   readonly log: Log;
   readonly onLeader: (hasLeader: boolean) => void;
+  /** Called on each poll after the one at which the service joined the queue group. */
+  readonly onServing: () => void;
 }): () => void {
-  const { service, backend, clock, log, onLeader } = parts;
+  const { service, backend, clock, log, onLeader, onServing } = parts;
   const group = new QueueGroupMembership(clock.monotonic());
   const leadership = new LeadershipLog(log);
   let isReady = false;
@@ -266,6 +271,7 @@ function watchHealth(parts: {
   };
   const poll = async () => {
     timer = schedulePoll();
+    if (isReady) onServing();
     const health = await backend.health();
     isReady = group.belongs(health.checks, clock.monotonic());
     service.setReady(isReady);
