@@ -103,7 +103,7 @@ export interface HandOver {
   readonly url: string;
   /** Call after replacing the `request` listener of `server`. Emits the held requests and any missed signal again. */
   release(): void;
-  /** Until this call, a server answers NATS requests with 503. Clients retry that, but not a request without responders. */
+  /** Until this call, a server answers NATS requests with 503. Otherwise they would have no responders. */
   stopAnsweringNats(): Promise<void>;
 }
 
