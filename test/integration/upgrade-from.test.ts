@@ -73,7 +73,8 @@ test('servers are upgraded one by one, and keep token, jobs, clients, waiting ru
   // A server refuses NATS requests while it switches, and the command line does not retry its first request.
   const runByHand = (retries = 5): Promise<string> =>
     client('job', 'run', 'by-hand').catch((error) => {
-      if (retries > 0 && error.stderr?.includes('it is switching to data format 2')) return pause(500).then(() => runByHand(retries - 1));
+      if (retries > 0 && error.stderr?.includes('it is switching to data format 2'))
+        return pause(500).then(() => runByHand(retries - 1));
       throw error;
     });
 
