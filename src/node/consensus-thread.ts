@@ -84,8 +84,11 @@ export function consensusThread(options: {
         follow: (progress) => reader.follow(progress.storageName),
         transfer: (timeoutMs) => transferLeadership(thread.link.ref('raft'), timeoutMs),
         async stop() {
-          // The consensus thread owns the database that this thread reads, so let pending reads finish first.
+          // The consensus thread opened the database, and frees its block cache when it closes it. If this thread still had
+          // it open, a read or a compaction would crash the process. So stop the actors that read, and close it here first.
+          system.stopAll();
           await untilNoNativeWork();
+          await reader.close();
           await thread.stop();
         },
       } satisfies ConsensusHandle;
@@ -116,7 +119,7 @@ async function openReader({
 }: {
   readonly disk: Disk;
   readonly onStopProcess: (error: unknown, actor: string) => void;
-}): Promise<{ storage: () => Storage; follow: (name: string) => void }> {
+}): Promise<{ storage: () => Storage; follow: (name: string) => void; close: () => Promise<void> }> {
   const opened = await openCurrentState(disk);
   let name = opened.name;
   let storage = opened.storage;
@@ -124,6 +127,7 @@ async function openReader({
   let switching = Promise.resolve();
   return {
     storage: () => storage,
+    close: () => switching.then(() => storage.close()),
     follow(newName) {
       if (newName === name) return;
       name = newName;
