@@ -22,6 +22,9 @@ type runFields struct {
 	ConcurrencyKey string            `json:"concurrency_key,omitempty"`
 	Priority       *int              `json:"priority,omitempty"`
 	Inputs         map[string]string `json:"inputs,omitempty"`
+	AttemptTimeout string            `json:"attempt_timeout,omitempty"`
+	Retries        *int              `json:"retries,omitempty"`
+	Headers        map[string]string `json:"headers,omitempty"`
 	requestID      string
 }
 
@@ -77,6 +80,21 @@ func Priority(priority int) Option {
 // Inputs sets values for the inputs that the job declares.
 func Inputs(values map[string]string) Option {
 	return func(run *runFields) { run.Inputs = values }
+}
+
+// AttemptTimeout sets the time limit for each attempt, in place of the job's. A longer one needs the role operator.
+func AttemptTimeout(limit time.Duration) Option {
+	return func(run *runFields) { run.AttemptTimeout = formatDuration(limit) }
+}
+
+// Retries sets how many times the run is retried, in place of the job's setting.
+func Retries(retries int) Option {
+	return func(run *runFields) { run.Retries = &retries }
+}
+
+// Headers sets metadata for the handler, such as a tenant or trace ID.
+func Headers(values map[string]string) Option {
+	return func(run *runFields) { run.Headers = values }
 }
 
 // RequestID sets the idempotency key, so that the call can be repeated even after the program has restarted. Such a

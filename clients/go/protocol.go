@@ -62,18 +62,19 @@ type workerAnswer struct {
 }
 
 type assignment struct {
-	Execution   string          `json:"execution"`
-	Run         string          `json:"run"`
-	Job         string          `json:"job"`
-	Attempt     int             `json:"attempt"`
-	Fence       int64           `json:"fence"`
-	ScheduledAt time.Time       `json:"scheduled_at"`
-	Input       json.RawMessage `json:"input"`
-	Parents     []Parent        `json:"parents"`
-	Workflow    *Workflow       `json:"workflow"`
-	Batch       *EndedBatch     `json:"batch"`
-	Event       string          `json:"event"`
-	TimeoutMs   int64           `json:"timeout_ms"`
+	Execution   string            `json:"execution"`
+	Run         string            `json:"run"`
+	Job         string            `json:"job"`
+	Attempt     int               `json:"attempt"`
+	Fence       int64             `json:"fence"`
+	ScheduledAt time.Time         `json:"scheduled_at"`
+	Input       json.RawMessage   `json:"input"`
+	Parents     []Parent          `json:"parents"`
+	Workflow    *Workflow         `json:"workflow"`
+	Batch       *EndedBatch       `json:"batch"`
+	Event       string            `json:"event"`
+	Headers     map[string]string `json:"headers"`
+	TimeoutMs   int64             `json:"timeout_ms"`
 	// The attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires.
 	Again bool `json:"again"`
 	// A number or null. It is absent if the server is too old to take attempts back.

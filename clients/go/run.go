@@ -33,10 +33,13 @@ type Run struct {
 	ID    string `json:"id"`
 	Job   string `json:"job"`
 	State State  `json:"state"`
+	// Phase is "delayed", "waiting", "running", "retrying" or the final state. Older servers leave it empty.
+	Phase string `json:"phase"`
 	// Reason says why the run is waiting or how it ended. It may be empty.
-	Reason    string          `json:"reason"`
-	Payload   json.RawMessage `json:"payload"`
-	CreatedAt time.Time       `json:"created_at"`
+	Reason    string            `json:"reason"`
+	Payload   json.RawMessage   `json:"payload"`
+	Headers   map[string]string `json:"headers"`
+	CreatedAt time.Time         `json:"created_at"`
 	// FinishedAt is zero while the run is active.
 	FinishedAt time.Time `json:"finished_at"`
 	Attempts   []Attempt `json:"executions"`
@@ -50,6 +53,8 @@ type Attempt struct {
 	// Outcome is "succeeded", "failed", "timed-out", "lost" and so on, or empty while the attempt is running.
 	Outcome string `json:"outcome"`
 	Reason  string `json:"reason"`
+	// ReasonCode classifies Reason, such as "time-limit". Older servers leave it empty.
+	ReasonCode string `json:"reason_code"`
 	// ExitCode is the exit code of a process or the status of an HTTP response, if there is one.
 	ExitCode   int             `json:"exit_code"`
 	Result     json.RawMessage `json:"result"`

@@ -48,6 +48,8 @@ type Task[P any] struct {
 	Workflow *Workflow
 	// Batch is the batch whose end started this run, or nil.
 	Batch *EndedBatch
+	// Headers are the headers that the run was enqueued with, or nil.
+	Headers map[string]string
 
 	// Output appends to the run's output. Writes never block or fail.
 	Output io.Writer

@@ -154,6 +154,7 @@ func (w *worker[P, R]) call(ctx context.Context, task assignment, e *execution) 
 		ScheduledAt: task.ScheduledAt,
 		Parents:     task.Parents,
 		Workflow:    task.Workflow,
+		Headers:     task.Headers,
 		Batch:       task.Batch,
 		Event:       task.Event,
 		Output:      outputWriter{w.session, e},

@@ -9,6 +9,7 @@ import {
   numberUpTo,
   oneOf,
   plain,
+  positiveUpToYears,
   type QueryParser,
   runId,
   runKey,
@@ -115,16 +116,19 @@ export const START_PARAMS = {
 };
 
 export const ENQUEUE_PARAMS = Object.fromEntries(
-  Object.values(ENQUEUE_OPTIONS).map(({ json, kind, meaning }) => [json, param(parserOf(kind), meaning)]),
-) as Readonly<Record<EnqueueField, Param<string | number>>>;
+  Object.values(ENQUEUE_OPTIONS).map(({ json, kind, meaning }) => [
+    json,
+    kind.type === 'map' ? { isMap: true, meaning } : param(parserOf(kind), meaning),
+  ]),
+) as { readonly [Field in EnqueueField]: Field extends EnqueueField<'map'> ? MapParam : Param<string | number> };
 
-function parserOf(kind: OptionKind): QueryParser<string | number> {
+function parserOf(kind: Exclude<OptionKind, { readonly type: 'map' }>): QueryParser<string | number> {
   switch (kind.type) {
     // A time is resolved later, in the job's time zone.
     case 'time':
       return plain;
     case 'duration':
-      return upToYears;
+      return kind.isPositive === true ? positiveUpToYears : upToYears;
     case 'key':
       return runKey;
     case 'number':

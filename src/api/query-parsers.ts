@@ -186,6 +186,11 @@ export const upToYears: QueryParser<number> = {
   },
 };
 
+export const positiveUpToYears: QueryParser<number> = {
+  allowed: 'a duration above 0s, at most ten years, such as 90s',
+  read: (text) => readWait(text, ENQUEUE_DELAY_MS_MAX),
+};
+
 export const runKey: QueryParser<string> = {
   allowed: `a string of at most ${RUN_KEY_BYTES_MAX} bytes`,
   read: (text) => (Buffer.byteLength(text) <= RUN_KEY_BYTES_MAX ? text : undefined),

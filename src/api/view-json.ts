@@ -5,9 +5,11 @@ import { formatCaller } from '../jobs/caller.ts';
 import type { ExecutionState } from '../jobs/execution.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';
 import { isFinished, nameOfCause } from '../jobs/run.ts';
+import { KEPT_OPTIONS } from '../jobs/runs/enqueue-options.ts';
 import { payloadJson } from '../jobs/runs/follow-executor.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import { unescapeKey } from '../jobs/runs/repeat-key.ts';
+import { formatDuration } from '../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/model/views.ts';
@@ -82,6 +84,15 @@ export function writeRun(view: RunView) {
     ...(view.stoppedBy === undefined ? {} : { stopped_by: formatCaller(view.stoppedBy) }),
     ...(view.updatedBy === undefined ? {} : { updated_by: formatCaller(view.updatedBy) }),
   } satisfies JsonOut;
+}
+
+/** The run's own options, as in an enqueue request. Lists omit them. */
+export function writeRunOptions({ options = {} }: RunView): Readonly<Record<string, JsonOut>> {
+  const fields = KEPT_OPTIONS.map(([name, { json, kind }]) => {
+    const value = options[name];
+    return [json, kind.type === 'duration' && typeof value === 'number' ? formatDuration(value) : value];
+  });
+  return Object.fromEntries(fields);
 }
 
 /** Serialises a finished run of a parent job. */

@@ -114,7 +114,8 @@ export class FakeCluster {
     run.state = 'running';
     const facts = { job: run.queue, run: run.id, attempt: run.outcomes.length + 1, signal: run.abort.signal };
     const batch = run.batch && { batch: run.batch };
-    const attempt = runHandler(worker.work, run.payload, { ...facts, ...batch }).then((outcome) => {
+    const headers = run.options.headers && { headers: run.options.headers };
+    const attempt = runHandler(worker.work, run.payload, { ...facts, ...batch, ...headers }).then((outcome) => {
       run.outcomes.push(outcome);
       if (run.state === 'running') run.state = outcome.state === 'snoozed' ? 'pending' : outcome.state;
       this.#startFollowUps();

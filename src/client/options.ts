@@ -27,6 +27,12 @@ export interface RunOptions {
   readonly concurrency_key?: string | undefined;
   /** Values for the `inputs` of the job. */
   readonly inputs?: Labels;
+  /** Time limit for each attempt, in place of the job's `timeout`. A longer one needs the role `operator`. */
+  readonly attempt_timeout?: Duration | undefined;
+  /** Replaces the job's `retries`. */
+  readonly retries?: number | undefined;
+  /** Metadata for the handler, such as a tenant or trace ID. */
+  readonly headers?: Labels;
 }
 
 export interface RequestOptions {
@@ -107,7 +113,7 @@ export function durationText(duration: Duration): string {
 }
 
 export function serializeRun(run: BodyOf<'run'>): BodyOf<'run'> {
-  return withUnits(run, ['delay', 'key_for']);
+  return withUnits(run, ['delay', 'key_for', 'attempt_timeout']);
 }
 
 export function serializeJob(job: Fields): Fields {

@@ -37,10 +37,10 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ['singletonKey', 'use key'],
   ['startAfter', 'use delay or at'],
   ['concurrency', 'use slots'],
-  ['attempts', 'set retries on the queue'],
+  ['attempts', 'set retries on the queue or the run'],
   ['backoff', 'set retry on the queue'],
-  ['retries', 'set it on the queue'],
-  ['timeout', 'set it on the queue'],
+  ['retries', 'set it on the queue or the run'],
+  ['timeout', 'set it on the queue, or attempt_timeout on the run'],
 ]);
 
 /** The types of payloads and results are not checked at run time, and both travel as JSON. */

@@ -79,6 +79,8 @@ export interface Task {
   readonly workflow?: TaskWorkflow;
   /** The batch whose end started this run. */
   readonly batch?: EndedBatch;
+  /** The headers that the run was enqueued with. Older builds ignore them. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** W3C Trace Context parent for the attempt's own spans. Absent if tracing is off. */
   readonly traceparent?: string;
 }

@@ -284,6 +284,9 @@ export class RequestDraws {
       concurrency_key: () => this.#one('x', 'x', this.#id()),
       priority: () => this.#one(0, 5),
       payload: () => this.#one('a', 'b'),
+      attempt_timeout: () => this.#duration(),
+      retries: () => this.#one(0, 2),
+      headers: () => ({ [this.#one('tenant', 'constructor')]: this.#id() }),
     };
   }
 

@@ -334,6 +334,9 @@ const RUN_TERMS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw<NonNu
   concurrencyKey: { draw: ({ random }) => pick(random, ['customer-1', 'customer-2']) },
   priority: { draw: ({ random }) => randomInteger(random, 0, 9) },
   onSameKey: { draw: ({ random }) => pick(random, ON_SAME_KEY) },
+  timeoutMs: { draw: ({ random }) => randomInteger(random, 100, 60_000) },
+  retries: { draw: ({ random }) => randomInteger(random, 0, 3) },
+  headers: { draw: ({ random }) => ({ tenant: pick(random, TEAMS) }) },
 };
 
 const PAUSED: { readonly [Type in PauseChange['of']['type']]: (random: Random) => Typed<PauseChange['of'], Type> } = {

@@ -55,6 +55,9 @@ type runFields struct {
 	ConcurrencyKey string             `json:"concurrency_key"`
 	Priority       int                `json:"priority"`
 	Inputs         map[string]string  `json:"inputs"`
+	AttemptTimeout string             `json:"attempt_timeout"`
+	Retries        *int               `json:"retries"`
+	Headers        map[string]string  `json:"headers"`
 }
 
 // NewCluster returns an empty cluster, which needs no closing.
@@ -240,7 +243,10 @@ func (c *Cluster) add(queue string, fields runFields) *storedRun {
 			if fields.OnSameKey == carillon.Update {
 				fields.Delay, fields.At = same.fields.Delay, same.fields.At
 			}
-			same.fields, same.Payload = fields, fields.Payload
+			if fields.Headers == nil {
+				fields.Headers = same.Headers
+			}
+			same.fields, same.Payload, same.Headers = fields, fields.Payload, fields.Headers
 			return same
 		default:
 			return same
@@ -248,6 +254,7 @@ func (c *Cluster) add(queue string, fields runFields) *storedRun {
 	}
 	run := &storedRun{fields: fields, finished: make(chan struct{})}
 	run.ID, run.Job, run.Payload = fmt.Sprintf("run-%d", len(c.runs)+1), queue, fields.Payload
+	run.Headers = fields.Headers
 	run.State, run.CreatedAt = carillon.StatePending, time.Now()
 	if duration(fields.Delay) > 0 || fields.At.After(run.CreatedAt) {
 		run.State = carillon.StateDelayed

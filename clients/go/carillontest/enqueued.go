@@ -21,6 +21,10 @@ type EnqueuedRun[P any] struct {
 	ConcurrencyKey string
 	Priority       int
 	Inputs         map[string]string
+	AttemptTimeout time.Duration
+	// Retries is nil unless the run has its own.
+	Retries *int
+	Headers map[string]string
 }
 
 // Enqueued returns all runs of a queue in the order in which they were enqueued, including finished ones. It fails
@@ -41,6 +45,9 @@ func Enqueued[P any](t testing.TB, cluster *Cluster, queue string) []EnqueuedRun
 			ConcurrencyKey: fields.ConcurrencyKey,
 			Priority:       fields.Priority,
 			Inputs:         fields.Inputs,
+			AttemptTimeout: duration(fields.AttemptTimeout),
+			Retries:        fields.Retries,
+			Headers:        fields.Headers,
 		}
 		if err := json.Unmarshal(fields.Payload, &enqueued.Payload); err != nil {
 			t.Fatalf("carillontest: the payload of %s in queue %s does not decode: %v", run.ID, queue, err)

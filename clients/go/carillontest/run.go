@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"sync"
 
@@ -52,7 +53,7 @@ func Drain[P, R any](ctx context.Context, cluster *Cluster, queue string, handle
 		if !found {
 			break
 		}
-		task := carillon.Task[P]{Queue: queue, RunID: run.ID, Attempt: len(run.Attempts) + 1}
+		task := carillon.Task[P]{Queue: queue, RunID: run.ID, Attempt: len(run.Attempts) + 1, Headers: maps.Clone(run.Headers)}
 		task.ExecutionID, task.Fence = fmt.Sprintf("%s-%d", run.ID, task.Attempt), int64(task.Attempt)
 		outcome, result := call(ctx, handler, task, run.Payload)
 		cluster.record(run.ID, carillon.Attempt{ID: task.ExecutionID, Result: result}, outcome.Err, outcome.Output)

@@ -218,11 +218,12 @@ function maySeeSecrets(rights: Pick<CallerPermissions, 'role'> | undefined): boo
   return rights === undefined || isAtLeast(rights.role, 'operator');
 }
 
-/** Job fields that can contain secrets, at any depth of a response. */
+/** Job and run fields that can contain secrets, at any depth of a response. */
 const SENSITIVE_FIELDS: ReadonlySet<string> = new Set([
   'command',
   'executor_config',
   'env',
+  'headers',
   'processors',
   'webhook_secret',
 ]);

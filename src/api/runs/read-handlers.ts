@@ -24,7 +24,14 @@ import {
   warningHeader,
   whileWaiting,
 } from '../request.ts';
-import { writeExecution, writeInstantOrNull, writeListedRun, writeOverrides, writeRun } from '../view-json.ts';
+import {
+  writeExecution,
+  writeInstantOrNull,
+  writeListedRun,
+  writeOverrides,
+  writeRun,
+  writeRunOptions,
+} from '../view-json.ts';
 import { runAsSupplied } from './payload-policy.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import { RunExplainer } from './run-explainer.ts';
@@ -56,6 +63,7 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
     headers: indexHeader(found.index),
     body: {
       ...writeRun(found.run),
+      ...writeRunOptions(found.run),
       ...explanation,
       ...writeOverrides(runAsSupplied(context, found.run)),
       next_try_at,

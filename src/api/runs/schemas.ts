@@ -17,6 +17,7 @@ import {
 import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
 import { CAUSE_NAMES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
+import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 
 export const RUN_STATES: readonly RunState[] = RUN_STATE_NAMES;
@@ -107,6 +108,14 @@ export const EXECUTION = object(
 );
 export type Execution = ValueOf<typeof EXECUTION>;
 
+const OPTION_SHAPES = { duration: optional(text()), number: optional(integer()), map: optional(mapOf(text())) };
+const OPTION_FIELDS = Object.fromEntries(
+  KEPT_OPTIONS.map(([, { json, kind }]) => [
+    json,
+    optional(as<unknown>(OPTION_SHAPES[kind.type], `the \`${json}\` that it was enqueued with`)),
+  ]),
+) as { readonly [Option in KeptOption as Option['json']]: (typeof OPTION_SHAPES)[Option['kind']['type']] };
+
 export const WHOLE_RUN = object(
   {
     ...RUN_FIELDS,
@@ -120,6 +129,7 @@ export const WHOLE_RUN = object(
         'in place of `payload`, if that is large or gathered: its size as JSON, and the number of events in the array',
       ),
     ),
+    ...OPTION_FIELDS,
     given: optional(mapOf(anything(), 'the per-run overrides')),
     next_try_at: orNull(time('when the next attempt starts, if the run is waiting to retry')),
     executions: listOf(EXECUTION, 'its attempts'),

@@ -93,6 +93,7 @@ const WORK = object(
       ),
     ),
     batch: optional(ENDED_BATCH),
+    headers: optional(mapOf(text(), 'the headers that the run was enqueued with')),
     event: optional(text('the name of the webhook event that triggered the run')),
     timeout_ms: orNull(integer('the time limit of the attempt')),
     again: bool(

@@ -124,5 +124,6 @@ function writeTask(task: WorkerTask): JsonOut {
     again: isTriedAgain,
     lease_ms: task.leaseMs,
     event: task.event,
+    headers: task.headers,
   };
 }

@@ -92,6 +92,7 @@ export class Attempt {
     parents,
     workflow,
     batch,
+    headers,
   }: Task): WorkContext {
     const self = this;
     return {
@@ -105,6 +106,7 @@ export class Attempt {
       parents,
       ...(workflow === undefined ? {} : { workflow }),
       ...(batch === undefined ? {} : { batch }),
+      ...(headers === undefined ? {} : { headers }),
       log: (...values) => {
         this.#print(`${format(...values)}\n`);
         this.#onChange(this);

@@ -98,5 +98,6 @@ export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions>
     ...(parents === undefined ? {} : { parents }),
     ...(workflow === undefined ? {} : { workflow }),
     ...(batch === undefined ? {} : { batch }),
+    ...(task.headers === undefined ? {} : { headers: task.headers }),
   };
 }

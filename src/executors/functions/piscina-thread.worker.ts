@@ -171,6 +171,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       workflow,
       batch,
       event: call.event,
+      headers: call.headers,
       // The raw input, which preserves numbers that JSON.parse rounds.
       inputText: call.input,
     });

@@ -51,6 +51,7 @@ export type FunctionCall = FunctionOptions &
     | 'parents'
     | 'workflow'
     | 'batch'
+    | 'headers'
   >;
 
 export type ToHost<Work> =

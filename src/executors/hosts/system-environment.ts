@@ -35,6 +35,7 @@ export function taskEnvironment(
     | 'parents'
     | 'workflow'
     | 'batch'
+    | 'headers'
   >,
 ): Readonly<Record<string, string>> {
   const { parents = [] } = task;
@@ -59,6 +60,7 @@ export function taskEnvironment(
         }),
     ...(task.workflow && workflowVariables(task.workflow)),
     ...(task.batch && batchVariables(task.batch)),
+    ...(task.headers && { CARILLON_HEADERS: JSON.stringify(task.headers) }),
     ...(task.event === undefined ? {} : { CARILLON_EVENT: task.event }),
     ...(task.traceparent === undefined ? {} : { TRACEPARENT: task.traceparent }),
   };

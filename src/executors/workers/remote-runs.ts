@@ -127,6 +127,7 @@ export class RemoteRuns implements Executor {
       parents,
       ...(workflow === undefined ? {} : { workflow }),
       ...(batch === undefined ? {} : { batch }),
+      ...(task.headers === undefined ? {} : { headers: task.headers }),
       isTriedAgain,
       input,
       timeoutMs,

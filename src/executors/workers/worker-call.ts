@@ -77,7 +77,7 @@ export interface WorkerAnswer {
   readonly isReleased?: true;
 }
 
-export interface WorkerTask extends Pick<Task, 'workflow' | 'batch'> {
+export interface WorkerTask extends Pick<Task, 'workflow' | 'batch' | 'headers'> {
   readonly execution: string;
   readonly run: string;
   readonly job: string;

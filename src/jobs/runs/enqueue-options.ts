@@ -1,7 +1,8 @@
 /**
- * The options of an enqueue request: when the run starts, its priority, and how duplicates are handled. The type, the
- * API's fields and validation, the flags of `job run` and the reference are all derived from `ENQUEUE_OPTIONS`.
+ * The options of an enqueue request: when the run starts, how duplicates are handled, and its own limits. The type,
+ * the API's fields and validation, the flags of `job run` and the reference are all derived from `ENQUEUE_OPTIONS`.
  */
+import { RETRIES_MADE_MAX } from './retry.ts';
 
 export const RUN_KEY_BYTES_MAX = 255;
 export const PRIORITY_MAX = 9;
@@ -10,7 +11,10 @@ export const ENQUEUE_DELAY_MS_MAX = 10 * 366 * 86_400_000;
 export const ON_SAME_KEY = ['keep', 'update', 'postpone', 'replace'] as const;
 
 export type OptionKind =
-  | { readonly type: 'time' | 'duration' | 'key' }
+  | { readonly type: 'time' | 'key' }
+  | { readonly type: 'duration'; readonly isPositive?: true }
+  /** Strings by name. `flag` sets one entry, and `bytesMax` limits the JSON text. */
+  | { readonly type: 'map'; readonly flag: string; readonly entriesMax: number; readonly bytesMax: number }
   | { readonly type: 'number'; readonly max: number }
   | { readonly type: 'word'; readonly words: readonly string[] };
 
@@ -24,6 +28,8 @@ export interface EnqueueOption {
   readonly excludes?: string;
   /** The option requires a deduplication key, from the request or the job. */
   readonly needsKey?: true;
+  /** The run keeps the option in `options` until it ends, and the API shows it under the same name. */
+  readonly isKept?: true;
 }
 
 /** Add new options at the end: the order is part of the hash by which any build recognises a retried request. */
@@ -69,6 +75,26 @@ export const ENQUEUE_OPTIONS = {
     needsKey: true,
     meaning: 'the minimum time for which the key stays reserved, even after its run has finished',
   },
+  timeoutMs: {
+    // In a NATS request and on the command line, `timeout` is how long the caller waits.
+    json: 'attempt_timeout',
+    kind: { type: 'duration', isPositive: true },
+    isKept: true,
+    meaning:
+      'time limit for each attempt, in place of the `timeout` of the job. A longer one needs the role `operator`',
+  },
+  retries: {
+    json: 'retries',
+    kind: { type: 'number', max: RETRIES_MADE_MAX },
+    isKept: true,
+    meaning: 'how many times to retry the run, in place of the `retries` of the job',
+  },
+  headers: {
+    json: 'headers',
+    kind: { type: 'map', flag: 'header', entriesMax: 32, bytesMax: 4_096 },
+    isKept: true,
+    meaning: 'metadata for the handler, such as a tenant or trace ID: at most 32 strings by name, in 4 KiB',
+  },
 } as const satisfies Readonly<Record<string, EnqueueOption>>;
 
 type Table = typeof ENQUEUE_OPTIONS;
@@ -76,11 +102,25 @@ type ValueOf<Kind> = Kind extends { readonly words: readonly (infer Word)[] }
   ? Word
   : Kind extends { readonly type: 'key' }
     ? string
-    : number;
+    : Kind extends { readonly type: 'map' }
+      ? Readonly<Record<string, string>>
+      : number;
 
 export type EnqueueOptions = { readonly [Name in keyof Table]?: ValueOf<Table[Name]['kind']> };
 /** The name of an option in a request. */
-export type EnqueueField = Table[keyof Table]['json'];
+export type EnqueueField<Type = string> = Extract<
+  Table[keyof Table],
+  { readonly kind: { readonly type: Type } }
+>['json'];
+
+export type KeptOption = Extract<Table[keyof Table], { readonly isKept: true }>;
+export type RunOptions = {
+  readonly [Name in keyof Table as Table[Name] extends KeptOption ? Name : never]?: ValueOf<Table[Name]['kind']>;
+};
+export const KEPT_OPTIONS = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).filter(([, { isKept }]) => isKept) as [
+  keyof RunOptions,
+  KeptOption,
+][];
 
 export function startsLater({ atMs = 0, delayMs = 0 }: EnqueueOptions, nowMs: number): boolean {
   return atMs > nowMs || delayMs > 0;

@@ -43,7 +43,13 @@ def queue_fields(command: dict[str, Any]) -> dict[str, Any]:
 
 
 def run_options(run: dict[str, Any]) -> carillon.RunOptions:
-    return {"delay": duration(run, "delay_ms"), "key": run.get("key")}
+    return {
+        "delay": duration(run, "delay_ms"),
+        "key": run.get("key"),
+        "attempt_timeout": duration(run, "timeout_ms"),
+        "retries": run.get("retries"),
+        "headers": run.get("headers"),
+    }
 
 
 def items(command: dict[str, Any]) -> list[carillon.Item[Any]]:
@@ -66,6 +72,8 @@ def finish(payload: Any, context: carillon.Context) -> Any:
     match payload:
         case {"do": "wait"}:
             return "released"
+        case {"do": "headers"}:
+            return context.headers
         case {"do": "big"}:
             return "x" * payload["bytes"]
         case {"do": "unserializable"}:

@@ -8,6 +8,9 @@ interface Run {
   readonly payload: unknown;
   readonly delay_ms?: number;
   readonly key?: string;
+  readonly timeout_ms?: number;
+  readonly retries?: number;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly request_id?: string;
 }
 
@@ -52,8 +55,7 @@ await carillon.close({ timeout: 0 });
 
 async function execute(command: Command): Promise<unknown> {
   const queue = carillon.getQueue(command.queue);
-  const enqueue = ({ payload, delay_ms: delay, key, request_id: requestId }: Run) =>
-    queue.enqueue(payload, { delay, key, requestId });
+  const enqueue = (run: Run) => queue.enqueue(run.payload, { ...optionsOf(run), requestId: run.request_id });
   switch (command.op) {
     case 'queue':
       return void (await carillon.queue(queue.name, { retries: command.retries, lease: command.lease_ms }));
@@ -64,7 +66,7 @@ async function execute(command: Command): Promise<unknown> {
     case 'enqueue_each':
       return Promise.all(command.runs.map((run) => outcomeOf(enqueue(run))));
     case 'enqueue_many':
-      return queue.enqueueMany(command.runs.map(({ payload, delay_ms: delay, key }) => ({ payload, delay, key })));
+      return queue.enqueueMany(command.runs.map((run) => ({ payload: run.payload, ...optionsOf(run) })));
     case 'result':
       return queue.result(command.run);
     case 'cancel':
@@ -84,6 +86,10 @@ async function execute(command: Command): Promise<unknown> {
   }
 }
 
+function optionsOf({ delay_ms: delay, key, timeout_ms: timeout, retries, headers }: Run) {
+  return { delay, key, attempt_timeout: timeout, retries, ...(headers && { headers }) };
+}
+
 async function handle(payload: unknown, context: WorkContext): Promise<unknown> {
   const { job: queue, run, attempt } = context;
   emit({ event: 'started', queue, run, attempt });
@@ -94,6 +100,8 @@ async function handle(payload: unknown, context: WorkContext): Promise<unknown> 
       if (task.percent !== undefined) context.progress(task.percent, task.text);
       await waitForRelease(context);
       return 'released';
+    case 'headers':
+      return context.headers;
     case 'big':
       if (task.wait) await waitForRelease(context);
       return 'x'.repeat(task.bytes);

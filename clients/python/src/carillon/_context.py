@@ -89,6 +89,8 @@ class Context:
     """The workflow run that this run belongs to."""
     batch: EndedBatch | None
     """The batch whose end started this run."""
+    headers: Mapping[str, str]
+    """The headers that the run was enqueued with."""
 
     def __init__(self, task: Mapping[str, Any], on_update: Callable[[], object] = lambda: None) -> None:
         self.run_id = task["run"]
@@ -98,6 +100,7 @@ class Context:
         self.fence = task["fence"]
         self.scheduled_at = parse_datetime(task["scheduled_at"]) if task.get("scheduled_at") else None
         self.event = task.get("event")
+        self.headers = task.get("headers", {})
         self.parents = task.get("parents", [])
         self.workflow = _read_workflow(task["workflow"]) if task.get("workflow") else None
         self.batch = _read_batch(task["batch"]) if task.get("batch") else None

@@ -50,10 +50,11 @@ class Outcome(Generic[R]):
 
 
 class _Recorder(Context):
-    def __init__(self, queue: str, run_id: str, attempt: int) -> None:
+    def __init__(self, queue: str, run_id: str, attempt: int, headers: Mapping[str, str] | None) -> None:
         super().__init__(
             {"run": run_id, "execution": f"{run_id}-{attempt}", "job": queue, "attempt": attempt, "fence": attempt}
         )
+        self.headers = dict(headers or {})
         self.reported: list[tuple[int | None, str]] = []
 
     def _update(self, output: str, progress: Progress | None) -> None:
@@ -79,9 +80,15 @@ class _Inline:
     """A payload and a result come back from JSON as the class that went in."""
 
     def __init__(
-        self, payload: object, attempt: int, cancelled: bool, workflow: Workflow | None, batch: EndedBatch | None
+        self,
+        payload: object,
+        attempt: int,
+        cancelled: bool,
+        workflow: Workflow | None,
+        batch: EndedBatch | None,
+        headers: Mapping[str, str] | None,
     ) -> None:
-        self.context = _Recorder("test", "test-run", attempt)
+        self.context = _Recorder("test", "test-run", attempt, headers)
         self.context.workflow, self.context.batch = workflow, batch
         self.arguments = (type(payload), Any, loads(dumps(payload)), self.context)
         self._cancelled = cancelled
@@ -107,9 +114,10 @@ def run_handler(
     cancelled: bool = False,
     workflow: Workflow | None = None,
     batch: EndedBatch | None = None,
+    headers: Mapping[str, str] | None = None,
 ) -> Outcome[R]:
     """Runs one attempt on the calling thread. With `cancelled`, the handler finds its attempt cancelled."""
-    inline = _Inline(payload, attempt, cancelled, workflow, batch)
+    inline = _Inline(payload, attempt, cancelled, workflow, batch, headers)
 
     def call(value: P, context: Context) -> R:
         inline.begin()
@@ -126,9 +134,10 @@ async def run_handler_async(
     cancelled: bool = False,
     workflow: Workflow | None = None,
     batch: EndedBatch | None = None,
+    headers: Mapping[str, str] | None = None,
 ) -> Outcome[R]:
     """Like `run_handler`. With `cancelled`, the handler's task is cancelled when it first suspends."""
-    inline = _Inline(payload, attempt, cancelled, workflow, batch)
+    inline = _Inline(payload, attempt, cancelled, workflow, batch, headers)
 
     async def call(value: P, context: Context) -> R:
         inline.begin()
@@ -267,7 +276,7 @@ class _FakeBackend:
         raise RuntimeError(f"handlers have enqueued {_DRAIN_RUNS_MAX} runs during one drain")
 
     def call(self, run: EnqueuedRun, spec: WorkerSpec) -> Outcome[Any]:
-        run.state, context = "running", _Recorder(run.queue, run.id, 1)
+        run.state, context = "running", _Recorder(run.queue, run.id, 1, run.options.get("headers"))
         return _record(
             run,
             context,
@@ -275,7 +284,7 @@ class _FakeBackend:
         )
 
     async def call_async(self, run: EnqueuedRun, spec: WorkerSpec) -> Outcome[Any]:
-        run.state, context = "running", _Recorder(run.queue, run.id, 1)
+        run.state, context = "running", _Recorder(run.queue, run.id, 1, run.options.get("headers"))
         end = await await_handler(spec.handler, spec.payload_type, spec.result_type, loads(dumps(run.payload)), context)
         return _record(run, context, end)
 

@@ -256,7 +256,7 @@ function runIn(reply: ClientReply): RunResponse {
 export function overridesOf(
   { command, env, payload, input, tag, node }: OverrideFlags,
   isJsonPayload = false,
-  terms: Readonly<Record<string, string | undefined>> = {},
+  terms: ReturnType<typeof enqueueFields> = {},
 ): Pick<ClientCall, 'body'> {
   const change = writeJson({
     command,

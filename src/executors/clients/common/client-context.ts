@@ -20,6 +20,7 @@ export interface ClientWork {
     | 'parents'
     | 'workflow'
     | 'batch'
+    | 'headers'
     | 'masked'
   >;
 }

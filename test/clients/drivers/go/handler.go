@@ -32,6 +32,8 @@ func handle(ctx context.Context, task *carillon.Task[json.RawMessage]) (any, err
 	switch given.Do {
 	case "wait":
 		return "released", nil
+	case "headers":
+		return task.Headers, nil
 	case "big":
 		return strings.Repeat("x", given.Bytes), nil
 	case "unserializable":

@@ -33,16 +33,25 @@ type command struct {
 }
 
 type run struct {
-	Payload   json.RawMessage `json:"payload"`
-	DelayMs   *int            `json:"delay_ms"`
-	Key       string          `json:"key"`
-	RequestID string          `json:"request_id"`
+	Payload   json.RawMessage   `json:"payload"`
+	DelayMs   *int              `json:"delay_ms"`
+	Key       string            `json:"key"`
+	TimeoutMs *int              `json:"timeout_ms"`
+	Retries   *int              `json:"retries"`
+	Headers   map[string]string `json:"headers"`
+	RequestID string            `json:"request_id"`
 }
 
 func (r run) options() []carillon.Option {
-	options := []carillon.Option{carillon.Key(r.Key), carillon.RequestID(r.RequestID)}
+	options := []carillon.Option{carillon.Key(r.Key), carillon.RequestID(r.RequestID), carillon.Headers(r.Headers)}
 	if r.DelayMs != nil {
 		options = append(options, carillon.Delay(milliseconds(*r.DelayMs)))
+	}
+	if r.TimeoutMs != nil {
+		options = append(options, carillon.AttemptTimeout(milliseconds(*r.TimeoutMs)))
+	}
+	if r.Retries != nil {
+		options = append(options, carillon.Retries(*r.Retries))
 	}
 	return options
 }
