@@ -43,6 +43,7 @@ export function writeExecution(view: ExecutionView, output: OutputText, form: 's
     scheduled_at: writeInstantOrNull(view.scheduledAtMs),
     outcome: isOpen(view.state) ? null : view.state,
     reason: view.reason,
+    reason_code: view.reasonCode,
     exit_code: view.exitCode,
     signal: view.signal,
     run: view.run,

@@ -1,6 +1,7 @@
 /** Splits attempts to start, and their results (`Finish`), into bounded batches. Buffers results for the log. */
 import type { ExecuteItem } from '../executors/protocol.ts';
 import type { Finish } from '../jobs/execution.ts';
+import { withReasonCode } from '../jobs/runs/reason-code.ts';
 import { FINISHES_MAX } from '../scheduler/state/model/command.ts';
 
 export const EXECUTES_PER_MESSAGE = 200;
@@ -70,7 +71,7 @@ export class PendingFinishes {
   take(node: string | null, finish: Finish): void {
     if (this.#reporters.has(finish.execution) || this.#waiting.size >= WAITING_MAX) return;
     this.#reporters.set(finish.execution, node);
-    this.#waiting.set(finish.execution, finish);
+    this.#waiting.set(finish.execution, withReasonCode(finish));
   }
 
   /** Removes the waiting finishes and returns them in batches, one per command. */

@@ -1,3 +1,4 @@
+import type { ReasonCode } from '../jobs/execution.ts';
 import { REASON_CHARACTERS_MAX, type RetryHint, SNOOZED } from '../jobs/execution.ts';
 import { capRetryDelayMs, RETRY_HINT_SYNTAX, readRetryHint } from '../jobs/runs/retry.ts';
 
@@ -13,6 +14,7 @@ export class AttemptFailure extends Error {
    */
   readonly how: 'failed' | 'lost' | 'held' | 'snoozed';
   readonly retryInMs: RetryHint | undefined;
+  readonly reasonCode: ReasonCode;
 
   constructor(
     reason: string,
@@ -20,12 +22,14 @@ export class AttemptFailure extends Error {
     exitCode: number | null = null,
     how: AttemptFailure['how'] = 'failed',
     retryInMs?: RetryHint,
+    reasonCode: ReasonCode = how === 'lost' ? 'work-lost' : how === 'snoozed' ? SNOOZED : 'other',
   ) {
     super(message);
     this.reason = reason;
     this.exitCode = exitCode;
     this.how = how;
     this.retryInMs = retryInMs;
+    this.reasonCode = reasonCode;
   }
 }
 

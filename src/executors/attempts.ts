@@ -235,15 +235,15 @@ export class Attempts {
     };
     const ended = finishOfEnding(execution, ending, times);
     // The node itself cancelled the attempt. It reports `lost`, which older leaders record; newer ones go by the
-    // reason.
+    // reason code.
     const isLost =
-      ending.outcome === 'cancelled' && (this.#isShuttingDown || ending.reason === NODE_STALLED_STOP.reason);
-    const reason = this.#isShuttingDown ? NODE_STOPPED : ending.reason;
+      ending.outcome === 'cancelled' && (this.#isShuttingDown || ended.reasonCode === NODE_STALLED_STOP.reasonCode);
+    const why = this.#isShuttingDown ? ({ reason: NODE_STOPPED, reasonCode: NODE_STOPPED } as const) : {};
     const isBlackout = this.#blackedOut.delete(execution) && ending.outcome === 'cancelled';
     const finish: Finish = isBlackout
-      ? { ...ended, outcome: 'timed-out', reason: BLACKOUT }
+      ? { ...ended, outcome: 'timed-out', reason: BLACKOUT, reasonCode: BLACKOUT }
       : isLost
-        ? { ...ended, outcome: 'lost', reason }
+        ? { ...ended, outcome: 'lost', ...why }
         : ended;
     logEnd(this.#context.log, finish, item.job, item.run);
     this.#options.writes.undo(startRecordKey(execution));

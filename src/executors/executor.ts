@@ -6,7 +6,7 @@
  *   execute ──► executor actor ──► executor (shell, http, function) ──► run host, own process
  *      finish ◄── outbox ◄──────── ended ◄────────────┘
  */
-import type { Excuse, ExecutionOutcome, RetryHint } from '../jobs/execution.ts';
+import type { Excuse, ExecutionOutcome, ReasonCode, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
 import type { RunState } from '../jobs/run.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
@@ -90,6 +90,8 @@ export interface Ending {
   readonly outcome: ExecutionOutcome;
   /** A short explanation such as `exit status 3`, `memory limit` or `run host died`; may be empty. */
   readonly reason: string;
+  /** If absent, as from an older build's run host, `reasonCodeOf` supplies it. */
+  readonly reasonCode?: ReasonCode;
   readonly exitCode: number | null;
   /** A signal name such as `SIGKILL`. */
   readonly signal: string | null;

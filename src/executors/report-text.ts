@@ -105,5 +105,6 @@ export function endAsReported(
     exitCode,
     how,
     reported.retryInMs === undefined ? retryInMs : reported.retryInMs,
+    reported.reason === undefined ? failure.reasonCode : undefined,
   );
 }

@@ -4,7 +4,7 @@
  * would break a reader. A result is corrected rather than dropped, because its agent would resend it forever.
  */
 import type { AgentIdentity } from '../cluster/agents/agent-registry.ts';
-import { EXECUTION_OUTCOMES, type Finish } from '../jobs/execution.ts';
+import { EXECUTION_OUTCOMES, type Finish, REASON_CODES } from '../jobs/execution.ts';
 import { parseExecutionId } from '../jobs/ids.ts';
 import { selectableExecutors } from '../jobs/placement/node-executors.ts';
 import { progressOf } from '../jobs/runs/progress.ts';
@@ -105,11 +105,13 @@ function readFinish(value: unknown, reporter: string): readonly Finish[] {
   const outcome = EXECUTION_OUTCOMES.find((known) => known === fields['outcome']);
   if (!isExecutionId(execution) || outcome === undefined) return [];
   const kept = typeof result === 'string' ? keepRawResult(result) : NO_RESULT;
+  const reasonCode = REASON_CODES.find((known) => known === fields['reasonCode']);
   const finish: Finish = {
     execution,
     reporter,
     outcome,
     reason: text(fields['reason'], REASON_LENGTH_MAX) || kept.reason,
+    ...(reasonCode && { reasonCode }),
     startedAtMs: startedAtMs === null ? null : count(startedAtMs, TIME_MS_MAX),
     finishedAtMs: count(fields['finishedAtMs'], TIME_MS_MAX),
     exitCode: Number.isSafeInteger(exitCode) ? (exitCode as number) : null,

@@ -46,6 +46,8 @@ export interface Finish {
   readonly reporter?: string;
   readonly outcome: ExecutionOutcome;
   readonly reason: string;
+  /** Absent if `reason` is empty. Older agents omit it, so the leader adds it (`reason-code.ts`). */
+  readonly reasonCode?: ReasonCode;
   /** By the node's wall clock. Null if the attempt never started or the time is unknown. */
   readonly startedAtMs: number | null;
   readonly finishedAtMs: number;
@@ -78,15 +80,33 @@ export const UNKNOWN_FINISH = {
  * no NATS subscriber received the message that dispatched the attempt. `undelivered` means that its worker never
  * received it, or returned it unstarted.
  */
-export type RefusalReason =
-  | 'session'
-  | 'start-by'
-  | 'no-slot'
-  | 'no-executor'
-  | 'outbox-full'
-  | 'storage-low'
-  | 'never-started'
-  | 'draining'
-  | 'blackout'
-  | 'node-gone'
-  | 'undelivered';
+export const REFUSAL_REASONS = [
+  'session',
+  'start-by',
+  'no-slot',
+  'no-executor',
+  'outbox-full',
+  'storage-low',
+  'never-started',
+  'draining',
+  'blackout',
+  'node-gone',
+  'undelivered',
+] as const;
+export type RefusalReason = (typeof REFUSAL_REASONS)[number];
+
+/** `work-lost`: the node is alive, but its worker or remote work is gone. `other`: only the text says why. */
+export const REASON_CODES = [
+  'exit-status',
+  'time-limit',
+  'memory-limit',
+  'host-failed',
+  NODE_STOPPED,
+  'node-lost',
+  'work-lost',
+  'restored',
+  SNOOZED,
+  ...REFUSAL_REASONS,
+  'other',
+] as const;
+export type ReasonCode = (typeof REASON_CODES)[number];

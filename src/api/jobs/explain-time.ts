@@ -220,7 +220,7 @@ function newestText(subject: ExplainContext, run: FinishedRun | null, lacking: W
 }
 
 function blackoutText({ run, executions }: FinishedRun): string {
-  const isEnded = run.state !== 'succeeded' && executions.some(({ reason }) => reason === BLACKOUT);
+  const isEnded = run.state !== 'succeeded' && executions.some(({ reasonCode }) => reasonCode === BLACKOUT);
   return isEnded ? ', because a blackout began' : '';
 }
 
@@ -228,7 +228,7 @@ function lostText(job: Job, { run, executions }: FinishedRun): string {
   const wordsOf = ({ state, attempt }: ExecutionView): string => describeLostRetry(job, { outcome: state, attempt });
   const lost = executions.find((execution) => wordsOf(execution) !== '');
   if (lost === undefined || run.state === 'cancelled') return '';
-  return `, since ${hasLostNode(lost.reason) ? 'a node died' : lost.reason}${wordsOf(lost)}`;
+  return `, since ${hasLostNode(lost.reasonCode) ? 'a node died' : lost.reason}${wordsOf(lost)}`;
 }
 
 /** A run stays `running` between attempts, although nothing is executing. */

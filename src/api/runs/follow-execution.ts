@@ -89,7 +89,14 @@ export async function* followExecution(
       yield* toEvents({ from: start + at, bytes }, at + PART_BYTES >= stored.length);
     }
   }
-  const ending = { outcome, reason, exit_code: exitCode, signal, result: readResult(view.result) };
+  const ending = {
+    outcome,
+    reason,
+    ...(view.reasonCode && { reason_code: view.reasonCode }),
+    exit_code: exitCode,
+    signal,
+    result: readResult(view.result),
+  };
   yield { event: { type: 'execution-ended', ...attemptRef, ...ending }, next: null };
 }
 

@@ -132,6 +132,12 @@ const RUNNING: RunFilter = {
   ...{ metadata: {}, limit: 1_000, cursor: null },
 };
 
-export function endingOf({ state, exitCode, signal, reason }: ExecutionView): string {
-  return describeEnding({ outcome: isOpen(state) ? null : state, exit_code: exitCode, signal, reason });
+export function endingOf({ state, exitCode, signal, reason, reasonCode }: ExecutionView): string {
+  return describeEnding({
+    outcome: isOpen(state) ? null : state,
+    exit_code: exitCode,
+    signal,
+    reason,
+    reason_code: reasonCode,
+  });
 }

@@ -64,7 +64,13 @@ function stepsOfExecution(execution: ExecutionView): readonly Step[] {
   if (startedMs !== null) steps.push({ atMs: startedMs, text: `it started on ${nodeName}` });
   if (isOpen(state) || finishedMs === null) return steps;
   const took = startedMs === null ? '' : ` after ${formatDuration(finishedMs - startedMs)}`;
-  const how = describeEnding({ outcome: state, exit_code: exitCode, signal, reason });
+  const how = describeEnding({
+    outcome: state,
+    exit_code: exitCode,
+    signal,
+    reason,
+    reason_code: execution.reasonCode,
+  });
   const why = state === 'failed' && how !== state ? how : reason;
   return [...steps, { atMs: finishedMs, text: `it ended on ${nodeName}${took}: ${state}${inParentheses(why)}` }];
 }

@@ -14,7 +14,7 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
+import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
 import { CAUSE_NAMES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
@@ -75,6 +75,10 @@ export const PROGRESS = object({
   text: text('a status message; may be empty'),
 });
 
+const REASON_CODE = optional(
+  word(REASON_CODES, 'classifies `reason`, unless that is empty. Later releases may add codes'),
+);
+
 export const EXECUTION = object(
   {
     id: text('the execution ID of the attempt'),
@@ -90,6 +94,7 @@ export const EXECUTION = object(
     scheduled_at: orNull(time('the scheduled time of the run')),
     outcome: orNull(word(EXECUTION_OUTCOMES, 'the outcome; null while it is running')),
     reason: text('the reason for the outcome; may be empty'),
+    reason_code: REASON_CODE,
     exit_code: orNull(integer('the exit code of its process, or the HTTP response status')),
     signal: orNull(text('the signal that terminated its process')),
     run: text('the run that it belongs to'),
@@ -279,6 +284,7 @@ export const LOG_EVENT = oneOf(
     type: word(['execution-ended']),
     outcome: text('how the attempt ended'),
     reason: text('the reason; may be empty'),
+    reason_code: REASON_CODE,
     exit_code: orNull(integer('the exit code of its process')),
     signal: orNull(text('the signal that terminated it')),
     result: anything('the returned result'),

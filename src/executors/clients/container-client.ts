@@ -69,7 +69,8 @@ export async function run(options: Options, context: ClientContext): Promise<unk
 async function failureOf(engine: ContainerEngine, id: string, exitCode: number): Promise<AttemptFailure> {
   const state = await engine.ask('GET', `/containers/${id}/json`);
   const isMemory = /"OOMKilled":\s*true/.test(state.body);
-  return new AttemptFailure(isMemory ? 'memory limit' : `exit status ${exitCode}`, '', exitCode);
+  const reason = isMemory ? 'memory limit' : `exit status ${exitCode}`;
+  return new AttemptFailure(reason, '', exitCode, 'failed', undefined, isMemory ? 'memory-limit' : 'exit-status');
 }
 
 async function attach(

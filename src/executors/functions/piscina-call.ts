@@ -94,19 +94,24 @@ export class RunningCall {
       if (this.#messages < result.outputMessages) return;
       this.#onMessages = null;
       if (result.output !== '') this.tail.write(Buffer.from(result.output, 'utf8'));
-      const { isSuccess, reason, exitCode = null, how, retryInMs } = result;
+      const { isSuccess, reason, reasonCode, exitCode = null, how, retryInMs } = result;
       const retry = retryInMs === undefined ? {} : { retryInMs };
       const excuse = how === 'snoozed' ? { excuse: 'snooze' as const } : {};
       const outcome = isSuccess ? 'succeeded' : how === 'lost' ? 'lost' : 'failed';
       const stop = how === 'held' && this.#stop?.outcome === 'timed-out' ? blockedStop(this.#stop, reason) : this.#stop;
-      done(this.ending(stop ?? { outcome, reason, exitCode, ...retry, ...excuse }, result.result));
+      done(
+        this.ending(
+          stop ?? { outcome, reason, ...(reasonCode && { reasonCode }), exitCode, ...retry, ...excuse },
+          result.result,
+        ),
+      );
     };
     this.#onMessages = settle;
     settle();
   }
 
   ending(
-    end: Pick<Ending, 'outcome' | 'reason'> & Partial<Pick<Ending, 'exitCode' | 'retryInMs' | 'excuse'>>,
+    end: Pick<Ending, 'outcome' | 'reason'> & Partial<Pick<Ending, 'reasonCode' | 'exitCode' | 'retryInMs' | 'excuse'>>,
     result: string | null = null,
   ): Ending {
     for (const timer of this.#timers) timer.cancel();

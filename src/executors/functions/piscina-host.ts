@@ -271,7 +271,7 @@ function endingOfThread(running: RunningCall, error: unknown): Ending {
     return running.ending(MEMORY_STOP);
   }
   running.write(`function: its thread failed: ${stackOf(error)}\n`);
-  return running.ending({ outcome: 'failed', reason: 'thread failed' });
+  return running.ending({ outcome: 'failed', reason: 'thread failed', reasonCode: 'host-failed' });
 }
 
 export type FoundModule =

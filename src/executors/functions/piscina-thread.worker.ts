@@ -136,7 +136,7 @@ export async function run(call: ThreadCall): Promise<ThreadResult> {
   }
 }
 
-type Outcome = Pick<ThreadResult, 'isSuccess' | 'result' | 'reason' | 'exitCode' | 'how' | 'retryInMs'>;
+type Outcome = Pick<ThreadResult, 'isSuccess' | 'result' | 'reason' | 'reasonCode' | 'exitCode' | 'how' | 'retryInMs'>;
 
 async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: ThreadSink): Promise<Outcome> {
   const { run, job, execution, attempt, fence, traceparent, parents = [], workflow, batch } = call;
@@ -181,11 +181,12 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
   } catch (error) {
     if (error instanceof AttemptFailure) {
       if (error.message !== '') callSink.write(`${error.message}\n`);
-      const { reason, exitCode, how, retryInMs } = error;
+      const { reason, reasonCode, exitCode, how, retryInMs } = error;
       return {
         isSuccess: false,
         result: null,
         reason,
+        reasonCode,
         exitCode,
         how,
         ...(retryInMs === undefined ? {} : { retryInMs }),

@@ -5,7 +5,7 @@
 
 import type { Readable } from 'node:stream';
 import type { UserInfo } from '../../base/process/system-job-users.ts';
-import type { RetryHint } from '../../jobs/execution.ts';
+import type { ReasonCode, RetryHint } from '../../jobs/execution.ts';
 import type { FunctionOptions } from '../../jobs/options/function-options.ts';
 import type { ShellOptions } from '../../jobs/options/shell-options.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
@@ -107,6 +107,7 @@ export interface ThreadResult {
   readonly result: string | null;
   /** Why the call failed or has no result, such as `error` or `result too large`. Usually empty. */
   readonly reason: string;
+  readonly reasonCode?: ReasonCode;
   /** Exit code of a program that the call waited for. */
   readonly exitCode?: number | null;
   /** As in `AttemptFailure`. */

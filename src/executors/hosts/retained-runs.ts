@@ -33,7 +33,7 @@ export class RetainedRuns<Run extends { readonly execution: string }> {
     const run = this.#kept.get(execution)?.run;
     if (run === undefined) return 'unknown';
     // The attempt is being retried elsewhere, and the restarted node will report it as lost.
-    if (!hasNode && ending.reason === NODE_STALLED_STOP.reason) {
+    if (!hasNode && ending.reasonCode === NODE_STALLED_STOP.reasonCode) {
       this.#forget(execution);
       return 'forgotten';
     }

@@ -291,7 +291,7 @@ export class RunHost<Work extends object> implements Executor {
     this.#running.clear();
     // A retry must not start while processes of the attempt are alive.
     this.#orphansEnded = Promise.all([killed, this.#orphansEnded]).then(() => {
-      for (const ended of all) ended(failedEnding(reason));
+      for (const ended of all) ended(failedEnding(reason, '', this.#isClosed ? 'other' : 'host-failed'));
     });
   }
 

@@ -225,7 +225,7 @@ class Exchange {
       this.#writeError(
         `no complete response within ${this.#options.timeoutMs / 1_000} s${viaProxyText(this.#hop.url)}`,
       );
-      return this.#end('timed-out', `time limit of ${this.#options.timeoutMs} ms`);
+      return this.#end('timed-out', `time limit of ${this.#options.timeoutMs} ms`, { reasonCode: 'time-limit' });
     }
     // The response is complete; the error concerns only the connection or trailing bytes.
     if (this.#response?.complete) return;
@@ -250,7 +250,11 @@ class Exchange {
     this.#end('failed', 'request failed');
   }
 
-  #end(outcome: Ending['outcome'], reason: string, extra: Pick<Partial<Ending>, 'result' | 'retryInMs'> = {}): void {
+  #end(
+    outcome: Ending['outcome'],
+    reason: string,
+    extra: Pick<Partial<Ending>, 'result' | 'retryInMs' | 'reasonCode'> = {},
+  ): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#ended(endingOf(this.tail.end(), { outcome, reason, ...extra }, this.#mask));

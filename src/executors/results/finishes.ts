@@ -4,6 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Log } from '../../base/telemetry.ts';
 import { continuationBytes } from '../../base/text/decode.ts';
 import { NODE_STOPPED, type RefusalReason, UNKNOWN_FINISH } from '../../jobs/execution.ts';
+import { withReasonCode } from '../../jobs/runs/reason-code.ts';
 import type { Ending } from '../executor.ts';
 import type { Finish } from '../protocol.ts';
 
@@ -19,7 +20,7 @@ export function finishOfEnding(
   const isWholeInTail = output.length <= FINISH_TAIL_BYTES && isUtf8(output);
   return {
     execution,
-    ...how,
+    ...withReasonCode(how),
     ...times,
     outputTail,
     storedBytes: isWholeInTail ? 0 : output.length,
@@ -28,7 +29,7 @@ export function finishOfEnding(
 
 /** The finish of an attempt that never started on this node and never will. */
 export function refusedFinish(execution: string, reason: RefusalReason, nowMs: number): Finish {
-  return { ...UNKNOWN_FINISH, execution, outcome: 'refused', reason, finishedAtMs: nowMs };
+  return { ...UNKNOWN_FINISH, execution, outcome: 'refused', reason, reasonCode: reason, finishedAtMs: nowMs };
 }
 
 export function cancelledFinish(execution: string, nowMs: number): Finish {
@@ -38,7 +39,15 @@ export function cancelledFinish(execution: string, nowMs: number): Finish {
 /** The finish of an attempt that cannot run on this node. The reason is also its output. */
 export function unrunnableFinish(execution: string, reason: string, nowMs: number): Finish {
   const output = { outputTail: reason, outputBytes: Buffer.byteLength(reason) };
-  return { ...UNKNOWN_FINISH, execution, outcome: 'failed', reason, finishedAtMs: nowMs, ...output };
+  return {
+    ...UNKNOWN_FINISH,
+    execution,
+    outcome: 'failed',
+    reason,
+    reasonCode: 'other',
+    finishedAtMs: nowMs,
+    ...output,
+  };
 }
 
 /** The finish of an attempt that may have run but whose outcome is unknown. */
@@ -47,7 +56,15 @@ export function lostFinish(
   reason: string,
   nowMs: number,
 ): Finish {
-  return { ...UNKNOWN_FINISH, execution, outcome: 'lost', reason, startedAtMs, finishedAtMs: nowMs };
+  return {
+    ...UNKNOWN_FINISH,
+    execution,
+    outcome: 'lost',
+    reason,
+    reasonCode: 'node-lost',
+    startedAtMs,
+    finishedAtMs: nowMs,
+  };
 }
 
 /** Decodes the last bytes, starting at a character boundary. Invalid UTF-8 becomes U+FFFD. */
@@ -60,7 +77,7 @@ export function tailText(output: Uint8Array, bytesMax: number): string {
 export function logEnd(log: Log, finish: Finish, job: string, run: string): void {
   const { execution, outcome, reason, exitCode } = finish;
   // Reported as lost only for older leaders. The leader decides whether it has failed or was cancelled.
-  if (outcome === 'lost' && reason === NODE_STOPPED)
+  if (finish.reasonCode === NODE_STOPPED)
     return log.info('execution terminated: this node is stopping', { job, run, execution, reason, exitCode });
   const fields = { job, run, execution, outcome, reason, exitCode };
   if (outcome === 'succeeded') log.debug('execution succeeded', fields);

@@ -349,7 +349,8 @@ export class ChildRun implements LaunchListener {
       ? this.#leftRunning && `left running: ${this.#leftRunning}`
       : describeExit(exitCode, signalName);
     const reported = this.#messages?.end(hasSucceeded) ?? this.#reported(hasSucceeded);
-    const how = { outcome, ...reported, reason: reported.reason || reason } as const;
+    const code = hasSucceeded || reported.reason ? {} : { reasonCode: 'exit-status' as const };
+    const how = { outcome, ...code, ...reported, reason: reported.reason || reason } as const;
     const end = { exitCode, signal: signalName, ...(this.#stop ?? how) };
     const ending = endingOf(this.output.end(), end, this.#mask);
     this.output.close(() => this.#options.ended(ending));
@@ -362,7 +363,11 @@ export class ChildRun implements LaunchListener {
   }
 }
 
-const OUT_OF_MEMORY: Stop = { outcome: 'failed', reason: 'out of memory: the kernel ended a process' };
+const OUT_OF_MEMORY: Stop = {
+  outcome: 'failed',
+  reason: 'out of memory: the kernel ended a process',
+  reasonCode: 'memory-limit',
+};
 const NAMES_MAX = 5;
 /** Supports timeouts beyond the 24-day limit of Node's timers. */
 const CLOCK = new SystemClock();

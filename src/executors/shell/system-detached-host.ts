@@ -130,6 +130,6 @@ export class DetachedHost {
     const open = [...this.#open.values()];
     this.#open.clear();
     await killOrphans(open.map(({ run }) => run));
-    for (const { ended } of open) ended(failedEnding('run host died'));
+    for (const { ended } of open) ended(failedEnding('run host died', '', 'host-failed'));
   }
 }

@@ -49,9 +49,13 @@ export interface Resuming
 
 type End = Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>;
 
-const GONE: End = { outcome: 'lost', reason: 'its worker is gone' };
-const FORGOTTEN: End = { outcome: 'lost', reason: 'its worker has it no longer' };
-const UNDELIVERED: End = { outcome: 'refused', reason: 'undelivered' satisfies RefusalReason };
+const GONE: End = { outcome: 'lost', reason: 'its worker is gone', reasonCode: 'work-lost' };
+const FORGOTTEN: End = { outcome: 'lost', reason: 'its worker has it no longer', reasonCode: 'work-lost' };
+const UNDELIVERED: End = {
+  outcome: 'refused',
+  reason: 'undelivered' satisfies RefusalReason,
+  reasonCode: 'undelivered',
+};
 /** A task that was in more responses than this counts as received. */
 const DELIVERIES_MAX = 8;
 const NO_SECRETS = new Mask([]);
@@ -205,7 +209,8 @@ export class RemoteRuns implements Executor {
     if (error !== null) {
       const retry = { ...(retryInMs === undefined ? {} : { retryInMs }), ...(excuse === undefined ? {} : { excuse }) };
       const outcome = excuse === 'shared-loss' ? 'lost' : 'failed';
-      return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), ...retry });
+      const reasonCode = outcome === 'lost' ? 'work-lost' : excuse === 'snooze' ? 'snoozed' : 'other';
+      return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), reasonCode, ...retry });
     }
     const { note, ...kept } = result === null ? omitted : keepRawResult(result);
     if (note !== '') run.tail.write(Buffer.from(`\n${note}`));

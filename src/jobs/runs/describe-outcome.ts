@@ -1,6 +1,9 @@
 /** Human-readable descriptions of outcomes, shared by the API, the command line and the web UI. */
+
+import type { ReasonCode } from '../execution.ts';
 import { BLACKOUT, NODE_STOPPED, SNOOZED } from '../execution.ts';
 import type { FireReason } from '../fire.ts';
+import { reasonCodeOf } from './reason-code.ts';
 
 /** Why a scheduled time did not run. */
 export const FIRE_WORDS: Readonly<Record<FireReason, string>> = {
@@ -45,6 +48,8 @@ export interface AttemptEnding {
   /** Null while the attempt is active. */
   readonly outcome: string | null;
   readonly reason: string;
+  /** A format-1 server omits this. */
+  readonly reason_code?: ReasonCode | undefined;
   readonly exit_code: number | null;
   readonly signal: string | null;
 }
@@ -58,35 +63,36 @@ export function decisiveAttempt<Attempt extends { readonly attempt: number }>(
 }
 
 /** Describes how an attempt ended, such as `exit code 3`. */
-export function describeEnding({ outcome, exit_code: code, signal, reason }: AttemptEnding): string {
-  if (reason === NODE_STOPPED) return 'its node stopped';
-  if (reason === BLACKOUT) return 'was terminated by a blackout';
+export function describeEnding({ outcome, exit_code: code, signal, reason, reason_code }: AttemptEnding): string {
+  const reasonCode = reasonCodeOf({ outcome, reason, reasonCode: reason_code });
+  if (reasonCode === NODE_STOPPED) return 'its node stopped';
+  if (reasonCode === BLACKOUT) return 'was terminated by a blackout';
   switch (outcome) {
     case null:
       return 'runs';
     case 'succeeded':
       return 'succeeded';
     case 'lost':
-      return hasLostNode(reason) ? 'its node died' : reason;
+      return hasLostNode(reasonCode) ? 'its node died' : reason;
     case 'timed-out':
       return `timed out${/^time limit of \d+ ms(: .*)$/s.exec(reason)?.[1] ?? ''}`;
     case 'cancelled':
-      return reason === SNOOZED ? 'was snoozed' : 'was stopped';
+      return reasonCode === SNOOZED ? 'was snoozed' : 'was stopped';
     case 'refused':
-      if (reason === 'undelivered') return 'was not started by its worker';
+      if (reasonCode === 'undelivered') return 'was not started by its worker';
       return `was refused by the node${reason === '' ? '' : `: ${reason}`}`;
     default:
       // A specific reason is more informative than the exit status.
-      if (reason !== '' && !/^(?:exit status|signal) /.test(reason)) return reason;
+      if (reason !== '' && reasonCode !== 'exit-status') return reason;
       if (signal !== null) return `ended by ${signal}`;
       if (code !== null && code !== 0) return `exit code ${code}`;
       return reason === '' ? outcome : reason;
   }
 }
 
-/** Whether an attempt was lost because its node died. If only remote work was lost, the reason starts with "its". */
-export function hasLostNode(reason: string): boolean {
-  return !reason.startsWith('its ');
+/** Whether a lost attempt was lost with its node, as opposed to its worker or remote work. */
+export function hasLostNode(reasonCode: ReasonCode | undefined): boolean {
+  return reasonCode !== 'work-lost';
 }
 
 /** Describes the process that keeps an attempt running after its main process has exited. */

@@ -2,11 +2,14 @@
  * Describes why a run failed, and reduces the description to a pattern that failures with the same cause share.
  * Patterns are stored in the replicated state, so any change here needs a new feature level.
  */
+
+import type { ReasonCode } from '../execution.ts';
 import { describeEnding } from './describe-outcome.ts';
 
 export interface FailedAttempt {
   readonly state: string;
   readonly reason: string;
+  readonly reasonCode?: ReasonCode | undefined;
   readonly exitCode: number | null;
   readonly signal: string | null;
   readonly outputTail: string;
@@ -37,7 +40,9 @@ export function failureCause(
     return { ending, error: ending };
   }
   const { state: outcome, reason, exitCode, signal, outputTail } = attempt;
-  const [first = ''] = describeEnding({ outcome, reason, exit_code: exitCode, signal }).trim().split('\n');
+  const [first = ''] = describeEnding({ outcome, reason, reason_code: attempt.reasonCode, exit_code: exitCode, signal })
+    .trim()
+    .split('\n');
   const ending = first.slice(0, LENGTH_MAX);
   const line = ending === `exit code ${exitCode}` || ending === outcome ? errorLine(outputTail) : '';
   return { ending, error: line === '' ? ending : `${ending}: ${line}`.slice(0, LENGTH_MAX) };

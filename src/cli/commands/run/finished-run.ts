@@ -1,6 +1,7 @@
 /** Prints the output, result and outcome of a finished run. */
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/output-text.ts';
+import { reasonCodeOf } from '../../../jobs/runs/reason-code.ts';
 import { type EndedExecution, lastAttempts } from '../../exit-codes.ts';
 import { outputText } from '../common/output.ts';
 import { cellText, type Session } from '../common/session.ts';
@@ -34,6 +35,7 @@ interface AttemptEnd {
   readonly exit_code: number | null;
   readonly signal: string | null;
   readonly reason?: string;
+  readonly reason_code?: string;
 }
 
 interface RunEnd {
@@ -53,7 +55,8 @@ export function endText(execution: AttemptEnd): string {
   const signalled = cellText(signal) === '-' ? '' : `, ${signal}`;
   const which = attempt > 1 ? ` (attempt ${attempt})` : '';
   // Omit a reason that only repeats the exit code or signal.
-  const why = reason === '' || /^(exit status|signal) /.test(reason) ? '' : `: ${reason}`;
+  const reasonCode = reasonCodeOf({ outcome, reason, reasonCode: execution.reason_code });
+  const why = reason === '' || reasonCode === 'exit-status' ? '' : `: ${reason}`;
   return `${node}: ${cellText(outcome)}${code}${signalled}${which}${why}\n`;
 }
 

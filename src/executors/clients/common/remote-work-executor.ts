@@ -32,8 +32,6 @@ interface Running {
   readonly ended: (ending: Ending) => void;
 }
 
-/** Endings caused by a client failure, which reveal nothing about the remote work. */
-const CLIENT_FAILURES = new Set(['run host died', 'run host replaced', 'thread failed']);
 const FOLLOWS_MAX = 3;
 
 /** An executor for remote work that outlives its client. An attempt does not end until the work itself has. */
@@ -104,10 +102,10 @@ export class RemoteWorkExecutor implements Executor {
     this.#options.clients.start(task, (ending) => {
       // The attempt was detached, and the node resumes it after its restart.
       if (!this.#running.has(execution)) return;
-      if (this.livesElsewhere && !this.#isLeaving && follows > 0 && CLIENT_FAILURES.has(ending.reason))
+      if (this.livesElsewhere && !this.#isLeaving && follows > 0 && ending.reasonCode === 'host-failed')
         return this.#call({ begunAtMs, ...task }, begunAtMs, follows - 1);
       // An exit code means that the work exited by itself, unless the client was killed for using too much memory.
-      const hasEnded = ending.exitCode !== null && ending.reason !== MEMORY_STOP.reason;
+      const hasEnded = ending.exitCode !== null && ending.reasonCode !== MEMORY_STOP.reasonCode;
       const isOver = ending.outcome === 'succeeded' || hasEnded;
       if (isOver && this.livesElsewhere) this.#unstored.set(execution, task);
       if (isOver || this.#isLeaving) this.#end(execution, ending);

@@ -1,4 +1,5 @@
 /** Kubernetes object types, and pure functions that derive from them how a Job ended or why it is not starting. */
+import type { ReasonCode } from '../../../jobs/execution.ts';
 
 export interface Named {
   readonly metadata: {
@@ -56,6 +57,7 @@ export interface Container {
 export interface JobEnd {
   readonly outcome: 'succeeded' | 'failed' | 'lost';
   readonly reason: string;
+  readonly reasonCode?: ReasonCode;
   readonly exitCode: number | null;
   /** The pod and container that determined the outcome, if known. */
   readonly pod?: string;
@@ -98,11 +100,12 @@ function podFailure(pod: Pod): JobEnd | undefined {
   const disruption = conditionOf(pod, 'DisruptionTarget');
   const location = { pod: pod.metadata.name, ...(failed === undefined ? {} : { container: failed.name }) };
   const end = (summary: string): JobEnd => ({ outcome: 'failed', reason: summary, exitCode, ...location });
-  if (why === 'OOMKilled') return end('memory limit');
+  if (why === 'OOMKilled') return { ...end('memory limit'), reasonCode: 'memory-limit' };
   if (reason !== '') return end(formatReason(reason, message));
   if (disruption !== undefined) return end(formatReason(disruption.reason, disruption.message));
   if (exitCode === null) return undefined;
-  return end(EXIT_REASONS.has(why) ? `exit status ${exitCode}` : formatReason(why, detail));
+  if (EXIT_REASONS.has(why)) return { ...end(`exit status ${exitCode}`), reasonCode: 'exit-status' };
+  return end(formatReason(why, detail));
 }
 
 export interface Obstacle {

@@ -77,11 +77,11 @@ export async function follow(
 }
 
 /** Returns undefined if the Job succeeded. */
-function failureOf({ outcome, reason, exitCode }: JobEnd, signal: AbortSignal): AttemptFailure | undefined {
+function failureOf({ outcome, reason, reasonCode, exitCode }: JobEnd, signal: AbortSignal): AttemptFailure | undefined {
   if (outcome === 'succeeded') return undefined;
   if (signal.aborted) return new AttemptFailure('stopped');
-  const text = reason.startsWith('exit status ') ? '' : `kubernetes: ${reason}`;
-  return new AttemptFailure(reason, text, exitCode, outcome);
+  const text = reasonCode === 'exit-status' ? '' : `kubernetes: ${reason}`;
+  return new AttemptFailure(reason, text, exitCode, outcome, undefined, reasonCode);
 }
 
 class PodLogs {
