@@ -14,6 +14,7 @@ import {
 } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { parseSchedule } from '../../jobs/schedule/schedule.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { type WallClock, writeInstant, writeInstantIn } from '../../jobs/schedule/time/instant.ts';
@@ -225,7 +226,8 @@ function blackoutText({ run, executions }: FinishedRun): string {
 }
 
 function lostText(job: Job, { run, executions }: FinishedRun): string {
-  const wordsOf = ({ state, attempt }: ExecutionView): string => describeLostRetry(job, { outcome: state, attempt });
+  const wordsOf = ({ state, attempt }: ExecutionView): string =>
+    describeLostRetry(withRunOptions(job, run.options), { outcome: state, attempt });
   const lost = executions.find((execution) => wordsOf(execution) !== '');
   if (lost === undefined || run.state === 'cancelled') return '';
   return `, since ${hasLostNode(lost.reasonCode) ? 'a node died' : lost.reason}${wordsOf(lost)}`;

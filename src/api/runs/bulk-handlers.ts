@@ -238,7 +238,7 @@ function readRun(
     ...(Object.keys(change).length === 0 ? {} : { change }),
     ...(Object.keys(written).length === 0
       ? {}
-      : { terms: readEnqueueOptions(written, wallClockIn(context, zone), job) }),
+      : { terms: readEnqueueOptions(written, wallClockIn(context, zone), job, request.rights) }),
   };
 }
 

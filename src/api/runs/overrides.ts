@@ -29,6 +29,7 @@ import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { invalidField, readFields, readFutureTime } from '../query.ts';
 import type { ApiRequest } from '../request.ts';
+import { authorizeOptions, checkMap } from './check-options.ts';
 
 export type RequestFields = Readonly<Record<string, Json>>;
 
@@ -204,20 +205,27 @@ export function rawEnqueueOptions(wanted: RequestFields): RequestFields {
 export function readEnqueueOptions(
   wanted: RequestFields,
   clock: WallClock,
-  { key: ownKey }: Pick<Job, 'key'>,
+  job: Job,
+  rights?: ApiRequest['rights'],
 ): EnqueueOptions {
-  const given: Readonly<Record<string, string | number | undefined>> = readFields(ENQUEUE_PARAMS, wanted);
+  const given: Record<string, Json | undefined> = readFields(ENQUEUE_PARAMS, wanted);
+  for (const { json, kind } of Object.values(ENQUEUE_OPTIONS)) if (kind.type === 'map') given[json] = wanted[json];
   const options = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).filter(([, { json }]) => given[json] !== undefined);
   for (const [, { json, excludes }] of options)
     if (excludes !== undefined && given[excludes] !== undefined)
       throw invalidField(json, wanted[json], `${excludes} or ${json}`, `cannot be used together with ${excludes}`);
-  const keyless = (given['key'] ?? ownKey) === '' ? options.findLast(([, { needsKey }]) => needsKey)?.[1] : undefined;
+  const keyless = (given['key'] ?? job.key) === '' ? options.findLast(([, { needsKey }]) => needsKey)?.[1] : undefined;
   if (keyless !== undefined)
     throw invalidField(keyless.json, wanted[keyless.json], 'this field together with key', 'requires a key');
-  return Object.fromEntries(options.map(([name, option]) => [name, storedValue(option, given[option.json], clock)]));
+  const read = Object.fromEntries(
+    options.map(([name, option]) => [name, storedValue(option, given[option.json], clock)]),
+  );
+  authorizeOptions(rights, job, read);
+  return read;
 }
 
 function storedValue({ json, kind }: EnqueueOption, value: unknown, clock: WallClock): unknown {
+  if (kind.type === 'map') checkMap(json, value as Json, kind);
   // A time that has just passed starts immediately, to allow for clock skew.
   if (kind.type === 'time') return readFutureTime(json, String(value), clock, CATCH_UP_WINDOW_MS);
   return json === 'key' ? storedKey(String(value)) : value;

@@ -11,6 +11,7 @@ import { type Blocker, shortageBlocker } from '../../jobs/runs/blockers.ts';
 import { describeEnding, describeReason } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeWait, type ExhaustedLimit, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { missingParents } from '../../jobs/triggers.ts';
 import type { ExecutionView, JobView, ListedRun, RunView } from '../../scheduler/state/model/views.ts';
@@ -49,7 +50,7 @@ export class RunExplainer {
     if (state === 'succeeded' || state === 'running') return '';
     if (telling === undefined) return describeReason(reason);
     const lost = telling.state === 'lost' ? await this.#job(run.job) : undefined;
-    return `${endingOf(telling)}${lost === undefined ? '' : describeLostRetry(lost.job, { ...telling, outcome: telling.state })}`;
+    return `${endingOf(telling)}${lost === undefined ? '' : describeLostRetry(withRunOptions(lost.job, run.options), { ...telling, outcome: telling.state })}`;
   }
 
   /** The `why` and `blocked_by` fields of a run's response. */

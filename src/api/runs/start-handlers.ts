@@ -62,7 +62,7 @@ async function runWithOverrides(
       'scheduled_at without enqueue options',
       'cannot be used together with at, delay, priority or a key',
     );
-  const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job) } : {};
+  const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
   const job = fullJob(view.job);
   const exact = withSuppliedTexts(job.inputs, given, () => decodeText(request.body, 'the body'));
   const parsed = parseOverrides(job, exact, payloadText(request));

@@ -151,7 +151,7 @@ export class Findings {
 
   /** Records a run that was cut off (lost, timed out or cancelled). Simulated runs never fail in any other way. */
   #ended({ run, finished }: Extract<StateEvent, { type: 'run-ended' }>): void {
-    const cut = finished?.executions.find(({ state, reason }) => CUT_OFF.has(state) && reason !== BLACKOUT);
+    const cut = finished?.executions.find(({ state, reasonCode }) => CUT_OFF.has(state) && reasonCode !== BLACKOUT);
     if (finished === null || cut === undefined || finished.run.state === 'succeeded') return;
     const { state: outcome, exitCode, signal, reason } = cut;
     const why = describeEnding({ outcome, exit_code: exitCode, signal, reason });

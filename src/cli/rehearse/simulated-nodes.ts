@@ -78,7 +78,8 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
     const lastsMs = Math.min(wantedMs, limitMs);
     const blackoutMs = this.#blackoutStart(found.job, leader.nowMs, leader.nowMs + lastsMs);
     leader.after(blackoutMs === undefined ? lastsMs : blackoutMs - leader.nowMs, () => {
-      if (blackoutMs !== undefined) this.#end(execution, { outcome: 'timed-out', reason: BLACKOUT });
+      if (blackoutMs !== undefined)
+        this.#end(execution, { outcome: 'timed-out', reason: BLACKOUT, reasonCode: BLACKOUT });
       else this.#end(execution, { outcome: wantedMs > limitMs ? 'timed-out' : 'succeeded' });
     });
   }
