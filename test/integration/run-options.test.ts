@@ -1,0 +1,84 @@
+/** A run's own options, its phase and its reason codes, on a real node. */
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { before, test } from 'node:test';
+import { type Connection, connect, type JobOptions } from '../../src/client/connect.ts';
+import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+
+let node: DevNode;
+let carillon: Connection;
+
+const headers = { tenant: '$(date) "é"\n', note: 'secret:other' };
+const put = (name: string, fields: Partial<JobOptions>) =>
+  carillon.put({ schedule: '@manually', targets: 1, ...fields, name });
+
+before(async () => {
+  const functions = await temporaryDirectory();
+  await writeFile(join(functions, 'headers.mjs'), 'export default (input, { headers }) => headers;');
+  node = await startDevNode({ args: ['--functions-dir', functions] });
+  carillon = await connect(node.url);
+});
+
+test('a command and a function receive the headers unchanged', async () => {
+  await put('command', { command: 'printenv CARILLON_HEADERS' });
+  await put('function', { executor: 'function', executor_config: { module: 'headers.mjs' } });
+
+  const flags = Object.entries(headers).flatMap((entry) => ['--header', entry.join('=')]);
+  const { out } = await node.cli('job', 'run', 'command', ...flags);
+  const { executions } = await carillon.run('function', { headers });
+
+  assert.deepEqual([JSON.parse(out), executions[0]?.result], [headers, headers]);
+});
+
+test("a run's timeout and retries apply, and a replay keeps its options", async () => {
+  await put('slow', { command: 'sleep 60', retry: { delay: '10ms' } });
+  const flags = ['--attempt-timeout', '100ms', '--retries', '1', '--header', 'a=b', '--no-wait'];
+
+  const first = await carillon.wait((await node.cli('job', 'run', 'slow', ...flags)).out.trim());
+  const { items } = await carillon.call('run-again', { query: { job: 'slow' } });
+  const replay = await carillon.wait(items[0]?.id ?? '');
+
+  for (const run of [first, replay]) {
+    assert.deepEqual([run.phase, run.attempt_timeout, run.retries, run.headers], ['failed', '100ms', 1, { a: 'b' }]);
+    assert.deepEqual(
+      run.executions.map(({ reason_code: code }) => code),
+      ['time-limit', 'time-limit'],
+    );
+  }
+});
+
+test('an update by key replaces only the options that it supplies', async () => {
+  await put('later', { command: 'true', delay: '1h', key: 'k' });
+  const id = await carillon.start('later', { retries: 3, attempt_timeout: '5s', headers });
+
+  await carillon.start('later', { on_same_key: 'update', retries: 0, headers: { a: 'b' } });
+
+  const run = await carillon.call('run-get', { id });
+  assert.deepEqual([run.phase, run.attempt_timeout, run.retries, run.headers], ['delayed', '5s', 0, { a: 'b' }]);
+});
+
+test('the phase tells a backoff from an attempt, and a wait behind a key from a delay', async () => {
+  await put('failing', { command: 'false', retries: 1, retry: { delay: '1h' } });
+  const id = await carillon.start('failing', { concurrency_key: 'k' });
+
+  const { run: behind } = await carillon.call('run', { name: 'failing', concurrency_key: 'k', wait: false });
+  const run = await until('the run backs off', async () => {
+    const found = await carillon.call('run-get', { id });
+    return found.next_try_at === null ? undefined : found;
+  });
+
+  assert.deepEqual([run.phase, run.state, run.executions[0]?.reason_code], ['retrying', 'running', 'exit-status']);
+  assert.deepEqual([behind.phase, behind.state], ['waiting', 'delayed']);
+});
+
+for (const error of ['restored', 'node-stopped', 'signal too weak']) {
+  test(`a job's own error "${error}" is retried and described like any other`, async () => {
+    const command = `echo "error=${error}" > "$CARILLON_REPORT"; exit 3`;
+    await put('reporting', { command, retries: 1, retry: { delay: '10ms' } });
+
+    const { why, executions } = await carillon.wait(await carillon.start('reporting'));
+
+    assert.deepEqual([why, ...executions.map(({ reason_code: code }) => code)], [error, 'other', 'other']);
+  });
+}
