@@ -20,7 +20,7 @@ const TOKENS = {
   admin: { role: 'admin' },
   runner: { role: 'runner' },
   'scoped-runner': { role: 'runner', limits: { jobs: ['job'] } },
-  'scoped-operator': { role: 'operator', limits: { jobs: ['job'], secrets: ['own'] } },
+  'scoped-operator': { role: 'operator', limits: { jobs: ['job'], secrets: ['own'], limits: [] } },
 } as const satisfies Record<string, { role: Role; limits?: TokenLimits }>;
 
 export type TokenName = keyof typeof TOKENS;
