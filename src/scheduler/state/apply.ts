@@ -76,6 +76,7 @@ export function apply(
   else contain(applying, undefined, () => applyInternal(applying, command));
   if (applying.work.hasEndedSteps === true && !isRestoring(state))
     contain(applying, undefined, () => notifyChildren(applying));
+  state.endEntry();
   return applying.events;
 }
 

@@ -34,6 +34,7 @@ import { nextCalendarVersion } from './records.ts';
 const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   meta: true,
   name: true,
+  index: true,
   job: true,
   status: true,
   orphans: true,

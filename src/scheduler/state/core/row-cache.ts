@@ -10,6 +10,8 @@ export interface Cell {
   hash: number;
   /** The stored or last encoded bytes; undefined once the row is changed or decoded. */
   bytes: Uint8Array | null | undefined;
+  /** The changed row's encoding, if `State.seal` has computed it. */
+  sealed: { readonly bytes: Uint8Array; readonly hash: number } | undefined;
   isDirty: boolean;
   /** The current flush has not encoded this cell yet. */
   isAwaited: boolean;

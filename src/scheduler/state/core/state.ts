@@ -7,9 +7,10 @@
  *                                ▼
  *                             Storage ──► reads of uncached rows
  *
- * Responses never wait for a flush, because the Raft log is already durable. Rows are immutable: a change stores a new
- * row. `model/` has the row, command and event types, and `apply.ts` dispatches each command to the other folders.
+ * Responses never wait for a flush, because the Raft log is already durable. Rows are immutable, except that an entry changes
+ * its own copies of counters and index pages in place. `model/` has the row, command and event types, and `apply.ts` dispatches each command to the other folders.
  */
+
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { crc32Of, mix32 } from '../../../base/hash.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
@@ -20,6 +21,7 @@ import { decodeRow, encodeRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow, StateRow } from '../model/rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../model/settings.ts';
+import { IndexWriter } from './index-writer.ts';
 import { type Cell, RowCache } from './row-cache.ts';
 
 export const EMPTY_META: MetaRow = {
@@ -52,11 +54,6 @@ interface Flush {
   readonly done: (error: Error | null) => void;
 }
 
-/** A cell's content before a change. */
-interface Undo extends Pick<Cell, 'row' | 'bytes'> {
-  readonly cell: Cell;
-}
-
 /** Key of the stored row hash, which is itself not hashed. */
 export const HASH_KEY = 'hash';
 
@@ -77,8 +74,11 @@ export class State {
   /** Sum of all rows' hashes modulo 2^32, and so independent of write order. */
   #rowHash: number;
   #scans = 0;
-  /** Changes made by the open transactions, oldest first; null outside a transaction. */
-  #undo: Undo[] | null = null;
+  /** Undoes the changes of the open transactions, oldest first; null outside a transaction. */
+  #undo: (() => void)[] | null = null;
+  /** What the current entry has copied, and may therefore change in place. */
+  readonly #copies = new Set<StateRow>();
+  readonly #indexes = new Map<string, IndexWriter>();
   meta: MetaRow;
   /** The highest feature level at which this server can apply entries. */
   readonly knownLevel: number;
@@ -102,6 +102,7 @@ export class State {
     // Complete the pending flush, whose caller is waiting.
     this.encode();
     this.#storage = storage;
+    this.endEntry();
     this.#cells.clear();
     this.#cache.clear();
     this.#dirty = [];
@@ -135,7 +136,7 @@ export class State {
    * used before.
    */
   create(key: string, row: StateRow, isUnique = false): void {
-    const cell = this.#cells.get(key) ?? (isUnique ? this.#add(key, null) : this.#load(key));
+    const cell = this.#cells.get(key) ?? (isUnique ? this.#add(key, null) : this.#add(key, this.#read(key)));
     if (cell.row !== null) throw new Error(`row ${key} already exists`);
     this.#change(cell, row);
   }
@@ -144,9 +145,68 @@ export class State {
     this.#change(this.#cell(key), null);
   }
 
+  /** Like `put`, and returns the previous row. */
+  replace<RowType extends StateRow>(key: string, row: RowType | null): RowType | undefined {
+    const cell = this.#cell(key);
+    const before = (rowOf(cell) ?? undefined) as RowType | undefined;
+    this.#change(cell, row);
+    return before;
+  }
+
+  /** Changes counters in `row`, the current row of this key. An entry copies it once, and then changes that copy. */
+  patch<RowType extends StateRow>(key: string, row: RowType, change: Partial<RowType>): RowType {
+    if (this.#copies.has(row)) {
+      const before: Partial<RowType> = {};
+      for (const field in change) before[field] = row[field];
+      this.onRollback(() => Object.assign(row, before));
+      return Object.assign(row, change);
+    }
+    const copy = { ...row, ...change };
+    this.#copies.add(copy);
+    if (copy.type === 'meta') this.meta = copy;
+    else this.put(key, copy);
+    return copy;
+  }
+
   /** Like `delete`, but skips the disk read because the caller supplies the exact row. */
   remove(key: string, row: StateRow): void {
     this.#change(this.#cells.get(key) ?? this.#add(key, encodeRow(row)), null);
+  }
+
+  /** Returns the hash of a row that has just been changed, for `removeUnread`. The next flush reuses the work. */
+  seal(key: string): number {
+    const cell = this.#cell(key);
+    const bytes = encodeRow(rowOf(cell) as StateRow);
+    cell.sealed = { bytes, hash: hashRow(key, bytes) };
+    return cell.sealed.hash;
+  }
+
+  /** Like `delete`, but skips the disk read. The row must be unchanged since `seal` returned `hash`. */
+  removeUnread(key: string, hash: number): void {
+    if (this.#cells.has(key)) return this.delete(key);
+    const cell = Object.assign(this.#add(key, null), { hash, isStored: true });
+    this.onRollback(() => Object.assign(cell, { row: decodeStored(key, this.#read(key) as Uint8Array) }));
+    this.#change(cell, null);
+  }
+
+  /** Returns a sorted index, for use until the entry ends or is rolled back. */
+  index(key: string): IndexWriter {
+    let index = this.#indexes.get(key);
+    if (index === undefined) {
+      index = new IndexWriter(this, key);
+      this.#indexes.set(key, index);
+    }
+    return index;
+  }
+
+  /** Makes all rows immutable again. */
+  endEntry(): void {
+    if (this.#copies.size > 0) this.#copies.clear();
+    if (this.#indexes.size > 0) this.#indexes.clear();
+  }
+
+  onRollback(undo: () => void): void {
+    this.#undo?.push(undo);
   }
 
   /** Runs `change`. If it throws, its changes to rows and to `meta` are rolled back. Transactions can be nested. */
@@ -160,8 +220,8 @@ export class State {
       change();
     } catch (error) {
       // The cells stay dirty, so the next flush writes their old content again.
-      for (const { cell, row, bytes } of undo.splice(savepoint).reverse())
-        cell.row = row === undefined ? decodeStored(cell.key, bytes as Uint8Array) : row;
+      for (const step of undo.splice(savepoint).reverse()) step();
+      this.endEntry();
       this.meta = meta;
       throw error;
     } finally {
@@ -180,6 +240,7 @@ export class State {
 
   /** Returns the row hash, which is equal on all servers at the same index. Encodes changed rows first. */
   rowHash(): number {
+    this.endEntry();
     this.encode();
     for (const cell of this.#dirty) this.#encodeAndHash(cell);
     return this.#rowHash;
@@ -202,6 +263,7 @@ export class State {
   /** Starts an incremental flush of all changes so far. It is written once `encode` has processed every row. */
   beginFlush(done: (error: Error | null) => void): void {
     this.encode();
+    this.endEntry();
     const cells = this.#dirty;
     for (const cell of cells) cell.isAwaited = true;
     this.#dirty = [];
@@ -295,14 +357,14 @@ export class State {
       known.isUsed = true;
       return known;
     }
-    const cell = this.#load(key);
+    const cell = this.#add(key, this.#read(key));
     this.#cache.keep(cell);
     return cell;
   }
 
-  #load(key: string): Cell {
+  #read(key: string): Uint8Array | null {
     try {
-      return this.#add(key, this.#storage.get(key) ?? null);
+      return this.#storage.get(key) ?? null;
     } catch (error) {
       throw unreadable(key, error);
     }
@@ -315,6 +377,7 @@ export class State {
       row: bytes === null ? null : undefined,
       hash: bytes === null ? 0 : hashRow(key, bytes),
       bytes,
+      sealed: undefined,
       isDirty: false,
       isAwaited: false,
       isStored: bytes !== null,
@@ -329,7 +392,12 @@ export class State {
   #change(cell: Cell, row: StateRow | null): void {
     // A flush must write the content from when it started.
     if (cell.isAwaited) this.#addToBatch(cell, this.#encoding as Flush);
-    this.#undo?.push({ cell, row: cell.row, bytes: cell.bytes });
+    const { row: before, bytes } = cell;
+    this.#undo?.push(() => {
+      cell.row = before === undefined ? decodeStored(cell.key, bytes as Uint8Array) : before;
+      cell.sealed = undefined;
+    });
+    cell.sealed = undefined;
     cell.row = row;
     cell.bytes = undefined;
     if (cell.isDirty) return;
@@ -341,8 +409,9 @@ export class State {
   #encodeAndHash(cell: Cell): Uint8Array | null {
     if (cell.bytes !== undefined) return cell.bytes;
     const row = rowOf(cell);
-    const bytes = row === null ? null : encodeRow(row);
-    const hash = bytes === null ? 0 : hashRow(cell.key, bytes);
+    const bytes = row === null ? null : (cell.sealed?.bytes ?? encodeRow(row));
+    const hash = bytes === null ? 0 : (cell.sealed?.hash ?? hashRow(cell.key, bytes));
+    cell.sealed = undefined;
     this.#rowHash = (this.#rowHash + hash - cell.hash) >>> 0;
     cell.hash = hash;
     cell.bytes = bytes;

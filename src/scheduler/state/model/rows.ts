@@ -41,6 +41,7 @@ import type {
 } from './queue-rows.ts';
 import type { RecordCounts, RecordRow } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
+import type { IndexRow } from './sorted-index.ts';
 import type { ParentRunEnd, StatusRow } from './status-row.ts';
 import type { WorkflowRows } from './workflow-rows.ts';
 
@@ -389,6 +390,7 @@ export interface EndedRow {
 export type StateRow =
   | MetaRow
   | NameRow
+  | IndexRow
   | JobRow
   | StatusRow
   | OrphansRow

@@ -1,0 +1,140 @@
+/**
+ * A sorted set of strings, stored in pages that are read by key. It gives `apply`, which cannot scan, ordered access.
+ *
+ * An entry's hash gives it a level, each 32 times rarer than the one below. The root page has, for each level, the
+ * entries before the first higher one. An entry above level 0 has a page with the lower entries that follow it:
+ *
+ *   <key>           level 1: d m    level 0: a b c
+ *   page/<key>/d                    level 0: e f g
+ *   page/<key>/m                    level 0: n o
+ *
+ * The pages depend only on the set, and not on the order of its changes. A conversion can therefore build them in any order.
+ */
+import { keys } from './row-keys.ts';
+import type { MetaRow, StateRow } from './rows.ts';
+
+export interface IndexRow {
+  readonly type: 'index';
+  /** By level. The last list is never empty, and a page without entries does not exist. */
+  readonly lists: readonly (readonly string[])[];
+}
+
+export interface IndexSource {
+  get<Row extends StateRow>(key: string): Row | undefined;
+  /** Absent for rows on disk, which another thread changes. */
+  index?(key: string): IndexReader;
+}
+
+/** Sorts after every character of an entry. */
+export const LAST = '~';
+
+/** Reads each page once, so it must not outlive a change that is made elsewhere. */
+export class IndexReader {
+  readonly #source: IndexSource;
+  readonly #key: string;
+  /** By the entry that a page follows; '' for the root. */
+  protected readonly pages = new Map<string, IndexRow>();
+
+  constructor(source: IndexSource, key: string) {
+    this.#source = source;
+    this.#key = key;
+  }
+
+  get levels(): number {
+    return this.page('').lists.length;
+  }
+
+  /** Returns the first entry with this prefix that is not before `from`. */
+  first(prefix = '', from = prefix): string | undefined {
+    let found: string | undefined;
+    for (let level = this.levels - 1, owner = ''; level >= 0; level -= 1) {
+      const list = this.list(owner, level);
+      const at = positionOf(list, from);
+      if (at < list.length) found = list[at];
+      if (at > 0) owner = list[at - 1] as string;
+    }
+    return found?.startsWith(prefix) === true ? found : undefined;
+  }
+
+  /** Returns the last entry with this prefix that is before `to`. */
+  last(prefix = '', to = `${prefix}${LAST}`): string | undefined {
+    let owner = '';
+    for (let level = this.levels - 1; level >= 0; level -= 1) {
+      const list = this.list(owner, level);
+      const at = positionOf(list, to);
+      if (at > 0) owner = list[at - 1] as string;
+    }
+    return owner !== '' && owner.startsWith(prefix) ? owner : undefined;
+  }
+
+  protected list(owner: string, level: number): readonly string[] {
+    return this.page(owner).lists[level] ?? [];
+  }
+
+  protected page(owner: string): IndexRow {
+    let page = this.pages.get(owner);
+    if (page === undefined) {
+      page = this.#source.get<IndexRow>(this.keyOf(owner)) ?? NO_PAGE;
+      this.pages.set(owner, page);
+    }
+    return page;
+  }
+
+  protected keyOf(owner: string): string {
+    return owner === '' ? this.#key : `page/${this.#key}/${owner}`;
+  }
+}
+
+export const NO_PAGE: IndexRow = { type: 'index', lists: [] };
+
+/** Returns how many entries of a sorted list are before `entry`. */
+export function positionOf(list: readonly string[], entry: string): number {
+  let [low, high] = [0, list.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((list[middle] as string) < entry) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Calls `read` with one version of an index. On disk, it is called again if a flush came in between. */
+export function readIndex<Result>(source: IndexSource, key: string, read: (index: IndexReader) => Result): Result {
+  if (source.index !== undefined) return read(source.index(key));
+  const root = new IndexReader(source, key);
+  if (root.levels <= 1) return read(root);
+  const version = (): number | undefined => source.get<MetaRow>(keys.meta)?.appliedIndex;
+  for (;;) {
+    const before = version();
+    const result = read(new IndexReader(source, key));
+    if (version() === before) return result;
+  }
+}
+
+export interface IndexRange {
+  readonly prefix?: string;
+  readonly isReversed?: boolean;
+  /** Start beyond this text, which must have the prefix. */
+  readonly after?: string | undefined;
+}
+
+const ENTRIES_PER_DISK_READ = 128;
+
+/** Yields the entries of a range. The index may change meanwhile. */
+export function* entriesOf(source: IndexSource, key: string, range: IndexRange = {}): Generator<string, undefined> {
+  const { prefix = '', isReversed = false } = range;
+  const next = (index: IndexReader, after: string | undefined): string | undefined =>
+    isReversed ? index.last(prefix, after) : index.first(prefix, after === undefined ? prefix : `${after}\0`);
+  const count = source.index === undefined ? ENTRIES_PER_DISK_READ : 1;
+  for (let { after } = range; ; ) {
+    const entries = readIndex(source, key, (index) => {
+      const found: string[] = [];
+      for (let entry = next(index, after); entry !== undefined && found.push(entry) < count; )
+        entry = next(index, entry);
+      return found;
+    });
+    yield* entries;
+    if (entries.length < count) return;
+    after = entries.at(-1);
+  }
+}
