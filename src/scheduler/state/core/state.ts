@@ -163,7 +163,7 @@ export class State {
     }
     const copy = { ...row, ...change };
     this.#copies.add(copy);
-    if (copy.type === 'meta') this.meta = copy;
+    if (key === keys.meta) this.meta = copy as MetaRow;
     else this.put(key, copy);
     return copy;
   }
