@@ -135,7 +135,8 @@ export const runCursor: QueryParser<RunCursor> = {
   read(text) {
     const [list, at = '', run = '', ...others] = text.split('.');
     const known = RUN_LISTS.find((name) => name === list);
-    if (known === undefined || !/^[0-9]{15}$/.test(at) || others.length > 0) return undefined;
+    if (known === undefined || !/^[0-9]{15}[\w-]{0,300}$/.test(at) || others.length > 0) return undefined;
+    if (known === 'ended' && at.length > 15) return undefined;
     // The index of delayed runs also holds deduplication keys and batches, so the cursor may not be a run ID.
     const isValid = known === 'delayed' ? /^[0-9a-z-]{2,80}$/.test(run) : parseRunId(run) !== undefined;
     return isValid ? { list: known, at, run } : undefined;

@@ -1,12 +1,11 @@
 /** A watcher is a client that waits for a run to finish. Watchers are limited in number, and each has a timeout. */
 import { parseRunId, partsOfRun } from '../jobs/ids.ts';
-import { isFinished } from '../jobs/run.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { isLarge, lastExecutions } from '../scheduler/state/history/large-run.ts';
 import type { FinishedRun } from '../scheduler/state/model/intent.ts';
 import { finishedRun } from '../scheduler/state/model/reader.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../scheduler/state/model/rows.ts';
+import { hasEnded, type RunRow } from '../scheduler/state/model/run-row.ts';
 
 interface Watcher {
   readonly untilMs: number;
@@ -34,7 +33,7 @@ export class Watchers {
   /** `isNew`: the run was started by the event being handled, so it can only end in a later event. */
   add(run: string, isNew: boolean, watcher: Watcher): void {
     const row = this.#rowOf(run);
-    if (row !== undefined && isFinished(row.state)) return watcher.notify(this.#read(run));
+    if (row !== undefined && hasEnded(row)) return watcher.notify(this.#read(run));
     // Events can lag behind the state. If a new run is already deleted, its `run-ended` event is still to come.
     if (row === undefined && !isNew) return watcher.notify(null);
     if (this.#size >= WATCHERS_MAX) return watcher.notify();
@@ -67,7 +66,7 @@ export class Watchers {
     this.#storageName = storageName;
     for (const run of this.#byRun.keys()) {
       const row = this.#rowOf(run);
-      if (row === undefined || isFinished(row.state)) this.#notify(run, this.#read(run) ?? null);
+      if (row === undefined || hasEnded(row)) this.#notify(run, this.#read(run) ?? null);
     }
   }
 

@@ -5,7 +5,7 @@ import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
-import { parseExecutionId, partsOfRun, uidOfExecution } from '../jobs/ids.ts';
+import { partsOfRun, uidOfExecution } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
 import { withLiteralKeys } from '../jobs/runs/literal-overrides.ts';
@@ -14,12 +14,13 @@ import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { mentionsSecrets, resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
-import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
+import { currentOverrides, jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
 import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/model/rows.ts';
+import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
+import { findAttempt, findRun, numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import type { StepRow } from '../scheduler/state/model/workflow-rows.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
@@ -223,10 +224,8 @@ function parentRuns(state: State, arrivals: readonly ParentRunEnd[]): readonly P
 
 /** Returns the result of a single-target run whose rows still exist. */
 function resultOf(state: State, run: string): string | null {
-  const [uid, key] = partsOfRun(run);
-  const { targets, attempts } = state.get<RunRow>(keys.run(uid, key)) ?? {};
-  if (targets !== 1 || attempts === undefined) return null;
-  return state.get<ExecutionRow>(keys.execution(uid, key, 0, attempts))?.result ?? null;
+  const { targets, attempt } = findRun(state, run) ?? {};
+  return targets === 1 ? (attempt?.result ?? null) : null;
 }
 
 /** A step keeps its run's result after the run has left the history. */
@@ -266,15 +265,11 @@ interface ExecutionRows {
 
 /** Returns the rows of an active execution, or undefined if it has finished or its job is deleted. */
 export function rowsOf(state: State, execution: string): ExecutionRows | undefined {
-  const parts = parseExecutionId(execution);
-  if (parts === undefined) return undefined;
-  const { ordinal, attempt } = parts;
-  const [uid, key] = partsOfRun(parts.run);
-  const row = state.get<ExecutionRow>(keys.execution(uid, key, ordinal, attempt));
-  const run = state.get<RunRow>(keys.run(uid, key));
-  const job = state.get<JobRow>(keys.job(uid));
-  if (row === undefined || run === undefined || job === undefined || row.state !== 'assigned') return undefined;
-  return { row, run, job, attempt };
+  const found = findAttempt(state, execution);
+  if (found?.row.state !== 'assigned') return undefined;
+  const { run, row } = found;
+  const job = jobRow(state, partsOfRun(run.id)[0]);
+  return job && { row, run, job, attempt: numberOfAttempt(row) };
 }
 
 type DeliveryState = 'new' | 'sent' | 'undelivered';

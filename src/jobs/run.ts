@@ -79,12 +79,17 @@ export function isRequestedCause(cause: Cause): boolean {
   return cause !== CAUSE.schedule && cause !== CAUSE.parent;
 }
 
+/** A scheduled time may be skipped, since another follows. Every other run is owed: it waits, and its failure is kept. */
+export function isOwed({ cause }: { readonly cause: Cause }): boolean {
+  return cause !== CAUSE.schedule;
+}
+
 export function nameOfCause(cause: Cause): CauseName {
   return CAUSE_NAMES.find((name) => CAUSE[name] === cause) as CauseName;
 }
 
 /**
- * The states of a run; `transitions.ts` has their diagram. Code that depends on what kind of state a run is in asks this
+ * The states of a run in the API. Code that depends on what kind of state a run is in asks this
  * table, or has its own with every state, so that a new state does not compile until it is handled.
  */
 const RUN_STATES = {
@@ -100,6 +105,14 @@ const RUN_STATES = {
 
 export type RunState = keyof typeof RUN_STATES;
 export const RUN_STATE_NAMES = Object.keys(RUN_STATES) as readonly RunState[];
+
+export const RUN_PHASES = [
+  ...(['delayed', 'waiting', 'running', 'retrying'] as const),
+  ...(['succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'] as const),
+];
+/** Where a run is in its life. Its state follows from that. */
+export type RunPhase = (typeof RUN_PHASES)[number];
+export type RunEnd = Exclude<RunState, 'delayed' | 'pending' | 'running'>;
 
 /** A state that a newer server reports is taken as finished, so that no client waits for ever. */
 export function isFinished(state: RunState): boolean {

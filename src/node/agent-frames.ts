@@ -8,6 +8,7 @@ import { readAgentOutput, readAgentReport } from '../executors/untrusted-message
 import type { AgentRow } from '../scheduler/state/model/agent-rows.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { OpenRow } from '../scheduler/state/model/rows.ts';
+import { findAttempt } from '../scheduler/state/model/run-row.ts';
 import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
 
@@ -33,7 +34,8 @@ export function routeAgentFrame(
   if (consensus === null || report === undefined) return false;
   // `apply` checks the reporter too, but a foreign result must not take the place of the real one on its way there.
   const isOwn = (execution: string): boolean =>
-    (consensus.state.get<OpenRow>(keys.open(execution))?.node ?? from) === from;
+    ((findAttempt(consensus.state, execution)?.row ?? consensus.state.get<OpenRow>(keys.open(execution)))?.node ??
+      from) === from;
   if (report.type === 'finish' && !report.finishes.every(({ execution }) => isOwn(execution))) return false;
   consensus.scheduler.send({ type: 'from-node', message: report });
   return true;

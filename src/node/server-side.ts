@@ -39,7 +39,8 @@ import { isSuspect } from '../jobs/runs/retry.ts';
 import { serversOf } from '../raft/model/membership.ts';
 import { Schedules } from '../scheduler/leader/planning/schedules.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, JobRow, NodeRow, RunRow } from '../scheduler/state/model/rows.ts';
+import type { JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
+import { findAttempt } from '../scheduler/state/model/run-row.ts';
 import { acceptsLateResult } from '../scheduler/state/runs/redelivery.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
@@ -116,10 +117,8 @@ export class ServerSide {
 
   /** Whether the execution was assigned to `node`. Asks the leader only if this server does not know the execution. */
   async isAssignee(execution: string, node: string): Promise<boolean> {
-    const parts = parseExecutionId(execution);
-    if (parts === undefined) return false;
-    const key = keys.execution(...partsOfRun(parts.run), parts.ordinal, parts.attempt);
-    const assignee = (): string | undefined => this.#reader?.get<ExecutionRow>(key)?.node;
+    if (parseExecutionId(execution) === undefined) return false;
+    const assignee = (): string | undefined => (this.#reader && findAttempt(this.#reader, execution))?.row.node;
     if (this.backend === null) throw new CodedError('stopped', 'the state is not open yet');
     if (assignee() === undefined) await this.backend.catchUp();
     return assignee() === node;
@@ -133,9 +132,8 @@ export class ServerSide {
     return executions.flatMap((id) => {
       const parts = parseExecutionId(id);
       if (parts === undefined) return [];
-      const [uid, key] = partsOfRun(parts.run);
-      const row = reader.get<ExecutionRow>(keys.execution(uid, key, parts.ordinal, parts.attempt));
-      const run = reader.get<RunRow>(keys.run(uid, key));
+      const [uid] = partsOfRun(parts.run);
+      const { row, run } = findAttempt(reader, id) ?? {};
       const job = reader.get<JobRow>(keys.job(uid));
       if (row?.node !== node || run === undefined || job === undefined) return [];
       const isLate = acceptsLateResult(reader, row);

@@ -4,7 +4,7 @@ import { dispatchRequest } from '../../src/api/dispatch.ts';
 import { listRuns } from '../../src/api/reads/list-runs.ts';
 import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import { runView as rowView } from '../../src/scheduler/state/model/reader.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { runsPerEntry } from '../../src/scheduler/state/runs/settle-failures.ts';
 import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';

@@ -9,9 +9,9 @@ import { taskEnvironment } from '../../src/executors/hosts/system-environment.ts
 import type { ExecuteItem } from '../../src/executors/protocol.ts';
 import { RemoteRuns } from '../../src/executors/workers/remote-runs.ts';
 import { executionIdOf, partsOfRun } from '../../src/jobs/ids.ts';
-import { patchRun } from '../../src/scheduler/state/core/apply-context.ts';
+import { patchRun } from '../../src/scheduler/state/core/run-store.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine } from '../scheduler/machine.ts';
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { ATTEMPTS_PER_ENTRY_MAX } from '../../src/scheduler/state/history/large-run.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import type { WaitRow } from '../../src/scheduler/state/model/run-row.ts';
 import { summarizeRun } from '../../src/scheduler/state/notifications/run-summary.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';

@@ -4,7 +4,7 @@ import { type ExecutionOutcome, UNKNOWN_FINISH } from '../../src/jobs/execution.
 import type { Job } from '../../src/jobs/job.ts';
 import type { Target } from '../../src/scheduler/state/model/command.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import type { WaitRow } from '../../src/scheduler/state/model/run-row.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 

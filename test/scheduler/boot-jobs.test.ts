@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { MachineStart } from '../../src/jobs/machine-boot.ts';
 import { BOOT_JOBS_MAX } from '../../src/scheduler/state/jobs/boot-jobs.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { Machine, makeJob } from './machine.ts';
 
 function setup() {

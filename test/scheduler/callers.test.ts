@@ -5,7 +5,8 @@ import { CAUSE } from '../../src/jobs/run.ts';
 import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
 import { jobView, runView } from '../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { NodeRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { Machine, makeJob, SECOND_MS } from './machine.ts';
 
 const ANN: Caller = { door: 'http', name: 'ann@laptop', address: '10.0.0.7' };

@@ -1,8 +1,8 @@
 /** Concurrency keys: N runs at a time and a rate per key, and how they combine with edits, `queue-all` and upgrades. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../src/scheduler/state/queue/blocker.ts';
 import { FrozenMachine } from './frozen-machine.ts';
 import { checkState, rowsOf } from './invariants.ts';

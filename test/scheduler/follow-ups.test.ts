@@ -7,7 +7,7 @@ import { patchStatus } from '../../src/scheduler/state/core/apply-context.ts';
 import type { ManyRuns } from '../../src/scheduler/state/model/intent.ts';
 import type { BatchRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow, WaitRow } from '../../src/scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../src/scheduler/state/queue/blocker.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { partsOfRun, uidFromKey } from '../../src/jobs/ids.ts';
-import { isFinished, isProblem } from '../../src/jobs/run.ts';
+import { uidFromKey } from '../../src/jobs/ids.ts';
+import { isProblem } from '../../src/jobs/run.ts';
 import { countInstants } from '../../src/jobs/schedule/next.ts';
 import type { ScheduledJob } from '../../src/jobs/schedule/schedule-settings.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
@@ -12,11 +12,11 @@ import type { RequestRow } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys, padded } from '../../src/scheduler/state/model/row-keys.ts';
-import type { FireRow, GenerationRow, RunRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
+import type { FireRow, GenerationRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { hasEnded, stateOf } from '../../src/scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
-import { isBehindKey, turnsOf } from '../../src/scheduler/state/queue/serial-queues.ts';
 import { type Machine, makeJob } from './machine.ts';
-import { checkQueues } from './queue-invariants.ts';
+import { checkQueues, entriesUnder, timersIn } from './queue-invariants.ts';
 import { checkWorkflows } from './workflow-invariants.ts';
 
 /** What must hold of the rows after every entry. Throws at the first thing that does not. */
@@ -27,15 +27,12 @@ export function checkState(machine: Machine): void {
   checkQueues(machine.state.meta, rows);
   checkChildren(rows);
   checkWorkflows(rows);
-  checkEnded(rows);
   checkListed(rows);
   checkFailures(rows);
   checkAudit(machine, rows);
   checkVersions(rows);
   for (const [, row] of rows) {
     if (row.type !== 'job') continue;
-    checkOpenRuns(machine, row.uid);
-    checkDelayedRuns(machine, row.uid);
     checkLedger(machine, row.uid);
     const { nextMs, checkMs } = machine.status(row.uid);
     assert.equal(nextMs === null || rows.has(keys.due(nextMs, row.uid)), true, `${row.uid} is in the due index`);
@@ -52,9 +49,7 @@ function checkHash(machine: Machine, rows: ReadonlyMap<string, StateRow>): void 
 function checkCounts(machine: Machine, rows: ReadonlyMap<string, StateRow>): void {
   const count = (type: StateRow['type']) => [...rows.values()].filter((row) => row.type === type).length;
   const { meta } = machine.state;
-  assert.equal(count('wait'), meta.waits, 'waits are counted');
   assert.equal(count('job'), meta.jobs, 'jobs are counted');
-  assert.equal(count('later'), meta.later ?? 0, 'what happens later is counted');
   assert.equal(count('name'), meta.jobs, 'each job has its name');
   assert.equal(count('status'), meta.jobs, 'each job has its status');
   assert.equal(count('orphans'), meta.orphans, 'children without a parent are counted');
@@ -68,25 +63,13 @@ function checkCounts(machine: Machine, rows: ReadonlyMap<string, StateRow>): voi
   const aside = [...rows.values()].filter((row) => row.type === 'request' && row.isAside === true).length;
   checkRequests(machine, count('request') - aside);
   checkKeys(rows);
-  checkLines(rows);
   checkBatches(rows);
   const due = [...rows.values()].filter((row) => row.type === 'status' && row.nextMs !== null).length;
   assert.equal(count('due'), due, 'the due index has nothing else');
   const checked = [...rows.values()].filter((row) => row.type === 'status' && row.checkMs !== null).length;
   assert.equal(count('check'), checked, 'each check belongs to a job');
-  const assigned = [...rows.values()].filter((row) => row.type === 'execution' && row.state === 'assigned').length;
   const held = [...rows.values()].reduce((sum, row) => sum + (row.type === 'held' ? row.attempts : 0), 0);
-  assert.equal(count('open'), assigned + held, 'what is open is assigned, or holds units of a deleted job');
-}
-
-/** The index of ended runs names no run that is not kept. */
-function checkEnded(rows: ReadonlyMap<string, StateRow>): void {
-  for (const [key, row] of rows) {
-    if (row.type !== 'ended') continue;
-    const [, at, id = ''] = key.split('/');
-    const run = rows.get(keys.run(...partsOfRun(id)));
-    assert.ok(run?.type === 'run' && run.finishedMs === Number(at) && run.state === row.state, `${id} has ended so`);
-  }
+  assert.equal(count('open'), held, 'each open row holds units of a deleted job');
 }
 
 /** Each list has all its numbers, in the order of the log, and says when it begins. */
@@ -120,16 +103,19 @@ function checkVersions(rows: ReadonlyMap<string, StateRow>): void {
 
 /** Each ended run stands in one list of its job, and the lists have nothing else. */
 function checkListed(rows: ReadonlyMap<string, StateRow>): void {
-  const ended = [...rows.values()].flatMap((row) => (row.type === 'run' && isFinished(row.state) ? [row.id] : []));
+  const ended = [...rows.values()].flatMap((row) => (row.type === 'run' && hasEnded(row) ? [row.id] : []));
   const listed = [...rows].flatMap(([key, row]) => {
     const isListed = row.type === 'finished' || (row.type === 'failure' && row.isUnlisted === true);
     return isListed ? [`${uidFromKey(key.split('/')[1] ?? '')}-${row.run}`] : [];
   });
+  for (const [key, entry] of entriesUnder(rows, 'history/'))
+    listed.push(`${keys.uidAtEnd(key)}-${entry.split('/')[1]}`);
   assert.deepEqual(listed.sort(), ended.sort(), 'each ended run is listed once');
 }
 
 /** Each job's kept failures are linked in order, counted in total and by error, and have a timer. */
 function checkFailures(rows: ReadonlyMap<string, StateRow>): void {
+  const timers = timersIn(rows).filter(([id]) => id.endsWith('-r'));
   const counts = { failure: 0, errors: 0, timers: 0 };
   for (const [statusKey, status] of rows) {
     if (status.type !== 'status') continue;
@@ -143,7 +129,7 @@ function checkFailures(rows: ReadonlyMap<string, StateRow>): void {
         `failure ${number} is linked`,
       );
       const run = rows.get(keys.run(uid, row.run));
-      assert.ok(run?.type === 'run' && run.failure === number && isProblem(run.state), `${row.run} has failed`);
+      assert.ok(run?.type === 'run' && run.failure === number && isProblem(stateOf(run)), `${row.run} has failed`);
       assert.ok(run.retriedAs === undefined && run.isDiscarded === undefined, `${run.id} is not settled`);
       groups[row.group] = (groups[row.group] ?? 0) + 1;
       [older, number] = [number, row.newer];
@@ -154,7 +140,7 @@ function checkFailures(rows: ReadonlyMap<string, StateRow>): void {
     assert.deepEqual(Object.fromEntries(stored), groups, `failures of ${uid} are counted by error`);
     const { retentionMs } = status;
     assert.ok(
-      retentionMs === null ? count === 0 : rows.has(keys.later(retentionMs, `${uid}-r`)),
+      retentionMs === null ? count === 0 : timers.some(([id, atMs]) => id === `${uid}-r` && atMs === retentionMs),
       `${uid} has its timer`,
     );
     counts.failure += count;
@@ -162,7 +148,7 @@ function checkFailures(rows: ReadonlyMap<string, StateRow>): void {
     counts.timers += retentionMs === null ? 0 : 1;
   }
   const keysLike = (pattern: RegExp) => [...rows.keys()].filter((key) => pattern.test(key)).length;
-  const found = { failure: keysLike(/^failure\//), errors: keysLike(/^errors\//), timers: keysLike(/^later\/.*-r$/) };
+  const found = { failure: keysLike(/^failure\//), errors: keysLike(/^errors\//), timers: timers.length };
   assert.deepEqual(found, counts, 'each row of retention belongs to a job');
 }
 
@@ -206,7 +192,7 @@ function checkKeys(rows: ReadonlyMap<string, StateRow>): void {
   for (const [key, row] of rows) {
     if (row.type !== 'key') continue;
     const run = rows.get(`run/${key.split('/')[1]}/${row.run}`);
-    const isOpen = run?.type === 'run' && !isFinished(run.state) && run.key !== undefined;
+    const isOpen = run?.type === 'run' && !hasEnded(run) && run.key !== undefined;
     assert.ok(isOpen || (row.untilMs !== undefined && row.ended !== undefined), `${key} belongs to an open run`);
   }
 }
@@ -218,87 +204,10 @@ function checkBatches(rows: ReadonlyMap<string, StateRow>): void {
     const { runs, succeeded, failed, cancelled, missed, isWhole, endedMs } = row;
     const id = key.slice('batch/'.length);
     const isOpen = (other: StateRow) =>
-      other.type === 'run'
-        ? other.batch === id && !isFinished(other.state)
-        : other.type === 'member' && other.batch === id;
+      other.type === 'run' ? other.batch === id && !hasEnded(other) : other.type === 'member' && other.batch === id;
     const open = [...rows.values()].filter(isOpen);
     assert.equal(runs - succeeded - failed - cancelled - missed, open.length, `${key} counts its runs`);
     assert.equal(endedMs !== null, isWhole && open.length === 0, `${key} has ended with its last run`);
-  }
-}
-
-/** Open runs have the turns, and the others wait behind them, linked both ways. */
-function checkLines(rows: ReadonlyMap<string, StateRow>): void {
-  let listed = 0;
-  for (const [key, line] of rows) {
-    if (line.type !== 'line') continue;
-    const runOf = (own: string) => rows.get(`run/${key.split('/')[1]}/${own}`) as RunRow | undefined;
-    const isOpen = (run: RunRow | undefined) => run !== undefined && !isFinished(run.state);
-    assert.ok(turnsOf(line).map(runOf).every(isOpen), `${key}: open runs have the turns`);
-    assert.ok(line.turn !== undefined || line.timerMs !== undefined, `${key}: a run or a timer will continue it`);
-    let ahead: string | undefined;
-    for (let own = line.first; own !== undefined; listed += 1) {
-      const run = runOf(own);
-      assert.ok(run !== undefined && run.ahead === ahead, `${key}: ${own} waits behind ${ahead}`);
-      const wait = rows.get(keys.wait(run.id, null));
-      const isPassed = wait?.type === 'wait' && wait.isBehind === true;
-      assert.ok(run.state === 'delayed' || isPassed, `${key}: ${own} waits for its turn`);
-      ahead = own;
-      own = run.behind;
-    }
-    assert.equal(line.last, ahead, `${key} ends with its last run`);
-  }
-  const waiting = [...rows.values()].filter(
-    (row) => (row.type === 'run' && isBehindKey(row)) || (row.type === 'wait' && row.isBehind === true),
-  );
-  assert.equal(listed, waiting.length, 'each run that waits for its turn stands in a line');
-  const behind = waiting.flatMap((row) => (row.type === 'run' && row.isBehind === true ? [keys.behind(row.id)] : []));
-  const indexed = [...rows.keys()].filter((key) => key.startsWith('behind/'));
-  assert.deepEqual(indexed.sort(), behind.sort(), 'each run behind its key is indexed');
-  for (const [key, row] of rows) if (row.type === 'status') checkKeysOfJob(rows, keys.uidAtEnd(key), row);
-}
-
-/** The job counts its runs behind keys, and lists exactly the keys that are marked as listed. */
-function checkKeysOfJob(rows: ReadonlyMap<string, StateRow>, uid: string, { behindRuns, keysHead }: StatusRow): void {
-  const rowsUnder = (prefix: string) => [...rows].flatMap(([key, row]) => (key.startsWith(prefix) ? [row] : []));
-  assert.equal(rowsUnder(keys.behind(`${uid}-`)).length, behindRuns, `${uid} counts its runs behind keys`);
-  let count = 0;
-  for (let hash = keysHead, newer: string | null = null; hash !== null; count += 1) {
-    const line: StateRow | undefined = rows.get(keys.line(uid, hash));
-    assert.ok(line?.type === 'line' && line.first !== undefined && line.listed?.newer === newer, `${hash} is listed`);
-    newer = hash;
-    hash = line.listed.older;
-  }
-  const marked = rowsUnder(keys.line(uid, '')).filter((row) => row.type === 'line' && row.listed !== undefined);
-  assert.equal(count, marked.length, `${uid} lists its keys`);
-}
-
-function checkDelayedRuns(machine: Machine, uid: string): void {
-  const { delayedRuns, delayedHead } = machine.status(uid);
-  let count = 0;
-  for (let key = delayedHead, newer: string | null = null; key !== null; count += 1) {
-    const run: RunRow | undefined = machine.state.get<RunRow>(keys.run(uid, key));
-    assert.ok(run?.state === 'delayed' && run.newer === newer, `${uid} has the delayed run ${key}`);
-    const index = run.isBehind === true ? keys.behind(run.id) : keys.later(run.beginsMs ?? 0, run.id);
-    assert.ok(machine.state.has(index), `run ${run.id} begins at its time or in its turn`);
-    newer = key;
-    key = run.older;
-  }
-  assert.equal(count, delayedRuns, 'delayed runs are counted');
-}
-
-function checkOpenRuns(machine: Machine, uid: string): void {
-  const runs = machine.openRuns(uid);
-  assert.equal(runs.length, machine.status(uid).openRuns, 'open runs are counted');
-  let newer: string | null = null;
-  for (const run of runs) {
-    assert.equal(isFinished(run.state), false, `run ${run.id} is open`);
-    assert.equal(run.newer, newer, `run ${run.id} knows its newer neighbour`);
-    newer = run.id.slice(run.id.lastIndexOf('-') + 1);
-    const isWaiting = machine.state.has(keys.wait(run.id, null));
-    const isQueued = machine.status(uid).queued === newer;
-    assert.equal(isWaiting || isQueued, run.state === 'pending', `run ${run.id} waits for a place, or for other runs`);
-    assert.equal(isWaiting && isQueued, false, `run ${run.id} waits for one thing`);
   }
 }
 
@@ -364,6 +273,6 @@ function sourceOf(machine: Machine, uid: string, generation: number): ScheduledJ
 /** Rows that belong to a job, by its uid. */
 export function rowsOf(machine: Machine, uid: string): string[] {
   return [...machine.rows().keys()].filter((key) =>
-    key.split('/').some((part) => part.startsWith(`${uid}-`) || uidFromKey(part) === uid),
+    key.split('/').some((part) => part === uid || part.startsWith(`${uid}-`) || uidFromKey(part) === uid),
   );
 }

@@ -185,13 +185,6 @@ export const LARGEST: Entries = {
     machine.nowMs += MINUTE_MS;
     return { type: 'end-delays', nowMs: machine.nowMs, ids };
   },
-  'end-backoffs': (machine) => {
-    nodes(machine, 1);
-    machine.put({ name: 'job', retries: 1 });
-    const waits = many(COMMAND_ITEMS_MAX, () => ({ run: runOf(machine, 'job'), ordinal: 0 }));
-    for (const { run } of waits) machine.finish(`${run}-0-1`, 'failed');
-    return { type: 'end-backoffs', nowMs: machine.nowMs + 60_000, waits };
-  },
   expire: (machine) => {
     const waits = waiting(machine).map((run) => ({ run, ordinal: null }));
     return { type: 'expire', nowMs: machine.nowMs, waits, isRestored: true };

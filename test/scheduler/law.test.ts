@@ -6,7 +6,6 @@ import { HAPPENINGS, type Happening } from '../../src/jobs/happening.ts';
 import { countInstants } from '../../src/jobs/schedule/next.ts';
 import { LeaderCache } from '../../src/scheduler/leader/cache/leader-cache.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import { waitsOfLane } from '../../src/scheduler/state/queue/lanes.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
 import { checkState } from './invariants.ts';

@@ -29,12 +29,24 @@ import type {
   JobRow,
   NameRow,
   NodeRow,
-  RunRow,
   StateRow,
 } from '../../src/scheduler/state/model/rows.ts';
+import { openRunIds } from '../../src/scheduler/state/model/run-index.ts';
+import {
+  findAttempt,
+  findRun,
+  type RunRow,
+  reasonOf,
+  stateOf,
+  type Wait,
+  type WaitId,
+  waitOf,
+} from '../../src/scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
+import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { type CrashMode, MemoryDatabase } from '../store/memory-storage.ts';
+import { timersIn } from './queue-invariants.ts';
 
 /** As if this were the next build that does something new. */
 export const NEXT_LEVEL = KNOWN_LEVEL + 1;
@@ -78,6 +90,13 @@ export function makeSubmission(intent: Intent, requestId: string, changes: Parti
 
 export function makeCall(intent: Intent, requestId: string, callId = requestId): WriteCall {
   return callOf(makeSubmission(intent, requestId), callId);
+}
+
+/** A run's row, with the `state` and `reason` that the API derives from it. */
+export type SeenRun = Omit<RunRow, 'reason'> & Pick<RunView, 'state' | 'reason'>;
+
+export function seenRun(row: RunRow): SeenRun {
+  return { ...row, state: stateOf(row), reason: reasonOf(row) };
 }
 
 /** A state with the log that feeds it: commands go in as bytes, as a server gets them. Time is what `nowMs` says. */
@@ -216,14 +235,30 @@ export class Machine {
     return statusRow(this.state, uid);
   }
 
-  run(id: string): RunRow | undefined {
-    const cut = id.lastIndexOf('-');
-    return this.state.get<RunRow>(keys.run(id.slice(0, cut), id.slice(cut + 1)));
+  run(id: string): SeenRun | undefined {
+    const row = findRun(this.state, id);
+    return row && seenRun(row);
   }
 
   execution(run: string, ordinal: number, attempt: number): ExecutionRow | undefined {
-    const cut = run.lastIndexOf('-');
-    return this.state.get<ExecutionRow>(keys.execution(run.slice(0, cut), run.slice(cut + 1), ordinal, attempt));
+    return findAttempt(this.state, `${run}-${ordinal}-${attempt}`)?.row;
+  }
+
+  wait(run: string, ordinal: number | null = null): Wait | undefined {
+    return waitOf(this.state, findRun(this.state, run), ordinal);
+  }
+
+  endBackoffs(waits: readonly WaitId[]): void {
+    this.apply({
+      type: 'end-delays',
+      nowMs: this.nowMs,
+      ids: waits.map(({ run, ordinal }) => `${run}.${ordinal ?? ''}`),
+    });
+  }
+
+  /** All timers, the earliest first. */
+  timers(): (readonly [id: string, atMs: number])[] {
+    return timersIn(this.rows()).sort(([, left], [, right]) => left - right);
   }
 
   /** Oldest first. */
@@ -247,14 +282,9 @@ export class Machine {
   }
 
   /** Runs of a job that are open, newest first. */
-  openRuns(uid: string): RunRow[] {
-    const runs: RunRow[] = [];
-    for (let key = this.status(uid).openHead; key !== null; ) {
-      const run = this.state.get<RunRow>(keys.run(uid, key)) as RunRow;
-      runs.push(run);
-      key = run.older;
-    }
-    return runs;
+  openRuns(uid: string): SeenRun[] {
+    const runs = [...openRunIds(this.state, uid)].map((id) => this.run(id) as SeenRun);
+    return runs.sort((left, right) => (left.group < right.group ? 1 : -1));
   }
 
   /** All rows but meta and hash, disk and overlay together. */

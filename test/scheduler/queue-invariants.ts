@@ -1,51 +1,154 @@
+/** The indexes, timers and counters must say exactly what the rows of runs and waits say. */
+
 import assert from 'node:assert/strict';
-import { partsOfRun } from '../../src/jobs/ids.ts';
-import { FORMAT_2_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { hashKey, parseRunId, partsOfRun } from '../../src/jobs/ids.ts';
+import { CAUSE } from '../../src/jobs/run.ts';
+import { hashRow } from '../../src/scheduler/state/core/state.ts';
+import { attemptsOfTarget, lastOfTarget } from '../../src/scheduler/state/history/large-run.ts';
+import type { SerialQueueRow } from '../../src/scheduler/state/model/queue-rows.ts';
+import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { MetaRow, RunRow, StateRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
-import { deadlineOf } from '../../src/scheduler/state/queue/job-queue.ts';
-import { waitsOfLane } from '../../src/scheduler/state/queue/lanes.ts';
+import type { MetaRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
+import {
+  type Listing,
+  listingsOfRun,
+  listingsOfWait,
+  parseWaitId,
+  partsOfTimer,
+} from '../../src/scheduler/state/model/run-index.ts';
+import { findRun, hasEnded, type RunRow, stateOf, type Wait } from '../../src/scheduler/state/model/run-row.ts';
+import { entriesOf, type IndexSource } from '../../src/scheduler/state/model/sorted-index.ts';
 
-/** The lanes, the deadline index and the counters say exactly what the wait rows say. */
-export function checkQueues(meta: MetaRow, rows: ReadonlyMap<string, StateRow>): void {
-  const source = { get: <Row>(key: string) => rows.get(key) as Row | undefined };
-  const keysOf = (type: StateRow['type']) => [...rows].flatMap(([key, row]) => (row.type === type ? [key] : [])).sort();
-  const waits = [...rows.values()].filter((row): row is WaitRow => row.type === 'wait' && row.phase !== undefined);
-  if (meta.featureLevel >= FORMAT_2_LEVEL) assert.equal(meta.waits, waits.length, 'every wait is indexed');
-  assert.equal(meta.lanes ?? 0, keysOf('lane').length, 'lanes are counted');
+type Rows = ReadonlyMap<string, StateRow>;
 
-  let linked = 0;
-  for (const [key, row] of rows) {
-    if (row.type !== 'lane') continue;
-    const { uid, id } = keys.partsOfLane(key);
-    const own = [...waitsOfLane(source, uid, id)];
-    const links = own.map(({ run, ordinal }) => keys.wait(run, ordinal).slice(`wait/${uid}-`.length));
-    assert.deepEqual(
-      [row.count, row.last, row.fromMs],
-      [own.length, links.at(-1), own[0]?.fromMs],
-      `${key} has its ends`,
-    );
-    for (const [at, { phase, lane, ahead }] of own.entries())
-      assert.deepEqual([phase, lane, ahead], ['ready', id, links[at - 1]], `${key} is linked both ways`);
-    linked += own.length;
-  }
-  assert.equal(linked, waits.filter(({ phase }) => phase === 'ready').length, 'each ready wait is in a lane');
+export function sourceOfRows(rows: Rows): IndexSource {
+  return { get: <Row>(key: string) => rows.get(key) as Row | undefined };
+}
 
-  const deadlines = waits.flatMap((wait) => {
-    const atMs = deadlineOf(wait);
-    return atMs === null ? [] : [keys.deadline(atMs, wait.run, wait.ordinal)];
-  });
-  assert.deepEqual(keysOf('deadline'), deadlines.sort(), 'each deadline is indexed');
-
-  const counted = waits.filter(
-    ({ run, ordinal }) => ordinal === null || source.get<RunRow>(keys.run(...partsOfRun(run)))?.targets === 1,
+/** Returns the entries of all indexes whose key has this prefix. */
+export function entriesUnder(rows: Rows, prefix: string): [key: string, entry: string][] {
+  const roots = [...rows].filter(
+    ([key, row]) => row.type === 'index' && key.startsWith(prefix) && !key.startsWith('page/'),
   );
-  for (const [key, row] of rows) {
-    if (row.type !== 'status') continue;
-    const uid = keys.uidAtEnd(key);
-    const own = counted.filter(({ run }) => partsOfRun(run)[0] === uid);
-    const backoffs = own.filter(({ phase }) => phase === 'backoff').length;
-    assert.deepEqual([row.waitingRuns, row.backoffRuns], [own.length - backoffs, backoffs], `${uid} counts its waits`);
-    assert.equal(row.pendingRuns, own.filter(({ ordinal }) => ordinal === null).length, `${uid} counts pending runs`);
+  return roots.flatMap(([key]) =>
+    [...entriesOf(sourceOfRows(rows), key)].map((entry): [string, string] => [key, entry]),
+  );
+}
+
+export function timersIn(rows: Rows): (readonly [id: string, atMs: number])[] {
+  return entriesUnder(rows, 'timers/').map(([, entry]) => partsOfTimer(entry));
+}
+
+export function waitsIn(rows: Rows): Wait[] {
+  return [...rows.values()].flatMap((row) => (row.type === 'wait' ? row : row.type === 'run' ? (row.wait ?? []) : []));
+}
+
+export function checkQueues(meta: MetaRow, rows: Rows): void {
+  const runs = [...rows.values()].filter((row) => row.type === 'run');
+  const waits = waitsIn(rows);
+  const lanes = new Set(waits.flatMap(({ run, lane }) => (lane === undefined ? [] : `${partsOfRun(run)[0]} ${lane}`)));
+  assert.equal(meta.waits, waits.length, 'waits are counted');
+  assert.equal(meta.lanes ?? 0, lanes.size, 'lanes are counted');
+  assert.equal(meta.later ?? 0, timersIn(rows).length, 'timers are counted');
+  checkIndexes(rows, runs);
+  checkTargets(rows, runs);
+  checkCounters(rows, runs);
+  checkTurns(rows, runs);
+}
+
+function checkIndexes(rows: Rows, runs: readonly RunRow[]): void {
+  const source = sourceOfRows(rows);
+  const text = (uid: string, { index, entry }: Listing) =>
+    index === 'deadline'
+      ? entry
+      : `${index === 'ended' ? keys.ended : index === 'timers' ? keys.timers(uid) : keys.runs(uid)} ${entry}`;
+  const expected = runs.flatMap((run) => listingsOfRun(run).map((one) => text(partsOfRun(run.id)[0], one)));
+  for (const row of rows.values())
+    if (row.type === 'wait')
+      expected.push(
+        ...listingsOfWait(findRun(source, row.run) as RunRow, row).map((one) => text(partsOfRun(row.run)[0], one)),
+      );
+  const timers = entriesUnder(rows, 'timers/').filter(([, entry]) =>
+    parseRunId(parseWaitId(partsOfTimer(entry)[0]).run),
+  );
+  const keysUnder = (prefix: string) => [...rows.keys()].filter((key) => key.startsWith(prefix)).sort();
+  const found = [...entriesUnder(rows, 'runs/'), ...entriesUnder(rows, keys.ended), ...timers].map((one) =>
+    one.join(' '),
+  );
+  assert.deepEqual([...found, ...keysUnder('deadline/')].sort(), expected.sort(), 'the indexes follow from the runs');
+
+  const earliest = keysUnder('timers/').map((key) => {
+    const [first = ''] = entriesOf(source, key);
+    return keys.later(partsOfTimer(first)[1], key.slice('timers/'.length));
+  });
+  assert.deepEqual(keysUnder('later/'), earliest.sort(), 'each owner of timers is listed under its earliest');
+  const stored = [...rows.values()].flatMap((row) => (row.type === 'index' ? row.lists.flat() : []));
+  assert.equal(entriesUnder(rows, '').length, stored.length, 'each page of an index is reachable');
+  for (const [key, entry] of entriesUnder(rows, 'history/')) {
+    const [, own = '', , , hash] = entry.split('/');
+    const at = keys.run(keys.uidAtEnd(key), own);
+    if (hash !== undefined)
+      assert.equal(Number(hash), hashRow(at, encodeRow(rows.get(at) as RunRow)), `${at} is as sealed`);
+  }
+}
+
+function checkTargets(rows: Rows, runs: readonly RunRow[]): void {
+  const source = sourceOfRows(rows);
+  let attemptRows = 0;
+  for (const run of runs) {
+    const targets = Array.from({ length: run.targets }, (_, ordinal) => ordinal);
+    for (const ordinal of targets) attemptRows += attemptsOfTarget(source, run, ordinal) - (ordinal === 0 ? 1 : 0);
+    if (!rows.has(keys.job(partsOfRun(run.id)[0]))) continue;
+    const isOpen = (ordinal: number) =>
+      lastOfTarget(source, run, ordinal)?.state === 'assigned' || rows.has(keys.wait(run.id, ordinal));
+    const open = run.phase === 'running' ? (run.tally?.open ?? 1) : 0;
+    assert.equal(targets.filter(isOpen).length, open, `${run.id} counts its open targets`);
+  }
+  assert.equal(
+    [...rows.values()].filter(({ type }) => type === 'execution').length,
+    attemptRows,
+    'each attempt has a run',
+  );
+}
+
+function checkCounters(rows: Rows, runs: readonly RunRow[]): void {
+  const byJob = new Map<string, RunRow[]>();
+  for (const run of runs) byJob.get(partsOfRun(run.id)[0])?.push(run) ?? byJob.set(partsOfRun(run.id)[0], [run]);
+  for (const [key, status] of rows) {
+    if (status.type !== 'status') continue;
+    const own = byJob.get(keys.uidAtEnd(key)) ?? [];
+    const inPhase = (phase: string) => own.filter((run) => run.phase === phase).length;
+    const phases = Object.fromEntries(
+      ['waiting', 'delayed', 'retrying', 'running'].map((phase) => [phase, inPhase(phase)]),
+    );
+    assert.deepEqual(runCounts(status), phases, `${key} counts its runs by phase`);
+    const open = own.filter((run) => ['pending', 'running'].includes(stateOf(run)));
+    const backfills = open.filter(({ cause }) => cause === CAUSE.backfill);
+    assert.deepEqual(
+      [status.openRuns, status.backfills],
+      [open.length, backfills.length],
+      `${key} counts its open runs`,
+    );
+    const queued = own.filter(({ on }) => on === 'overlap').map(({ id }) => partsOfRun(id)[1]);
+    assert.deepEqual(queued, status.queued === null ? [] : [status.queued], `${key} has its queued run`);
+  }
+}
+
+function checkTurns(rows: Rows, runs: readonly RunRow[]): void {
+  for (const [key, line] of rows) {
+    if (line.type !== 'line') continue;
+    const holders = line.turns.map((own) => rows.get(`run/${key.split('/')[1]}/${own}`) as RunRow | undefined);
+    assert.ok(
+      holders.every((run) => run !== undefined && !hasEnded(run)),
+      `${key}: active runs have the turns`,
+    );
+    assert.ok(holders.length > 0 || line.timerMs !== undefined, `${key}: a run or a timer will continue it`);
+  }
+  for (const run of runs) {
+    const [uid, own] = partsOfRun(run.id);
+    if (run.line === undefined || hasEnded(run) || run.phase === 'delayed' || !rows.has(keys.job(uid))) continue;
+    const line = rows.get(keys.line(uid, hashKey(run.line))) as SerialQueueRow | undefined;
+    assert.equal(line?.turns.includes(own), run.on !== 'key', `${run.id} has a turn, or is behind its key`);
   }
 }

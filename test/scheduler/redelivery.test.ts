@@ -5,8 +5,9 @@ import type { ExecutionOutcome, Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { FREE_ATTEMPTS_MAX } from '../../src/jobs/runs/retry.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { NodeRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
+import type { WaitRow } from '../../src/scheduler/state/model/run-row.ts';
 import { checkState } from './invariants.ts';
 import { Machine } from './machine.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
-import { historyOf, retainedRuns } from '../../src/scheduler/state/model/reader.ts';
+import { historyOf, retainedRuns } from '../../src/scheduler/state/model/run-history.ts';
 import { FrozenMachine } from './frozen-machine.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';

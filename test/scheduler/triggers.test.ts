@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish } from './machine.ts';
 

@@ -3,7 +3,6 @@ import type { Job } from '../../src/jobs/job.ts';
 import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import type { WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, stepViews, workflowView } from '../../src/scheduler/state/model/workflow-views.ts';
 import { checkState } from './invariants.ts';
@@ -79,7 +78,7 @@ export function graph(jobs: Record<string, string | Partial<Job>>) {
         machine.apply({ type: 'assign', nowMs, items: [{ run: run.id, ordinal: null, targets: [target] }] });
       machine.finish(`${run.id}-0-1`, outcome, { result: JSON.stringify(run.id) });
       check();
-      return machine.run(run.id) as RunRow;
+      return machine.run(run.id) as SeenRun;
     },
     advance(ms: number) {
       machine.nowMs += ms;
@@ -90,6 +89,6 @@ export function graph(jobs: Record<string, string | Partial<Job>>) {
 
 export const DIAMOND = { a: '', b: 'a', c: 'a', d: 'b, c' };
 
-export function parentRuns(run: RunRow | undefined) {
+export function parentRuns(run: SeenRun | undefined) {
   return run?.parents?.map((parent) => parent.run).sort();
 }

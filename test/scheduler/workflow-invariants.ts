@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { partsOfRun } from '../../src/jobs/ids.ts';
-import { isFinished } from '../../src/jobs/run.ts';
 import { NO_STEPS, stepKindOf } from '../../src/jobs/workflows/workflow.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { hasEnded } from '../../src/scheduler/state/model/run-row.ts';
 import { WORKFLOW_LISTS, type WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
 
@@ -25,7 +25,7 @@ export function checkWorkflows(rows: Rows): void {
   let listed = 0;
   let timers = workflows.filter(({ timerMs }) => timerMs !== undefined).length + count('join');
   for (const row of all) {
-    if (row.type === 'run' && row.workflow !== undefined && !isFinished(row.state)) {
+    if (row.type === 'run' && row.workflow !== undefined && !hasEnded(row)) {
       const step = rows.get(keys.step(row.workflow.id, row.job));
       assert.ok(step?.type === 'step' && step.run === row.id && step.state === 'active', `${row.id} is a step`);
     }
@@ -34,7 +34,7 @@ export function checkWorkflows(rows: Rows): void {
     if (row.timerMs !== undefined) timers += 1;
   }
   assert.equal(count('ended-workflow'), listed, 'the lists of ended workflow runs have no gaps');
-  const stored = [...rows.keys()].filter((key) => /^later\/.*-.*-(w\w{26}|x|d\w+)$/.test(key));
+  const stored = timersIn(rows).filter(([id]) => /-(w\w{26}|x|d\w+)$/.test(id));
   assert.equal(stored.length, timers, 'each timer belongs to a workflow run, a list or a join');
 }
 
@@ -48,7 +48,7 @@ function checkWorkflow(rows: Rows, workflow: WorkflowRow, notifying: readonly st
   for (const step of steps) {
     counts[stepKindOf(step)] += 1;
     const run = step.state === 'active' ? rows.get(keys.run(...partsOfRun(step.run ?? ''))) : undefined;
-    assert.equal(step.state === 'active', run?.type === 'run' && !isFinished(run.state), `${step.job} has its run`);
+    assert.equal(step.state === 'active', run?.type === 'run' && !hasEnded(run), `${step.job} has its run`);
     assert.ok(step.match === undefined || step.untilMs !== undefined, `${step.job} does not wait for ever`);
     assert.ok(step.untilMs === undefined || timerMs !== undefined, `${step.job} has a timer`);
     assert.ok(workflow.cursor !== undefined || (timerMs ?? 0) <= (step.untilMs ?? Infinity), `${step.job} expires`);
@@ -59,7 +59,10 @@ function checkWorkflow(rows: Rows, workflow: WorkflowRow, notifying: readonly st
   const matching = steps.filter(({ match }) => match !== undefined).length;
   assert.deepEqual([workflow.notifying, workflow.matching], [marked.length, matching]);
   assert.equal(endedMs === null, counts.waiting + counts.active + marked.length > 0, `${id} ends with its last step`);
-  assert.ok(timerMs === undefined || rows.has(keys.later(timerMs, id)), `${id} has its timer`);
+  assert.ok(
+    timerMs === undefined || timersIn(rows).some((timer) => timer[0] === id && timer[1] === timerMs),
+    `${id} has its timer`,
+  );
   const willContinue = counts.active + marked.length > 0 || timerMs !== undefined;
   assert.ok(endedMs !== null || willContinue, `${id} is not stuck`);
   return steps.length;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { awaitsParents } from '../../src/scheduler/state/dependencies/parent-runs.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { NOON_MS } from './machine.ts';
 import { DAY_MS, graph, HOUR_MS, parentRuns } from './workflow-graph.ts';
 

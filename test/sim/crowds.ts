@@ -8,7 +8,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { letAllRun } from './pause.ts';
 import { stateOf } from './standing.ts';

@@ -9,11 +9,10 @@ import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import type { SerialQueueRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { isBatch } from '../../src/scheduler/state/queue/batches.ts';
 import { openRuns } from '../../src/scheduler/state/queue/long-waits.ts';
-import { isKey } from '../../src/scheduler/state/queue/run-keys.ts';
-import { isBehindKey, turnsOf } from '../../src/scheduler/state/queue/serial-queues.ts';
 import { check } from './violation.ts';
 
 /** For an entry, and for a leader that has just begun. */

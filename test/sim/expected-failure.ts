@@ -9,7 +9,7 @@ import { jobOfRun } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 
 export const EXPECTED_FAILURE = 'expected failure: all-nodes run missed after every node was skipped';
 

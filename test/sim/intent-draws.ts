@@ -20,7 +20,8 @@ import type {
 } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordChange, RecordKind, Records } from '../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { FinishedRow, JobRow, NameRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { FinishedRow, JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { findWorkflow, stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';

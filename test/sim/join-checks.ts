@@ -6,7 +6,7 @@ import { causeOfRun } from '../../src/jobs/ids.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
 import type { WorkflowContext } from '../../src/jobs/workflows/workflow.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../../src/scheduler/state/model/status-row.ts';
 import type { StepRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { fits, type GraphJob, type JobGraph } from './job-graph.ts';

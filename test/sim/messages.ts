@@ -12,7 +12,7 @@ import type { NotificationSubscription } from '../../src/messages/subscriptions.
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { between, chance, SOURCES, sourceFor } from './draw.ts';
 import { check } from './violation.ts';
 import type { World } from './world.ts';

@@ -7,7 +7,8 @@ import { priorityOfCause } from '../../src/scheduler/leader/cache/priorities.ts'
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, RunRow, WaitRow } from '../../src/scheduler/state/model/rows.ts';
+import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow, WaitRow } from '../../src/scheduler/state/model/run-row.ts';
 import { check } from './violation.ts';
 
 const STEP_MS = 60_000;

@@ -11,7 +11,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
 import { DEFAULT_TIMING, type Timing } from '../../src/node/self.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { drawTrouble, suffer } from './node-trouble.ts';

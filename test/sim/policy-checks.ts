@@ -10,7 +10,8 @@ import { currentVersions } from '../../src/scheduler/state/cluster/records.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, OpenRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { JobRow, OpenRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { check } from './violation.ts';
 

@@ -12,7 +12,7 @@ import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import type { Intent, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { checkBacklogCap } from './backlog-checks.ts';
 import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
 import { commandsOf } from './entry-commands.ts';

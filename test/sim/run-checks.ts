@@ -6,7 +6,7 @@ import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { forbidsOverlapPerNode } from '../../src/scheduler/state/queue/busy-nodes.ts';
 import { isExpectedFailure } from './expected-failure.ts';
 import type { Ledger } from './ledger.ts';

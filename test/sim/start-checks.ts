@@ -10,8 +10,9 @@ import { jobRow, statusRow } from '../../src/scheduler/state/core/apply-context.
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import { type JobRow, NEVER_MS, type RunRow } from '../../src/scheduler/state/model/rows.ts';
+import { type JobRow, NEVER_MS } from '../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import type { SimWorker } from './sim-worker.ts';
 import { listedRuns } from './vain-waits.ts';
 import { check } from './violation.ts';

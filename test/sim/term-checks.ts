@@ -8,7 +8,8 @@ import { CAUSE } from '../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 

@@ -7,7 +7,7 @@ import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import type { StepRow, WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { JobGraph } from './job-graph.ts';
 import { JoinChecks } from './join-checks.ts';

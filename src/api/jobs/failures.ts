@@ -74,7 +74,7 @@ function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOu
     last_line: execution === null ? '' : lastLine(execution.outputTail),
     run: run?.id ?? null,
     node_name: execution?.nodeName ?? null,
-    outcome: missReason === '' ? (run?.state ?? 'failed') : 'missed',
+    outcome: missReason === '' ? (run?.phase ?? 'failed') : 'missed',
     counted_from: writeInstantOrNull(countedFromMs),
     interval_ms: Math.round(intervalMs),
     ...{ next, paused, disabled },

@@ -4,7 +4,7 @@ import { isProblem, type RunState } from '../../jobs/run.ts';
 import type { BatchPartRow, BatchRow } from '../../scheduler/state/model/queue-rows.ts';
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../scheduler/state/model/rows.ts';
+import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 /** A page ends early at either bound, so that it fits into a NATS message and does not hold up other requests. */
@@ -46,10 +46,11 @@ function batchOutcomes(reader: DiskReader, batch: string, range: BatchRange): re
       outcomes.push({ id, state: 'expired', result: null });
       continue;
     }
-    const { state, key, retriedAs } = run;
-    const executions = executionsOf(source, uid, run);
+    const { key, retriedAs } = run;
+    const state = stateOf(run);
+    const executions = executionsOf(source, run);
     const result = executions.findLast((one) => one.state === 'succeeded')?.result ?? null;
-    const error = executions.findLast((one) => one.state !== 'succeeded')?.reason || run.reason;
+    const error = executions.findLast((one) => one.state !== 'succeeded')?.reason || reasonOf(run);
     const outcome = {
       ...{ id, state, result },
       ...(isProblem(state) ? { error } : {}),

@@ -1,21 +1,26 @@
-/**
- * Lists delayed runs, soonest first, from the index by start time (`later/`) or from one job's own list. Runs behind a
- * concurrency key (`behind/`) have no start time, and come last.
- */
+/** Lists delayed runs, soonest first. Runs behind a concurrency key have no start time, and come last. */
 
-import { hashKey, parseRunId } from '../../jobs/ids.ts';
+import { hashKey, parseRunId, parseUid, uidKey } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
+import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import type { RunKeyRow } from '../../scheduler/state/model/queue-rows.ts';
 import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
-import { type NameRow, NEVER_MS, type RunRow } from '../../scheduler/state/model/rows.ts';
-import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { type NameRow, NEVER_MS } from '../../scheduler/state/model/rows.ts';
+import {
+  ownerOfTimer,
+  parseWaitId,
+  partsOfTimer,
+  SECTION,
+  timerEntry,
+  waitIdOfEntry,
+} from '../../scheduler/state/model/run-index.ts';
+import { type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
+import { entriesOf, LAST, positionOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { DiskReader } from './disk-reader.ts';
-import type { RunCursor } from './run-cursor.ts';
+import { cursorAtEntry, entryOfCursor, type RunCursor } from './run-cursor.ts';
 
-/** Up to this many of a job's delayed runs are sorted in memory. Beyond that, the global index is scanned. */
-const SORTED_MAX = 1_000;
 const ROWS_PER_SCAN = 1_000;
-/** The cursor time of runs in `behind/`, which is later than that of any timer. */
+/** The cursor time of runs behind a key, which is later than that of any timer. */
 const BEHIND_AT = padded(NEVER_MS + 1, 15);
 
 export interface FoundRunId {
@@ -32,39 +37,55 @@ export async function* delayedRuns(
   uid: string | null,
   after: RunCursor | null,
 ): AsyncIterable<FoundRunId> {
-  const status = uid === null ? undefined : reader.get<StatusRow>(keys.status(uid));
-  if (uid !== null && status !== undefined && status.delayedRuns <= SORTED_MAX) {
-    yield* inOrder(cursorsOfJob(reader, uid, status), after);
-    return;
+  const behind = after?.at.startsWith(BEHIND_AT) === true ? after : null;
+  if (behind === null)
+    for await (const entry of timersInOrder(
+      reader,
+      uid,
+      after === null ? '' : timerEntry(after.run, Number(after.at.slice(0, BEHIND_AT.length))),
+    )) {
+      const [id, atMs] = partsOfTimer(entry);
+      const place = { list: 'delayed', at: padded(atMs, 15), run: parseWaitId(id).run } as const;
+      // Other timers belong to backoffs, keys and retention.
+      yield parseRunId(id) === undefined ? { place, isPassed: true } : { place };
+    }
+  const afterUid = behind === null ? undefined : parseRunId(behind.run)?.uid;
+  for await (const own of reader.activeJobs(uid)) {
+    if (afterUid !== undefined && uidKey(own) < uidKey(afterUid)) continue;
+    const range = {
+      prefix: SECTION.keyed,
+      after: behind !== null && own === afterUid ? entryOfCursor(behind) : undefined,
+    };
+    for (const entry of entriesOf(reader, keys.runs(own), range))
+      yield { place: cursorAtEntry('delayed', BEHIND_AT, waitIdOfEntry(own, entry).run, entry) };
   }
-  if (after?.at !== BEHIND_AT) yield* runsWithTimers(reader, uid, after);
-  // IDs start with the UID and `-`, and `.` is the next character in ASCII.
-  const [first, last] = uid === null ? ['', '~'] : [`${uid}-`, `${uid}.`];
-  const start = after?.at === BEHIND_AT && after.run >= first ? `${after.run}\0` : first;
-  for await (const rows of reader.pages(keys.behind(start), keys.behind(last), ROWS_PER_SCAN))
-    for (const { key } of rows) yield { place: { list: 'delayed', at: BEHIND_AT, run: key.slice('behind/'.length) } };
 }
 
-async function* runsWithTimers(
-  reader: DiskReader,
-  uid: string | null,
-  after: RunCursor | null,
-): AsyncIterable<FoundRunId> {
-  const from = after === null ? 'later/' : `${keyOf(after)}\0`;
-  for await (const rows of reader.pages(from, 'later0', ROWS_PER_SCAN)) {
-    const last = rows.at(-1);
-    let skipped = 0;
-    for (const row of rows) {
-      const [, at = '', run = ''] = row.key.split('/');
-      const place = { list: 'delayed', at, run } as const;
-      // Other timers belong to keys and batches.
-      const owner = parseRunId(run)?.uid;
-      const isWanted = owner !== undefined && (uid === null || owner === uid);
-      if (isWanted) yield { place, skipped };
-      else if (row === last) yield { place, skipped, isPassed: true };
-      skipped = isWanted ? 0 : skipped + 1;
+/** Merges the jobs' timers. A job's index is opened only once its earliest timer is reached. */
+async function* timersInOrder(reader: DiskReader, uid: string | null, after: string): AsyncIterable<string> {
+  if (uid !== null) return yield* entriesOf(reader, keys.timers(uid), { after });
+  const heads: string[] = [];
+  const owners = new Map<string, Iterator<string, undefined>>();
+  const advance = (owner: string): void => {
+    const entry = owners.get(owner)?.next().value;
+    if (entry !== undefined) heads.splice(positionOf(heads, entry), 0, entry);
+  };
+  function* takeBefore(end: string): Iterable<string> {
+    while (heads.length > 0 && (heads[0] as string) < end) {
+      const entry = heads.shift() as string;
+      yield entry;
+      advance(ownerOfTimer(partsOfTimer(entry)[0]));
     }
   }
+  for await (const rows of reader.pages('later/', 'later0', ROWS_PER_SCAN))
+    for (const { key } of rows) {
+      const [, atMs, owner = ''] = key.split('/');
+      yield* takeBefore(timerEntry('', Number(atMs)));
+      if (owners.has(owner) || parseUid(owner) === undefined || !findStatus(reader, owner)?.delayedRuns) continue;
+      owners.set(owner, entriesOf(reader, keys.timers(owner), { after }));
+      advance(owner);
+    }
+  yield* takeBefore(LAST);
 }
 
 /** Uses the deduplication key index, so it finds at most one run per job. */
@@ -77,7 +98,7 @@ export async function* delayedRunsWithKey(
   const cursors: RunCursor[] = [];
   const hashes = hashesOf(key);
   const lookUp = (own: string) => {
-    for (const run of runsWithKey(reader, own, hashes)) if (run.state === 'delayed') cursors.push(cursorOf(run));
+    for (const run of runsWithKey(reader, own, hashes)) if (stateOf(run) === 'delayed') cursors.push(cursorOf(run));
   };
   if (uid === null) await reader.each<NameRow>('name/', 'name0', (row) => lookUp(row.uid));
   else lookUp(uid);
@@ -102,21 +123,10 @@ function* inOrder(cursors: readonly RunCursor[], after: RunCursor | null): Itera
   for (const place of sorted) if (keyOf(place) > afterKey) yield { place };
 }
 
-function cursorOf({ beginsMs = 0, isBehind, id }: RunRow): RunCursor {
-  return { list: 'delayed', at: isBehind === true ? BEHIND_AT : padded(beginsMs, 15), run: id };
-}
-
-function cursorsOfJob(reader: DiskReader, uid: string, { delayedHead }: StatusRow): RunCursor[] {
-  const cursors: RunCursor[] = [];
-  for (let key = delayedHead; key !== null && cursors.length <= SORTED_MAX; ) {
-    const run: RunRow | undefined = reader.get<RunRow>(keys.run(uid, key));
-    if (run?.state !== 'delayed') break;
-    cursors.push(cursorOf(run));
-    key = run.older;
-  }
-  return cursors;
+function cursorOf({ beginsMs = 0, on, id }: RunRow): RunCursor {
+  return { list: 'delayed', at: on === 'key' ? BEHIND_AT : padded(beginsMs, 15), run: id };
 }
 
 function keyOf({ at, run }: RunCursor): string {
-  return keys.later(Number(at), run);
+  return `${at}/${run}`;
 }

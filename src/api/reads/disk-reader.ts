@@ -8,6 +8,7 @@ import type { MetaRow, StateRow } from '../../scheduler/state/model/rows.ts';
 import type { Row, Storage, StorageSnapshot } from '../../store/storage.ts';
 
 const PAGE_ROWS = 1_000;
+const JOBS_PER_TURN = 200;
 
 export class DiskReader {
   readonly #storage: () => Storage;
@@ -54,6 +55,13 @@ export class DiskReader {
       if (reverse) end = last.key;
       else first = `${last.key}\0`;
     }
+  }
+
+  /** Yields the UIDs of the jobs with active runs other than delayed ones, or only `uid` if that is given. */
+  async *activeJobs(uid: string | null = null): AsyncIterable<string> {
+    if (uid !== null) return yield uid;
+    for await (const rows of this.pages('runs/', 'runs0', JOBS_PER_TURN))
+      for (const { key } of rows) yield keys.uidAtEnd(key);
   }
 
   async each<RowType extends StateRow>(

@@ -2,8 +2,9 @@
 
 import { hasFailed } from '../../jobs/run.ts';
 import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
-import { historyOf } from '../../scheduler/state/model/reader.ts';
-import type { FireRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { FireRow } from '../../scheduler/state/model/rows.ts';
+import { historyOf } from '../../scheduler/state/model/run-history.ts';
+import { type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { JobEntry } from './job-entry.ts';
@@ -88,7 +89,7 @@ function sumOf(
     isLasting: isLasting(job) || (!job.disabled && runs.isLasting),
     lastMs: Math.max(runMs, times.lastMs),
     run,
-    missReason: isRun ? (run?.state === 'missed' ? run.reason : '') : times.reason,
+    missReason: isRun ? (run?.phase === 'missed' ? run.reason : '') : times.reason,
     countedFromMs: runs.countedFromMs,
     intervalMs: plannedIntervalMs(job) ?? (nowMs - (runs.countedFromMs ?? sinceMs)) / Math.max(1, runs.rowsRead),
   };
@@ -127,14 +128,14 @@ async function failedRuns(
     if (sum.rowsRead === RUNS_MAX) return { ...sum, countedFromMs: oldestMs };
     sum.rowsRead += 1;
     oldestMs = run.finishedMs ?? oldestMs;
-    const isFailure = hasFailed(run.state);
+    const isFailure = hasFailed(stateOf(run));
     // A run with overrides says nothing about the job's health.
-    if ((isFailure || run.state === 'succeeded') && run.change === undefined && run.createdMs > newestBeganMs) {
+    if ((isFailure || run.phase === 'succeeded') && run.change === undefined && run.createdMs > newestBeganMs) {
       newestBeganMs = run.createdMs;
       sum.isLasting = isFailure && run.isStopped !== true;
     }
     // Missed scheduled runs are counted by `missedTimes`.
-    const isMissed = run.state === 'missed' && fireTimeOf(run) === null;
+    const isMissed = run.phase === 'missed' && fireTimeOf(run) === null;
     if (!isFailure && !isMissed) continue;
     sum.newest ??= run;
     if (isFailure) sum.failed += 1;

@@ -1,19 +1,29 @@
 /** Iterates over the runs of one job on disk, yielding to the event loop during long scans. */
 
 import { pause } from '../../base/system-clock.ts';
-import { parseExecutionId, parseRunId, partsOfRun, timeOfRunId } from '../../jobs/ids.ts';
-import { historyOf, retainedRuns } from '../../scheduler/state/model/reader.ts';
+import { parseRunId, timeOfRunId } from '../../jobs/ids.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import { historyOf, retainedRuns } from '../../scheduler/state/model/run-history.ts';
+import {
+  groupOfEntry,
+  OPEN_SECTIONS,
+  openRunIds,
+  SECTION,
+  waitIdOfEntry,
+} from '../../scheduler/state/model/run-index.ts';
+import { findRun, type RunRow, type WaitRow } from '../../scheduler/state/model/run-row.ts';
+import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { ExecutionView } from '../../scheduler/state/model/views.ts';
+import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { failureRows } from './kept-failures.ts';
 import { type ExecutionOrder, LIST_MAX, listExecutions } from './list-executions.ts';
 import type { Page } from './list-jobs.ts';
 
 const ROWS_PER_TURN = 200;
+const ENTRIES_PER_TURN = 2_000;
 const HOUR_MS = 3_600_000;
 
 export interface RunsWanted {
@@ -54,7 +64,7 @@ export async function listJobExecutions(
 ): Promise<Page<ExecutionView>> {
   const { openRuns = 0, backoffRuns = 0 } = reader.get<StatusRow>(keys.status(uid)) ?? {};
   const isLong = openRuns > LIST_MAX;
-  const page = await listExecutions(reader, uid, runsOfJob(reader, uid, isLong ? ACTIVE_MAX : LIST_MAX), order);
+  const page = await listExecutions(reader, runsOfJob(reader, uid, isLong ? ACTIVE_MAX : LIST_MAX), order);
   return isLong && backoffRuns > 0 ? { ...page, isCut: true } : page;
 }
 
@@ -69,33 +79,26 @@ export async function* runsOfJob(
 ): AsyncIterable<RunRow> {
   const status = reader.get<StatusRow>(keys.status(uid));
   if (status === undefined) return;
-  yield* openRunsOf(reader, uid, status, activeMax);
+  yield* openRunsOf(reader, uid, activeMax);
   for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) yield run;
 }
 
-async function* openRunsOf(
-  reader: DiskReader,
-  uid: string,
-  { openHead, openRuns }: StatusRow,
-  activeMax: number,
-): AsyncIterable<RunRow> {
-  const assigned = new Set<string>();
-  if (openRuns > activeMax)
-    await reader.each(`open/${uid}-`, `open/${uid}.`, (_row, key) => {
-      assigned.add(parseExecutionId(key.slice('open/'.length))?.run ?? '');
-    });
-  let rows = 0;
-  for (let key = openHead; key !== null && rows < activeMax; ) {
-    if (++rows % ROWS_PER_TURN === 0) await pause();
-    const run: RunRow | undefined = reader.get<RunRow>(keys.run(uid, key));
-    if (run === undefined) break;
-    assigned.delete(run.id);
-    yield run;
-    key = run.older;
+async function* openRunsOf(reader: DiskReader, uid: string, activeMax: number): AsyncIterable<RunRow> {
+  const groups = new Map<string, string>();
+  const running = new Set(openRunIds(reader, uid, [SECTION.running]));
+  for (const prefix of OPEN_SECTIONS) {
+    let left = prefix === SECTION.running ? running.size : Math.min(activeMax, LIST_MAX + 1);
+    for (const entry of entriesOf(reader, keys.runs(uid), { prefix, isReversed: true })) {
+      if (left-- === 0) break;
+      groups.set(waitIdOfEntry(uid, entry).run, groupOfEntry(entry));
+      if (groups.size % ENTRIES_PER_TURN === 0) await pause();
+    }
   }
-  for (const id of [...assigned].reverse()) {
-    const run = reader.get<RunRow>(keys.run(...partsOfRun(id)));
-    if (run?.state === 'running') yield run;
+  const newestFirst = [...groups].sort(([, left], [, right]) => (left < right ? 1 : -1));
+  for (const [position, [id]] of newestFirst.entries()) {
+    const run = position < activeMax || running.has(id) ? findRun(reader, id) : undefined;
+    if (run !== undefined) yield run;
+    if ((position + 1) % ROWS_PER_TURN === 0) await pause();
   }
 }
 
@@ -137,9 +140,10 @@ const WAITS_MAX = 1_000;
 /** The earliest time of a run's pending retry, or null if there is none. */
 export async function nextTryMs(
   reader: DiskReader,
-  { id, state }: Pick<RunRow, 'id' | 'state'>,
+  { id, state }: Pick<RunView, 'id' | 'state'>,
 ): Promise<number | null> {
-  if (state !== 'running') return null;
+  const run = state === 'running' ? findRun(reader, id) : undefined;
+  if (run?.tally === undefined) return run?.wait?.fromMs ?? null;
   const waits = await reader.page(`${keys.wait(id, null)}/`, `${keys.wait(id, null)}0`, WAITS_MAX);
   const times = waits.map(({ value }) => decodeRow<WaitRow>(value).fromMs);
   return times.length === 0 ? null : Math.min(...times);

@@ -6,7 +6,8 @@ import { causeOfFailure, groupsOf } from '../../scheduler/state/failures/error-g
 import type { ErrorGroup, FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 

@@ -1,11 +1,13 @@
 /** Lists executions and nodes. Executions are sorted as small references; only the requested page is read in full. */
 
 import { pause } from '../../base/system-clock.ts';
-import { parseExecutionId, parseRunId } from '../../jobs/ids.ts';
 import { executorsOf } from '../../jobs/placement/node-executors.ts';
+import { assignedAttempts } from '../../scheduler/state/history/large-run.ts';
 import { executionView, type RowSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, NodeRow, OpenRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { ExecutionRow, NodeRow, OpenRow } from '../../scheduler/state/model/rows.ts';
+import { idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
+import { attemptOf, findAttempt, findRun, type RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { ExecutionView, NodeView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { Order, Page } from './list-jobs.ts';
@@ -19,7 +21,8 @@ export type ExecutionOrder = Order<ExecutionSort>;
 
 interface ExecutionRef {
   readonly run: RunRow;
-  readonly key: string;
+  readonly ordinal: number;
+  readonly attempt: number;
   readonly sortKey: number;
 }
 
@@ -28,7 +31,6 @@ const ROWS_PER_TURN = 200;
 /** `runs` are the job's runs, newest first. */
 export async function listExecutions(
   source: RowSource,
-  uid: string,
   runs: AsyncIterable<RunRow>,
   order: ExecutionOrder,
 ): Promise<Page<ExecutionView>> {
@@ -36,7 +38,7 @@ export async function listExecutions(
   let isCut = false;
   let rows = 0;
   for await (const run of runs) {
-    for (const ref of executionRefsOf(source, uid, run, order.sort)) {
+    for (const ref of executionRefsOf(source, run, order.sort)) {
       isCut = refs.length === LIST_MAX;
       if (isCut) break;
       refs.push(ref);
@@ -45,8 +47,8 @@ export async function listExecutions(
     if (isCut) break;
   }
   const items: ExecutionView[] = [];
-  for (const { run, key } of pageOf(refs, order, ({ sortKey }) => sortKey)) {
-    const row = source.get<ExecutionRow>(key);
+  for (const { run, ordinal, attempt } of pageOf(refs, order, ({ sortKey }) => sortKey)) {
+    const row = attemptOf(source, run, ordinal, attempt);
     // The run may have been pruned meanwhile.
     if (row !== undefined) items.push(executionView(run, row));
     if (++rows % ROWS_PER_TURN === 0) await pause();
@@ -83,17 +85,15 @@ export function sortKeyOf(sort: ExecutionSort, attempt: number, times: () => Tim
 }
 
 /** Newest first, starting with the last attempt of the last target. */
-function executionRefsOf(source: RowSource, uid: string, run: RunRow, sort: ExecutionSort): ExecutionRef[] {
+function executionRefsOf(source: RowSource, run: RunRow, sort: ExecutionSort): ExecutionRef[] {
   const refs: ExecutionRef[] = [];
-  const runKey = run.id.slice(run.id.lastIndexOf('-') + 1);
   // With a single target, the run's row already gives the number of attempts.
   const isRowNeeded = run.targets !== 1 || sort === 'started_at' || sort === 'finished_at';
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
-      const key = keys.execution(uid, runKey, ordinal, attempt);
-      const row = isRowNeeded ? source.get<ExecutionRow>(key) : undefined;
+      const row = isRowNeeded ? attemptOf(source, run, ordinal, attempt) : undefined;
       if (isRowNeeded && row === undefined) break;
-      refs.push({ run, key, sortKey: sortKeyOf(sort, attempt, () => row as ExecutionRow) });
+      refs.push({ run, ordinal, attempt, sortKey: sortKeyOf(sort, attempt, () => row as ExecutionRow) });
     }
   }
   return refs.reverse();
@@ -101,20 +101,15 @@ function executionRefsOf(source: RowSource, uid: string, run: RunRow, sort: Exec
 
 /** Reads an execution by ID. Undefined if it is unknown or has been pruned. */
 export function readExecution(reader: DiskReader, id: string): ExecutionView | undefined {
-  const parts = parseExecutionId(id);
-  const ref = parts && parseRunId(parts.run);
-  if (parts === undefined || ref === undefined) return undefined;
-  const key = `${ref.cause}${ref.key}`;
-  const run = reader.get<RunRow>(keys.run(ref.uid, key));
-  const row = reader.get<ExecutionRow>(keys.execution(ref.uid, key, parts.ordinal, parts.attempt));
-  return run && row && executionView(run, row);
+  const found = findAttempt(reader, id);
+  return found && executionView(found.run, found.row);
 }
 
 export async function listNodes(reader: DiskReader, leader: string | null): Promise<NodeView[]> {
   const used = new Map<string, number>();
-  await reader.each<OpenRow>('open/', 'open0', ({ node }) => {
-    used.set(node, (used.get(node) ?? 0) + 1);
-  });
+  const count = ({ node }: Pick<OpenRow, 'node'>): void => void used.set(node, (used.get(node) ?? 0) + 1);
+  (await listBusy(reader)).forEach(count);
+  await reader.each<OpenRow>('open/', 'open0', count);
   const nodes: NodeView[] = [];
   await reader.each<NodeRow>('node/', 'node0', (row) => {
     const { node, name, boot, isServer, session, tags, slots, version, address, isOpen, hasLeft, drainedBy } = row;
@@ -141,9 +136,12 @@ function credentialOf(reader: DiskReader, { node, via, revokedMs }: NodeRow): Pi
 /** Active executions, in order of assignment. */
 export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
   const executions: ExecutionView[] = [];
-  await reader.each<OpenRow>('open/', 'open0', (_row, key) => {
-    const view = readExecution(reader, key.slice('open/'.length));
-    if (view !== undefined) executions.push(view);
-  });
+  for await (const uid of reader.activeJobs())
+    for (const { run: id } of idsIn(reader, uid, { prefix: SECTION.running })) {
+      const run = findRun(reader, id);
+      if (run === undefined) continue;
+      for (const row of assignedAttempts(reader, run))
+        if (executions.push(executionView(run, row)) % ROWS_PER_TURN === 0) await pause();
+    }
   return executions.sort((left, right) => left.assignedMs - right.assignedMs);
 }

@@ -85,7 +85,7 @@ export async function listFailures(
     .flatMap(({ uid, ...failures }): JobFailures[] => {
       const row = source.get<JobRow>(keys.job(uid));
       if (row === undefined || source.get(keys.status(uid)) === undefined) return [];
-      const executions = failures.run === null ? [] : executionsOf(source, uid, failures.run);
+      const executions = failures.run === null ? [] : executionsOf(source, failures.run);
       return [
         {
           ...failures,

@@ -9,9 +9,10 @@ import { isFinished, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
 import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
-import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
-import type { EndedRow, JobRow, NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow, NameRow } from '../../scheduler/state/model/rows.ts';
+import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
+import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import { ActiveRuns } from './active-runs.ts';
@@ -52,7 +53,7 @@ export interface RunsPage {
 interface Found {
   readonly place: RunCursor;
   /** The state from the index of finished runs, which saves reading runs that do not match. */
-  readonly state?: RunRow['state'];
+  readonly state?: RunState;
   /** Non-matching runs skipped before this one. */
   readonly skipped?: number;
   /** This row does not match the filter. It is yielded only to provide the next page's cursor. */
@@ -112,7 +113,7 @@ interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key
   readonly after: RunCursor | null;
 }
 
-function isWanted(state: RunRow['state'] | undefined, states: RunFilter['states']): boolean {
+function isWanted(state: RunState | undefined, states: RunFilter['states']): boolean {
   return state === undefined || states === null || states.includes(state);
 }
 
@@ -125,39 +126,21 @@ function runsFrom(reader: DiskReader, active: ActiveRuns, wanted: Wanted): Async
   return uid === null ? endedRuns(reader, wanted) : endedRunsOf(reader, uid, wanted);
 }
 
-/** Decodes a row of the finished-run index. It holds only a state, so the few distinct values are cached. */
-function endedState(value: Uint8Array): RunRow['state'] {
-  const text = Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1');
-  const state = endedStates.get(text) ?? decodeRow<EndedRow>(value).state;
-  if (endedStates.size < ENDED_TEXTS_MAX) endedStates.set(text, state);
-  return state;
-}
-
-const endedStates = new Map<string, RunRow['state']>();
-const ENDED_TEXTS_MAX = 100;
-
-/** Yields finished runs, newest first. The last row of each scan is yielded even if it does not match, as a cursor. */
+/** Yields finished runs, newest first. Some are yielded even if they do not match, as cursors. */
 export async function* endedRuns(
   reader: DiskReader,
   { after, sinceMs, untilMs, states }: Omit<Wanted, 'list' | 'uid'>,
 ): AsyncIterable<Found> {
-  const from = keys.ended(sinceMs ?? 0, '');
-  const end = untilMs === null ? 'ended0' : keys.ended(untilMs + 1, '');
-  const to = after === null ? end : keys.ended(Number(after.at), after.run);
-  if (to <= from) return;
-  for await (const rows of reader.pages(from, to, ROWS_PER_SCAN, true)) {
-    const last = rows.at(-1);
-    let skipped = 0;
-    for (const row of rows) {
-      const state = endedState(row.value);
-      if (!isWanted(state, states) && row !== last) {
-        skipped += 1;
-        continue;
-      }
-      const [, at = '', run = ''] = row.key.split('/');
-      yield { place: { list: 'ended', at, run }, state, skipped };
-      skipped = 0;
-    }
+  const to = after !== null ? `${after.at}/${after.run}` : untilMs === null ? LAST : padded(untilMs + 1, 15);
+  let [count, skipped] = [0, 0];
+  for (const entry of entriesOf(reader, keys.ended, { isReversed: true, after: to })) {
+    const [at, run, state] = entry.split('/') as [string, string, RunState];
+    if (Number(at) < (sinceMs ?? 0)) return;
+    const isLastOfTurn = ++count % ROWS_PER_SCAN === 0;
+    const isYielded = isLastOfTurn || isWanted(state, states);
+    if (isYielded) yield { place: { list: 'ended', at, run }, state, skipped };
+    skipped = isYielded ? 0 : skipped + 1;
+    if (isLastOfTurn) await pause();
   }
 }
 
@@ -175,7 +158,7 @@ async function* endedRunsOf(
     if (endedMs < (sinceMs ?? 0)) return;
     const place = { list: 'ended', at: padded(number, 15), run: run.id } as const;
     // Yield newer runs too, so that they count towards the page's row limit.
-    yield untilMs !== null && endedMs > untilMs ? { place, isPassed: true } : { place, state: run.state };
+    yield untilMs !== null && endedMs > untilMs ? { place, isPassed: true } : { place, state: stateOf(run) };
   }
 }
 
@@ -210,10 +193,10 @@ export function readListedRun(reader: DiskReader, run: string): ReadRun | undefi
   const [uid, key] = partsOfRun(run);
   const row = reader.get<RunRow>(keys.run(uid, key));
   if (row === undefined || reader.get(keys.status(uid)) === undefined) return undefined;
-  const executions = executionsOf(reader, uid, row);
+  const executions = executionsOf(reader, row);
   const starts = executions.map(({ startedMs, assignedMs }) => startedMs ?? assignedMs);
   const startedMs = starts.length === 0 ? null : Math.min(...starts);
-  const endedMs = isFinished(row.state) ? Math.max(...executions.map(({ finishedMs }) => finishedMs ?? 0)) : null;
+  const endedMs = hasEnded(row) ? Math.max(...executions.map(({ finishedMs }) => finishedMs ?? 0)) : null;
   const tookMs = startedMs === null || endedMs === null ? null : Math.max(0, endedMs - startedMs);
   const nodes = [...new Set(executions.map(({ nodeName }) => nodeName))];
   const isIdle = executions.every(({ state }) => state !== 'assigned');

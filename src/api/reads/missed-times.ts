@@ -16,7 +16,8 @@ import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { RESTORED } from '../../scheduler/state/model/meta-fields.ts';
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { FireRow, JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
+import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { runsOfJob } from './job-runs.ts';
@@ -176,17 +177,17 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
   const hasBackfills = (reader.get<StatusRow>(keys.status(uid))?.backfills ?? 0) > 0;
   for await (const run of runsOfJob(reader, uid, hasBackfills ? ACTIVE_MAX : 0)) {
     // A run never finishes before its scheduled time.
-    if (run.finishedMs !== null && run.finishedMs < fromMs) break;
-    if (run.cause === CAUSE.backfill && run.state !== 'missed') note(backfilled, run.scheduledAtMs);
-    else if (isLost(reader, uid, run)) note(lost, fireTimeOf(run));
+    if (hasEnded(run) && run.finishedMs < fromMs) break;
+    if (run.cause === CAUSE.backfill && run.phase !== 'missed') note(backfilled, run.scheduledAtMs);
+    else if (isLost(reader, run)) note(lost, fireTimeOf(run));
   }
   const inOrder = (times: ReadonlySet<number>) => [...times].sort((left, right) => left - right);
   return { backfilled: inOrder(backfilled), lost: inOrder(lost) };
 }
 
 /** Whether an attempt was lost on some node and not retried there. */
-function isLost(reader: DiskReader, uid: string, run: RunRow): boolean {
-  if (!hasFailed(run.state)) return false;
-  const attempts = executionsOf(reader, uid, run);
+function isLost(reader: DiskReader, run: RunRow): boolean {
+  if (!hasFailed(stateOf(run))) return false;
+  const attempts = executionsOf(reader, run);
   return attempts.some(({ state }, position) => state === 'lost' && (attempts[position + 1]?.attempt ?? 1) === 1);
 }

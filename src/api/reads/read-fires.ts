@@ -1,12 +1,13 @@
 /** Lists a job's schedule outcomes ("fires"), which are stored as ranges. Ranges that ran are listed time by time. */
 
 import { runIdOf } from '../../jobs/ids.ts';
-import { CAUSE, isFinished } from '../../jobs/run.ts';
+import { CAUSE } from '../../jobs/run.ts';
 import { previousInstant } from '../../jobs/schedule/next.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, FireRow, JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
+import { attemptOf, hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { FireView, RunView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { runsOfJob } from './job-runs.ts';
@@ -115,17 +116,16 @@ function viewOf(
 
 function runAt(reader: DiskReader, uid: string, nominalMs: number): Pick<FireView, 'run' | 'latenessMs' | 'ended'> {
   const run = reader.get<RunRow>(keys.run(uid, `s${nominalMs}`));
-  const latenessMs = run === undefined ? null : latenessOf(reader, uid, run, nominalMs);
-  const ended = run === undefined ? {} : { ended: { state: run.state, finishedMs: run.finishedMs } };
+  const latenessMs = run === undefined ? null : latenessOf(reader, run, nominalMs);
+  const ended = run === undefined ? {} : { ended: { state: stateOf(run), finishedMs: run.finishedMs ?? null } };
   return { run: runIdOf(uid, CAUSE.schedule, nominalMs), latenessMs, ...ended };
 }
 
 /** The delay from the scheduled time to the first attempt that started. */
-function latenessOf(reader: DiskReader, uid: string, run: RunRow, nominalMs: number): number | null {
-  const key = `s${nominalMs}`;
-  if (!(isFinished(run.state) || run.hasStarted)) return null;
+function latenessOf(reader: DiskReader, run: RunRow, nominalMs: number): number | null {
+  if (!(hasEnded(run) || run.hasStarted)) return null;
   for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
-    const startedMs = reader.get<ExecutionRow>(keys.execution(uid, key, 0, attempt))?.startedMs ?? null;
+    const startedMs = attemptOf(reader, run, 0, attempt)?.startedMs ?? null;
     if (startedMs !== null) return Math.max(0, startedMs - nominalMs);
   }
   return null;

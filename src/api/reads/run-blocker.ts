@@ -7,7 +7,8 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { jobOfRun } from '../../scheduler/state/core/apply-context.ts';
 import type { StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../scheduler/state/queue/blocker.ts';
 
 export interface Surroundings {
@@ -26,8 +27,8 @@ export function readBlocker(
   const [uid, key] = partsOfRun(id);
   const [row, run] = [source.get<JobRow>(keys.job(uid)), source.get<RunRow>(keys.run(uid, key))];
   const job = jobOfRun(source, id);
-  if (row === undefined || run === undefined || job === undefined || run.targets > 1) return null;
-  const wait = source.get<WaitRow>(keys.wait(id, run.state === 'running' ? 0 : null));
+  if (row === undefined || run === undefined || job === undefined) return null;
+  const { wait } = run;
   if (wait === undefined) return blockerOf(source, run, wait, { nowMs });
   const lack = (nodes === null ? run.lack : shortageAmong(nodes, job)) ?? { matching: 1, full: 1, drained: 0 };
   return blockerOf(source, run, wait, { nowMs, isBlackout: schedules.isBlackout(row, nowMs), lack });

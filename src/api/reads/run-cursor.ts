@@ -3,7 +3,18 @@ export const RUN_LISTS = ['delayed', 'open', 'backlog', 'ended'] as const;
 
 export interface RunCursor {
   readonly list: (typeof RUN_LISTS)[number];
-  /** Zero-padded sort key: a time in ms, or a position in one job's list. */
+  /** Zero-padded sort key: a time in ms, or a position in one job's list. An index entry may follow. */
   readonly at: string;
   readonly run: string;
+}
+
+const DIGITS = 15;
+
+/** Returns the cursor of an entry in a job's index of active runs. */
+export function cursorAtEntry(list: RunCursor['list'], digits: string, run: string, entry: string): RunCursor {
+  return { list, at: `${digits}${Buffer.from(entry).toString('base64url')}`, run };
+}
+
+export function entryOfCursor({ at }: RunCursor): string | undefined {
+  return at.length === DIGITS ? undefined : Buffer.from(at.slice(DIGITS), 'base64url').toString();
 }

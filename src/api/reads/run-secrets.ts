@@ -6,7 +6,8 @@ import { followExecutor } from '../../jobs/runs/follow-executor.ts';
 import { secretNames } from '../../jobs/secrets/references.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 /** Returns the secret values that a run uses, so that a node that takes it over can mask them in its output. */

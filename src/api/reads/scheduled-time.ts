@@ -6,7 +6,8 @@ import { endMsOf } from '../../scheduler/state/limits/max-runs.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { finishedRun } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { FireRow, JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from './disk-reader.ts';
 

@@ -1,12 +1,15 @@
 /** Computes how long runs have waited for a slot, a node or a shared limit. A retry's backoff does not count. */
+
 import type { Clock } from '../../base/clock.ts';
+import { pause } from '../../base/system-clock.ts';
 import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import type { LaneRow } from '../../scheduler/state/model/queue-rows.ts';
+import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow, RunRow, WaitRow } from '../../scheduler/state/model/rows.ts';
-import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { MetaRow } from '../../scheduler/state/model/rows.ts';
+import { headsOf, idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
+import { findRun, type RunRow, type Wait } from '../../scheduler/state/model/run-row.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -19,6 +22,7 @@ import { nextTryMs } from './job-runs.ts';
 const CACHE_MS = 1_000;
 const MANY_ROWS = 1_000;
 const MANY_CACHE_MS = 5_000;
+const LANES_PER_TURN = 200;
 
 interface CachedWaits {
   readonly oldest: Promise<ReadonlyMap<string, number>>;
@@ -43,9 +47,7 @@ export class WaitingRuns {
 
   async withRun<View extends RunView>(view: View): Promise<View> {
     const sinceMs =
-      view.state === 'pending'
-        ? this.#reader.get<WaitRow>(keys.wait(view.id, null))?.fromMs
-        : await nextTryMs(this.#reader, view);
+      view.state === 'pending' ? findRun(this.#reader, view.id)?.wait?.fromMs : await nextTryMs(this.#reader, view);
     return { ...view, waitingSinceMs: sinceMs && sinceMs <= this.#clock.now() ? sinceMs : null };
   }
 
@@ -63,19 +65,18 @@ export class WaitingRuns {
 
 /** The job's run that has waited longest, for anything but its start time or backoff. */
 export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise<RunView | null> {
-  const { waitingRuns = 0, behindRuns = 0, queued = null } = reader.get<StatusRow>(keys.status(uid)) ?? {};
-  const heads: Head[] = [];
-  if (waitingRuns > 0) await eachLane(reader, uid, (lane, key) => heads.push(headOf(lane, key)));
-  // Runs that wait for their concurrency key, or for the job's other runs, are in no lane. Run IDs sort by age.
-  const behind = behindRuns === 0 ? [] : await reader.page(keys.behind(`${uid}-`), keys.behind(`${uid}.`), 1);
-  for (const key of [...behind.map((row) => partsOfRun(row.key)[1]), ...(queued === null ? [] : [queued])]) {
-    const run = reader.get<RunRow>(keys.run(uid, key));
-    if (run !== undefined) heads.push({ run: run.id, fromMs: run.linedUpMs ?? run.createdMs });
-  }
-  const [oldest] = heads.sort((left, right) => left.fromMs - right.fromMs);
+  const byAge = (left: Head, right: Head): number => left.fromMs - right.fromMs;
+  const heads: Head[] = [...headsOf(reader, uid, 'lanes')];
+  const key = findStatus(reader, uid)?.queued ?? null;
+  const queued = key === null ? undefined : reader.get<RunRow>(keys.run(uid, key));
+  if (queued !== undefined) heads.push({ run: queued.id, fromMs: queued.createdMs });
+  const [first] = idsIn(reader, uid, { prefix: SECTION.keyed });
+  const row = first && findRun(reader, first.run);
+  const behind = row === undefined ? [] : [{ run: row.id, fromMs: row.linedUpMs ?? row.createdMs }];
+  const [oldest] = [...heads, ...behind].sort(byAge);
   // Runs behind a key wait for the runs in the lanes, so these tell what blocks the queue.
-  const head = heads.find(({ run }) => keys.behind(run) !== behind[0]?.key) ?? oldest;
-  const run = head && reader.get<RunRow>(keys.run(...partsOfRun(head.run)));
+  const head = heads.sort(byAge)[0] ?? oldest;
+  const run = head && findRun(reader, head.run);
   return run === undefined ? null : { ...runView(run), waitingSinceMs: oldest?.fromMs || null };
 }
 
@@ -105,23 +106,14 @@ export async function oldestWaits(reader: DiskReader, nowMs: number): Promise<Re
   return oldest;
 }
 
-/** `uid` selects one job; null means all jobs. */
-export function eachLane(
-  reader: DiskReader,
-  uid: string | null,
-  visit: (lane: LaneRow, key: string) => void,
-): Promise<void> {
-  const prefix = uid === null ? 'lane/' : keys.lane(uid, '');
-  return reader.each(prefix, `${prefix.slice(0, -1)}0`, visit);
-}
-
-type Head = Pick<WaitRow, 'run' | 'fromMs'>;
+type Head = Pick<Wait, 'run' | 'fromMs'>;
 
 /** Visits the first run of each lane. */
-function eachHead(reader: DiskReader, visit: (head: Head) => void): Promise<void> {
-  return eachLane(reader, null, (lane, key) => visit(headOf(lane, key)));
-}
-
-function headOf({ first, fromMs }: LaneRow, key: string): Head {
-  return { run: `${keys.partsOfLane(key).uid}-${first.split('/')[0]}`, fromMs };
+async function eachHead(reader: DiskReader, visit: (head: Head) => void): Promise<void> {
+  let count = 0;
+  for await (const uid of reader.activeJobs())
+    for (const head of headsOf(reader, uid, 'lanes')) {
+      visit(head);
+      if (++count % LANES_PER_TURN === 0) await pause();
+    }
 }

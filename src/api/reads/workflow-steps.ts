@@ -3,7 +3,8 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { logicalDayOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow, NameRow } from '../../scheduler/state/model/rows.ts';
+import { stateOfRun } from '../../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd, StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import type { JoinRow, StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
@@ -42,7 +43,7 @@ export function explainStep(reader: DiskReader, workflow: WorkflowRow, step: Ste
   if (state === 'active')
     return {
       ...step,
-      state: reader.get<RunRow>(keys.run(...partsOfRun(run as string)))?.state ?? 'pending',
+      state: stateOfRun(reader, run as string) ?? 'pending',
       blockers: [],
     };
   if (state === 'waiting') return { ...step, state, blockers: awaitedParents(reader, workflow, step) };

@@ -10,8 +10,10 @@ import { oneLine } from '../../messages/plain-text.ts';
 import { type AskPost, askPost, HttpStatusError } from '../../messages/system-webhook.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
+import type { MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
+import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { DiskReader } from '../reads/disk-reader.ts';
 import { attributesOf, spansOf } from './run-spans.ts';
 
@@ -210,18 +212,20 @@ interface EndedPage {
 
 /** Skips runs that have been pruned. */
 export async function readEnded(reader: DiskReader, cursor: ExportCursor, runsMax: number): Promise<EndedPage> {
-  const rows = await reader.page(keys.ended(cursor.sinceMs, ''), 'ended0', runsMax + cursor.read.size);
+  const rows: string[] = [];
+  for (const entry of entriesOf(reader, keys.ended, { after: padded(cursor.sinceMs, 15) }))
+    if (rows.push(entry) >= runsMax + cursor.read.size) break;
   const source = reader.asSource();
   const runs: EndedPage['runs'][number][] = [];
   let { sinceMs, read } = { sinceMs: cursor.sinceMs, read: new Set(cursor.read) };
-  for (const { key } of rows) {
-    const [, at = '', id = ''] = key.split('/');
+  for (const entry of rows) {
+    const [at = '', id = ''] = entry.split('/');
     if (cursor.read.has(id)) continue;
     if (Number(at) !== sinceMs) [sinceMs, read] = [Number(at), new Set()];
     read.add(id);
     const [uid, own] = partsOfRun(id);
     const row = reader.get<RunRow>(keys.run(uid, own));
-    if (row !== undefined) runs.push({ run: runView(row), executions: executionsOf(source, uid, row) });
+    if (row !== undefined) runs.push({ run: runView(row), executions: executionsOf(source, row) });
   }
   return { runs, next: { sinceMs, read }, hasMore: rows.length === runsMax + cursor.read.size };
 }

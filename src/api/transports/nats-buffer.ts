@@ -12,7 +12,7 @@ import { CodedError, type ErrorCode, messageOf, noSuch } from '../../base/errors
 import type { Job } from '../../jobs/job.ts';
 import { RUN_OVERRIDES_BYTES_MAX } from '../../jobs/run.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
-import { overlapMessage } from '../../scheduler/state/runs/apply-enqueue.ts';
+import { overlapMessage } from '../../scheduler/state/runs/admission.ts';
 import { problem, problemOf } from '../problem.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
 import { acceptedEvent, type EventOutcome, type JobEvent, startByEvents } from '../runs/start-by-event.ts';

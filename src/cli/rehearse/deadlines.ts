@@ -12,7 +12,8 @@ import { jobRow } from '../../scheduler/state/core/apply-context.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 
 export interface MissedDeadline {
   readonly uid: string;

@@ -14,7 +14,8 @@ import { jobRow, statusRow } from '../../scheduler/state/core/apply-context.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../scheduler/state/model/rows.ts';
+import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
+import { openRuns } from '../../scheduler/state/queue/long-waits.ts';
 import { Deadlines } from './deadlines.ts';
 
 export const FINDING_KINDS = ['missed', 'skipped', 'late', 'overlapping', 'cut-off', 'missed-deadline'] as const;
@@ -97,7 +98,8 @@ export class Findings {
 
   #fired({ uid, firstMs, count, outcome, reason }: Extract<StateEvent, { type: 'fired' }>): void {
     const run = this.#state.get<RunRow>(keys.run(uid, `s${firstMs}`));
-    if (outcome === 'open' && run?.state === 'pending') this.#waits.set(run.id, this.#waitReason(run.id));
+    if (outcome === 'open' && run !== undefined && stateOf(run) === 'pending')
+      this.#waits.set(run.id, this.#waitReason(run.id));
     if ((outcome !== 'skipped' && outcome !== 'missed') || INTENDED_REASONS.has(reason)) return;
     this.#add({
       uid,
@@ -119,8 +121,10 @@ export class Findings {
     const { uid, row } = this.#rowOf(run);
     this.runsByJob.set(uid, (this.runsByJob.get(uid) ?? 0) + 1);
     if (row !== undefined) this.#running.set(run, timeOf(row));
-    const before = row?.older == null ? undefined : this.#state.get<RunRow>(keys.run(uid, row.older));
-    if (before?.state === 'running')
+    const isEarlier = (other: RunRow): boolean => stateOf(other) === 'running' && other.group < (row?.group ?? '');
+    const [newest, next] =
+      row === undefined || jobRow(this.#state, uid) === undefined ? [] : openRuns(this.#state, uid);
+    if ([newest, next].some((other) => other !== undefined && isEarlier(other)))
       this.#add({
         uid,
         kind: 'overlapping',
@@ -171,7 +175,7 @@ export class Findings {
 
   #waitReason(run: string): string {
     const { uid, row } = this.#rowOf(run);
-    return `waited ${describeWait(row?.reason ?? '', this.#placementContext(uid, row))}`;
+    return `waited ${describeWait(row === undefined ? '' : reasonOf(row), this.#placementContext(uid, row))}`;
   }
 
   #placementContext(uid: string, run: RunRow | undefined): WaitContext {
@@ -180,7 +184,7 @@ export class Findings {
     const sinceMs = run?.needsSinceMs;
     const parents =
       job && sinceMs !== undefined ? missingParents(job, statusRow(this.#state, uid).arrived, sinceMs) : [];
-    const isLimit = run?.reason === 'limit';
+    const isLimit = run !== undefined && reasonOf(run) === 'limit';
     const names = isLimit ? Object.keys(limits ?? {}) : [];
     const full = names.map((name) => ({ name, holders: [] }));
     return { lack: run?.lack, tags, nodes: this.#nodes(), limits: full, parents };

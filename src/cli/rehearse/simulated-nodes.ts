@@ -10,7 +10,8 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { currentVersions } from '../../scheduler/state/cluster/records.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
-import type { JobRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 
 /** A message saying that a node has failed permanently. */
 export interface NodeGone {

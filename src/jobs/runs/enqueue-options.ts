@@ -79,6 +79,18 @@ type ValueOf<Kind> = Kind extends { readonly words: readonly (infer Word)[] }
     : number;
 
 export type EnqueueOptions = { readonly [Name in keyof Table]?: ValueOf<Table[Name]['kind']> };
+/** The options that a run keeps as they are, for its attempts. The others decide when it starts. */
+export type RunOptions = Omit<
+  EnqueueOptions,
+  'atMs' | 'delayMs' | 'key' | 'concurrencyKey' | 'priority' | 'onSameKey' | 'keyForMs'
+>;
+
+/** Returns a run's `options` field, with those of a request added to any that it has. */
+export function runOptionsOf(requested: EnqueueOptions = {}, before?: RunOptions): { readonly options?: RunOptions } {
+  const { atMs, delayMs, key, concurrencyKey, priority, onSameKey, keyForMs, ...options } = requested;
+  return Object.keys(options).length === 0 ? {} : { options: { ...before, ...options } };
+}
+
 /** The name of an option in a request. */
 export type EnqueueField = Table[keyof Table]['json'];
 

@@ -20,12 +20,13 @@ import { hasExecutor } from '../../jobs/placement/node-executors.ts';
 import { isCandidate, runsOnAllNodes } from '../../jobs/placement/placement.ts';
 import type { JobOfRun } from '../../jobs/run.ts';
 import type { Blocker } from '../../jobs/runs/blockers.ts';
-import { jobOfRun, jobRow, runRow } from '../state/core/apply-context.ts';
+import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type Target } from '../state/model/command.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { JobRow, WaitRow } from '../state/model/rows.ts';
+import type { JobRow } from '../state/model/rows.ts';
+import type { Wait } from '../state/model/run-row.ts';
 import { blockerOf, needsUnits } from '../state/queue/blocker.ts';
 import { forbidsOverlapPerNode, placeAfterWait } from '../state/queue/busy-nodes.ts';
 import { isAnyRunning, mustStartAlone } from '../state/queue/long-waits.ts';
@@ -33,7 +34,7 @@ import { RESTART_MS } from '../state/queue/start-deadlines.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
 import { DUE_PRIORITY, PriorityTurns } from './cache/priorities.ts';
 import type { Placed } from './cache/roster.ts';
-import type { Lane } from './cache/wait-queue.ts';
+import type { Head, Lane } from './cache/wait-queue.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
 import type { Schedules } from './planning/schedules.ts';
 import { TargetSpread } from './target-spread.ts';
@@ -168,13 +169,14 @@ export class Placing {
     let left = Math.ceil(Math.min(PLACEMENTS_PER_PASS, roster.placementsPerTurn) / search.queues);
     let failedStreak = 0;
     let pauseMs = NEXT_LANES_MS;
-    for (const { lane, wait } of waiting.heads(priority)) {
+    for (const head of waiting.heads(priority)) {
+      const { lane, wait } = head;
       if (failedStreak > FAILED_STREAK_MAX) {
         search.fruitless += 1;
         if (nowMs < this.#fromMs) return;
       }
       const found =
-        quarantine.containUnlessSuspended(lane.uid, 'place', () => this.#try(wait, search)) ?? 'quarantined';
+        quarantine.containUnlessSuspended(lane.uid, 'place', () => this.#try(head, search)) ?? 'quarantined';
       if (typeof found !== 'string') {
         failedStreak = 0;
         yield { lane, run: wait.run, ordinal: wait.ordinal, targets: found };
@@ -191,29 +193,30 @@ export class Placing {
   }
 
   /** Returns the nodes for a wait and counts it as started in this pass, or returns what blocks it. */
-  #try(wait: WaitRow, search: PlacementPass): readonly Target[] | Blocker {
+  #try(head: Head, search: PlacementPass): readonly Target[] | Blocker {
+    const { run, wait } = head;
     const { state } = this.#options;
     const { nowMs } = search;
     const [uid] = partsOfRun(wait.run);
     const row = jobRow(state, uid) as JobRow;
     const units = row.job.limits;
-    const blocker = blockerOf(state, runRow(state, wait.run), wait, {
+    const blocker = blockerOf(state, run, wait, {
       nowMs,
       limits: search.limits,
       isBlackout: this.#isBlackout(row, search),
       isAnyRunning: () => this.#isAnyRunning(uid, search),
     });
-    if (blocker === 'limit' || blocker === 'rate') this.#awaitLimits(wait, units, search);
+    if (blocker === 'limit' || blocker === 'rate') this.#awaitLimits(head, units, search);
     if (blocker !== null) return blocker;
-    const found = this.#find(wait, nowMs);
+    const found = this.#find(head, nowMs);
     if (found.type !== 'placed') return found.type === 'no-slot' ? 'slot' : 'node';
     const attempts = found.targets.length;
     // A run on several nodes counts against a rate once for each.
     if (!ratesAllow(search.limits, units, nowMs, attempts)) {
-      this.#awaitLimits(wait, units, search);
+      this.#awaitLimits(head, units, search);
       return 'rate';
     }
-    if (mustStartAlone(state, wait.run)) search.running.set(uid, true);
+    if (mustStartAlone(state, row.job, run)) search.running.set(uid, true);
     if (units !== null)
       search.limits = (needsUnits(wait) ? withRunStarted : withAttemptsStarted)(search.limits, units, nowMs, attempts);
     return found.targets;
@@ -231,18 +234,18 @@ export class Placing {
     return isBlackout;
   }
 
-  #awaitLimits(wait: WaitRow, units: Units | null, search: PlacementPass): void {
-    if (needsUnits(wait)) this.#reserveUnits(wait, units, search);
+  #awaitLimits(head: Head, units: Units | null, search: PlacementPass): void {
+    if (needsUnits(head.wait)) this.#reserveUnits(head, units, search);
     else if (units !== null)
       search.rateMs = Math.min(search.rateMs, ratesAllowAtMs(search.limits, units, search.nowMs));
   }
 
   /** Reserves shared-limit units for a run that lacks nothing else, so that runs needing fewer cannot starve it. */
-  #reserveUnits(wait: WaitRow, units: Units | null, search: PlacementPass): void {
+  #reserveUnits(head: Head, units: Units | null, search: PlacementPass): void {
     const { roster } = this.#options.cache;
     if (units === null || limitTooSmall(search.limits, units) !== undefined) return;
     const { limits, nowMs } = search;
-    const found = this.#find(wait, nowMs);
+    const found = this.#find(head, nowMs);
     const attempts = found.type === 'placed' ? found.targets.length : 1;
     search.rateMs = Math.min(search.rateMs, ratesAllowAtMs(limits, units, nowMs, attempts));
     if (found.type !== 'placed') return;
@@ -263,7 +266,7 @@ export class Placing {
    * target is retried on the same node. If that node is draining or gone, an all-nodes run waits a while for it, since
    * the other nodes have their own targets; any other run moves elsewhere.
    */
-  #nodeOf({ run, node, tries, fromMs }: WaitRow, nowMs: number): string | null {
+  #nodeOf({ run, node, tries, fromMs }: Wait, nowMs: number): string | null {
     const { state, cache } = this.#options;
     const { roster } = cache;
     const row = node === null ? undefined : roster.row(node);
@@ -279,14 +282,14 @@ export class Placing {
     return mayReturn && runsOnAllNodes(job, state.meta.settings.defaultTargets) ? node : null;
   }
 
-  #find(wait: WaitRow, nowMs: number): Placed {
+  #find({ run: row, wait }: Head, nowMs: number): Placed {
     const { state, cache, random } = this.#options;
     const { roster } = cache;
     const { run, ordinal, avoid } = wait;
     const job = jobOfRun(state, run) as JobOfRun;
     if (ordinal === null) {
       const placed = roster.place(job, state.meta.settings.defaultTargets, random);
-      const isAllBusy = placed.type === 'placed' && placeAfterWait(state, run, placed.targets).targets.length === 0;
+      const isAllBusy = placed.type === 'placed' && placeAfterWait(state, row, placed.targets).targets.length === 0;
       return isAllBusy ? { type: 'no-slot' } : placed;
     }
     const node = this.#nodeOf(wait, nowMs);

@@ -26,7 +26,6 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'start-children',
   'assign',
   'end-delays',
-  'end-backoffs',
   'open-session',
   'close-session',
   'note-executors',

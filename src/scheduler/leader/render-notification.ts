@@ -12,7 +12,7 @@ import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { RunRow } from '../state/model/rows.ts';
+import { stateOfRun } from '../state/model/run-row.ts';
 import type { StatusRow } from '../state/model/status-row.ts';
 import type { Roster } from './cache/roster.ts';
 import type { Leader } from './leader.ts';
@@ -41,7 +41,7 @@ export function notificationFromRow(
     mayBeRepeated,
     job,
     nominalMs,
-    run: run && { ...run, state: state.get<RunRow>(keys.run(...partsOfRun(run.id)))?.state ?? run.state },
+    run: run && { ...run, state: stateOfRun(state, run.id) ?? run.state },
     reason: `${reasonOf(state, about, cache.roster)}${happening === 'failed' && isPaused ? describePause(paused) : ''}`,
     failures,
     lastSuccessMs,

@@ -3,16 +3,17 @@
  * and waiting runs missed, both with the reason `restored`, and none is retried. Then the cluster resumes.
  */
 
-import type { AskOutcome } from '../../actors/actor.ts';
 import { UNKNOWN_FINISH } from '../../jobs/execution.ts';
-import { partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
-import type { RaftAnswer } from '../../raft/model/raft-protocol.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
+import { attemptsOfJob } from '../state/history/large-run.ts';
 import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
 import { RESTORED } from '../state/model/meta-fields.ts';
-import type { StateRow, WaitRow } from '../state/model/rows.ts';
+import { keys } from '../state/model/row-keys.ts';
+import { idsIn, OPEN_SECTIONS, SECTION } from '../state/model/run-index.ts';
+import { findRun, type WaitId, waitOf } from '../state/model/run-row.ts';
+import { scanAll } from './cache/leader-cache.ts';
 import { isAppended } from './client-requests.ts';
 import { afterRead, type Leader } from './leader.ts';
 
@@ -20,10 +21,6 @@ import { afterRead, type Leader } from './leader.ts';
 const RETRY_MS = 50;
 /** Time for nodes to deliver results. A recovered server may hold some that it could not commit without a quorum. */
 const RESULTS_GRACE_MS = 2_000;
-
-const OPEN = { from: 'open/', to: 'open0' };
-const WAITS = { from: 'wait/', to: 'wait0' };
-const PAGE_ROWS = 1_000;
 
 export class RestoreFinisher {
   readonly #state: State;
@@ -50,53 +47,47 @@ export class RestoreFinisher {
     this.#leader.after(RESULTS_GRACE_MS, () => this.#end());
   }
 
-  /** Ends the attempts and then the waits, a page at a time, since a queue may have millions of runs. */
-  #end(from = OPEN.from, hasEnded = false): void {
-    const range = from < WAITS.from ? OPEN : WAITS;
-    const onRows = afterRead(
-      this.#leader,
-      (rows: readonly { key: string; row: StateRow }[], nextFrom: string | null) => {
-        const open = rows.flatMap(({ key, row }) => (row.type === 'open' ? [key.slice(OPEN.from.length)] : []));
-        // A deleted job's waiting runs are removed together with its other rows.
-        const waits = rows.flatMap(({ row }) =>
-          row.type === 'wait' && jobRow(this.#state, partsOfRun(row.run)[0]) !== undefined
-            ? [{ run: row.run, ordinal: row.ordinal }]
-            : [],
-        );
-        const commands = this.#commands(open, waits);
-        const next = nextFrom ?? (range === OPEN ? WAITS.from : null);
-        const isEnding = hasEnded || commands.length > 0;
-        if (next !== null) return this.#propose(commands, () => this.#end(next, isEnding));
-        // The restore is over once a whole scan has found nothing to end.
-        const last: Command[] = isEnding ? commands : [{ type: 'end-restore', nowMs: this.#leader.nowMs }];
-        this.#propose(last, () => this.#scanAgain());
-      },
+  #end(): void {
+    const [orphans, uids]: [string[], string[]] = [[], []];
+    scanAll(
+      this.#state,
+      [
+        ['open/', 'open0'],
+        ['runs/', 'runs0'],
+      ],
+      ({ key, row }) => (row.type === 'open' ? orphans.push(key.slice('open/'.length)) : uids.push(keys.uidAtEnd(key))),
+      afterRead(this.#leader, () => this.#propose(this.#commands(orphans, uids))),
     );
-    this.#state.scan({ from, to: range.to, limit: PAGE_ROWS }, onRows);
   }
 
-  #commands(open: readonly string[], waits: readonly Pick<WaitRow, 'run' | 'ordinal'>[]): Command[] {
+  /** Ends the attempts and then the waits. The restore is over once a whole scan has found nothing to end. */
+  *#commands(orphans: readonly string[], uids: readonly string[]): Generator<Command, undefined> {
+    const state = this.#state;
     const { nowMs } = this.#leader;
     // A run that cannot be ended must not hold up the restore.
-    const canEnd = (uid: string | undefined, command: Command['type']): boolean =>
-      uid === undefined || quarantineOf(this.#state, uid)?.commands.includes(command) !== true;
-    const expiring = waits.filter(({ run }) => canEnd(partsOfRun(run)[0], 'expire'));
-    const finishes = open
-      .filter((execution) => canEnd(uidOfExecution(execution), 'finish'))
-      .map((execution) => ({ ...LOST, execution, finishedAtMs: nowMs }));
-    return [
-      ...parts(finishes).map((part): Command => ({ type: 'finish', nowMs, finishes: part })),
-      ...parts(expiring).map((part): Command => ({ type: 'expire', nowMs, waits: part, isRestored: true })),
-    ];
+    const able = (command: Command['type']): readonly string[] =>
+      uids.filter((uid) => quarantineOf(state, uid)?.commands.includes(command) !== true);
+    const attempts = able('finish').flatMap((uid) => [...attemptsOfJob(state, uid)].map(({ id }) => id));
+    const finishes = [...orphans, ...attempts].map((execution) => ({ ...LOST, execution, finishedAtMs: nowMs }));
+    let isOver = finishes.length === 0;
+    while (finishes.length > 0) yield { type: 'finish', nowMs, finishes: finishes.splice(0, COMMAND_ITEMS_MAX) };
+    if (!isOver) return;
+    const waits: WaitId[] = [];
+    // A deleted job's waiting runs are removed together with its other rows.
+    for (const uid of able('expire').filter((one) => jobRow(state, one) !== undefined))
+      for (const wait of waitsOfJob(state, uid)) {
+        isOver = false;
+        if (waits.push(wait) > COMMAND_ITEMS_MAX)
+          yield { type: 'expire', nowMs, waits: waits.splice(0, COMMAND_ITEMS_MAX), isRestored: true };
+      }
+    yield isOver ? { type: 'end-restore', nowMs } : { type: 'expire', nowMs, waits, isRestored: true };
   }
 
-  /** Proposes the commands one at a time, since there may be more than the log accepts at once. */
-  #propose([first, ...rest]: readonly Command[], done: () => void): void {
-    if (first === undefined) return done();
-    this.#leader.propose(first, (outcome: AskOutcome<RaftAnswer>) => {
-      if (isAppended(outcome)) this.#propose(rest, done);
-      else this.#scanAgain();
-    });
+  /** Proposes the commands one at a time, since a queue may have millions of runs. */
+  #propose(commands: Iterator<Command, undefined>): void {
+    const command = commands.next().value;
+    if (command === undefined) return this.#scanAgain();
+    this.#leader.propose(command, (outcome) => (isAppended(outcome) ? this.#propose(commands) : this.#scanAgain()));
   }
 
   #scanAgain(): void {
@@ -109,9 +100,15 @@ export class RestoreFinisher {
 
 const LOST = { ...UNKNOWN_FINISH, outcome: 'lost', reason: RESTORED } as const;
 
-function parts<Item>(items: readonly Item[]): Item[][] {
-  const count = Math.ceil(items.length / COMMAND_ITEMS_MAX);
-  return Array.from({ length: count }, (_, part) =>
-    items.slice(part * COMMAND_ITEMS_MAX, (part + 1) * COMMAND_ITEMS_MAX),
-  );
+/** Yields a key's runs in their order, which a retry of the kept failures then repeats. */
+function* waitsOfJob(state: State, uid: string): Iterable<WaitId> {
+  for (const prefix of OPEN_SECTIONS)
+    for (const { run: id, ordinal } of idsIn(state, uid, { prefix })) {
+      const run = ordinal === null ? findRun(state, id) : undefined;
+      if (run === undefined || run.on === 'key') continue;
+      if (run.phase !== 'running') yield { run: id, ordinal: run.wait?.ordinal ?? null };
+      for (let target = 0; run.tally !== undefined && target < run.targets; target += 1)
+        if (waitOf(state, run, target) !== undefined) yield { run: id, ordinal: target };
+    }
+  yield* idsIn(state, uid, { prefix: SECTION.behind });
 }

@@ -9,9 +9,10 @@ import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
-import { retainedRuns } from '../state/model/reader.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { ExecutionRow, MetaRow, RunRow } from '../state/model/rows.ts';
+import type { MetaRow } from '../state/model/rows.ts';
+import { retainedRuns } from '../state/model/run-history.ts';
+import { attemptOf, type RunRow } from '../state/model/run-row.ts';
 import type { StatusRow } from '../state/model/status-row.ts';
 import { hasSubscribers } from '../state/notifications/subscribers.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
@@ -88,7 +89,7 @@ function usualMs(state: State, uid: string, job: Job): number {
   const times: number[] = [];
   let examined = 0;
   for (const { run } of retainedRuns(state, uid, state.get<StatusRow>(keys.status(uid)) as StatusRow)) {
-    const beganMs = run?.state === 'succeeded' ? firstAssignedMs(state, run) : undefined;
+    const beganMs = run?.phase === 'succeeded' ? firstAssignedMs(state, run) : undefined;
     if (run !== undefined && beganMs !== undefined) times.push((run.finishedMs ?? beganMs) - beganMs);
     examined += 1;
     if (times.length === RUNS_MAX || examined === EXAMINED_MAX) break;
@@ -100,5 +101,5 @@ function usualMs(state: State, uid: string, job: Job): number {
 
 /** Returns the run's first assignment time, since start times are recorded only when an attempt finishes. */
 function firstAssignedMs(state: State, run: RunRow): number | undefined {
-  return state.get<ExecutionRow>(keys.execution(...partsOfRun(run.id), 0, 1))?.assignedMs;
+  return attemptOf(state, run, 0, 1)?.assignedMs;
 }

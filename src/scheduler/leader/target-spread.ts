@@ -1,9 +1,10 @@
 /** A run has one target per node that it runs on. Tracks their nodes, so that a retry never puts two on one node. */
 import type { ExecutionState } from '../../jobs/execution.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
+import { runRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { ExecutionRow, RunRow, WaitRow } from '../state/model/rows.ts';
+import { attemptOf, type RunRow, waitOf } from '../state/model/run-row.ts';
 import type { Reservations } from './cache/reservations.ts';
 
 interface Nodes {
@@ -45,19 +46,19 @@ export class TargetSpread {
 
   #read(run: string): Map<string, number> | null {
     const taken = new Map<string, number>();
-    const targets = this.#targets(run);
-    for (let ordinal = 0; ordinal < targets; ordinal += 1) {
+    const stored = runRow(this.#state, run);
+    for (let ordinal = 0; ordinal < stored.targets; ordinal += 1) {
       if (this.#reservations.has(keys.wait(run, ordinal))) return null;
       let last: ExecutionState | null = null;
       for (let attempt = 1; ; attempt += 1) {
-        const row = this.#state.get<ExecutionRow>(keys.execution(...partsOfRun(run), ordinal, attempt));
+        const row = attemptOf(this.#state, stored, ordinal, attempt);
         if (row === undefined) break;
         last = row.state;
         // A node that refused a target stays available; one that lost it may have done the work.
         if (last !== 'refused') taken.set(row.node, ordinal);
       }
       // A refused target may still be waiting for its node.
-      const waiting = last === 'refused' ? this.#state.get<WaitRow>(keys.wait(run, ordinal)) : undefined;
+      const waiting = last === 'refused' ? waitOf(this.#state, stored, ordinal) : undefined;
       if (waiting !== undefined && waiting.node !== null) taken.set(waiting.node, ordinal);
     }
     return taken;

@@ -1,24 +1,33 @@
-/**
- * Fires the timers (`later/…` rows) that end run delays and expire deduplication keys and batches. Due runs are
- * released in small batches, so that a burst does not flood the leader.
- */
+/** Fires due timers (`state/core/timers.ts`), one entry at a time. Their owners take turns within each entry. */
 
 import type { State } from '../state/core/state.ts';
 import { mayReleaseDelayed } from '../state/limits/backlog-caps.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
+import { keys } from '../state/model/row-keys.ts';
+import { ownerOfTimer, partsOfTimer, timerEntry } from '../state/model/run-index.ts';
+import { LAST } from '../state/model/sorted-index.ts';
+import { DeadlineQueue } from './cache/deadline-queue.ts';
 import { TimeIndex } from './cache/time-index.ts';
 import { isAppended } from './client-requests.ts';
 import { afterRead, type Leader } from './leader.ts';
 
+type Proposer = Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>;
+
 export class TimerPoller {
   readonly #state: State;
-  readonly #leader: Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>;
+  readonly #leader: Proposer;
+  /** The owners by their earliest timer. */
   readonly #index: TimeIndex;
+  /** Where to continue for owners with timers that were proposed and are still there, as during a quarantine. */
+  readonly #cursors = new Map<string, string>();
+  /** Those owners, by their next timer. */
+  readonly #continued = new DeadlineQueue();
+  readonly #changed = new Set<string>();
   #isEnding = false;
 
-  constructor(state: State, leader: Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon'>, aheadMs: number) {
+  constructor(state: State, leader: Proposer, aheadMs: number) {
     this.#state = state;
     this.#leader = leader;
     this.#index = new TimeIndex(state, 'later', aheadMs);
@@ -26,37 +35,77 @@ export class TimerPoller {
 
   restart(): void {
     this.#index.restart();
+    for (const owners of [this.#cursors, this.#continued, this.#changed]) owners.clear();
     this.#isEnding = false;
   }
 
   onEvent(event: StateEvent): void {
-    if (event.type === 'later') this.#index.upcoming.set(event.id, event.atMs);
+    if (event.type === 'later')
+      this.#rewind(ownerOfTimer(event.id), event.atMs === null ? LAST : timerEntry(event.id, event.atMs));
+    else if (event.type === 'quarantine-ended') this.#rewind(event.uid, '');
     else if (event.type === 'delays-ended') this.#isEnding = false;
-    else if (event.type === 'quarantine-ended') this.#index.rewind();
   }
 
   /** When to poll next; infinite if only an event can create work. */
   get nextMs(): number {
-    return this.#hasTimers && this.#mayPropose ? this.#index.nextMs : Number.POSITIVE_INFINITY;
+    if (!this.#hasTimers || !this.#mayPropose) return Number.POSITIVE_INFINITY;
+    return Math.min(this.#index.nextMs, this.#continued.nextMs);
   }
 
   poll(nowMs: number): void {
-    if (!this.#hasTimers) return;
     const leader = this.#leader;
-    const { upcoming } = this.#index;
+    for (const owner of this.#changed) this.#schedule(owner);
+    this.#changed.clear();
+    if (!this.#hasTimers) return;
     this.#index.read(
       nowMs,
       (handle) => afterRead(leader, handle),
       () => leader.pollSoon(),
     );
-    const ids = this.#mayPropose ? upcoming.take(nowMs, COMMAND_ITEMS_MAX) : [];
+    if (!this.#mayPropose) return;
+    const continued = this.#continued.take(nowMs, COMMAND_ITEMS_MAX / 2);
+    const owners = [...continued, ...this.#index.upcoming.take(nowMs, COMMAND_ITEMS_MAX - continued.length)];
+    const ids = this.#takeInTurns(owners, nowMs);
+    for (const owner of owners) this.#schedule(owner);
     if (ids.length === 0) return;
     this.#isEnding = true;
     leader.propose({ type: 'end-delays', nowMs, ids }, (outcome) => {
       if (isAppended(outcome)) return;
       this.#isEnding = false;
-      for (const id of ids) upcoming.set(id, Math.min(nowMs, upcoming.horizonMs));
+      for (const owner of owners) this.#rewind(owner, '');
+      leader.pollSoon();
     });
+  }
+
+  #takeInTurns(owners: readonly string[], nowMs: number): string[] {
+    const ids: string[] = [];
+    const turns = [...owners];
+    for (const owner of turns) {
+      const entry = this.#next(owner);
+      if (entry === undefined || partsOfTimer(entry)[1] > nowMs) continue;
+      this.#cursors.set(owner, `${entry}\0`);
+      if (ids.push(partsOfTimer(entry)[0]) === COMMAND_ITEMS_MAX) break;
+      turns.push(owner);
+    }
+    return ids;
+  }
+
+  #rewind(owner: string, entry: string): void {
+    if (entry < (this.#cursors.get(owner) ?? '')) this.#cursors.set(owner, entry);
+    this.#changed.add(owner);
+  }
+
+  #schedule(owner: string): void {
+    const next = this.#next(owner);
+    const atMs = next === undefined ? null : partsOfTimer(next)[1];
+    const isFirst = next === this.#state.index(keys.timers(owner)).first();
+    if (isFirst) this.#cursors.delete(owner);
+    this.#index.upcoming.set(owner, isFirst ? atMs : null);
+    this.#continued.set(owner, isFirst ? null : atMs);
+  }
+
+  #next(owner: string): string | undefined {
+    return this.#state.index(keys.timers(owner)).first('', this.#cursors.get(owner));
   }
 
   get #hasTimers(): boolean {

@@ -1,13 +1,12 @@
-/** Ends backoffs, and expires waits that have found no slot in time. The `deadline/` index says when each is due. */
+/** Expires waits that have found no slot in time. The `deadline/` index says when each is due. */
 import { partsOfRun } from '../../jobs/ids.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, EXPIRIES_MAX } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
-import { keys } from '../state/model/row-keys.ts';
-import type { WaitRow } from '../state/model/rows.ts';
-import { deadlineOf, type WaitId } from '../state/queue/job-queue.ts';
+import { parseWaitId } from '../state/model/run-index.ts';
+import { deadlineOf, findRun, type Wait, type WaitId, waitOf } from '../state/model/run-row.ts';
 import { DeadlineQueue } from './cache/deadline-queue.ts';
 import { nodeShortageLookup } from './cache/roster.ts';
 import { TimeIndex } from './cache/time-index.ts';
@@ -56,24 +55,21 @@ export class WaitDeadlines {
         () => leader.pollSoon(),
       );
     const due = this.#takeDue(nowMs);
-    const backoffs = due.filter(({ phase }) => phase === 'backoff').map(({ run, ordinal }) => ({ run, ordinal }));
-    if (backoffs.length > 0) leader.propose({ type: 'end-backoffs', nowMs, waits: backoffs });
-    if (backoffs.length === due.length || !mayExpire) return;
+    if (due.length === 0 || !mayExpire) return;
     const lookUp = nodeShortageLookup(this.#state, roster);
     const shortageOf = (run: string) =>
       leader.quarantine.containUnlessSuspended(partsOfRun(run)[0], 'place', () => lookUp(run));
-    const waits = due
-      .filter(({ phase }) => phase !== 'backoff')
-      .map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? shortageOf(run) : {}) }));
+    const waits = due.map(({ run, ordinal }) => ({ run, ordinal, ...(ordinal === null ? shortageOf(run) : {}) }));
     for (let from = 0; from < waits.length; from += EXPIRIES_MAX)
       leader.propose({ type: 'expire', nowMs, waits: waits.slice(from, from + EXPIRIES_MAX) });
   }
 
-  #takeDue(nowMs: number): WaitRow[] {
+  #takeDue(nowMs: number): Wait[] {
     const again = this.#proposed.take(nowMs, COMMAND_ITEMS_MAX);
     const ids = this.#mayTake ? this.#index.upcoming.take(nowMs, COMMAND_ITEMS_MAX - again.length) : [];
     return [...new Set([...again, ...ids])].flatMap((id) => {
-      const wait = this.#state.get<WaitRow>(keys.wait(id, null));
+      const { run, ordinal } = parseWaitId(id.replace('/', '.'));
+      const wait = waitOf(this.#state, findRun(this.#state, run), ordinal);
       if (wait === undefined || !this.#isActive(wait)) return [];
       const atMs = deadlineOf(wait);
       const isDue = atMs !== null && atMs <= nowMs;
@@ -84,7 +80,7 @@ export class WaitDeadlines {
   }
 
   /** A deleted job's waits are removed with its other rows, and those of a quarantined job stay as they are. */
-  #isActive({ run }: WaitRow): boolean {
+  #isActive({ run }: Wait): boolean {
     const [uid] = partsOfRun(run);
     return jobRow(this.#state, uid) !== undefined && quarantineOf(this.#state, uid) === null;
   }

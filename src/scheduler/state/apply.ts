@@ -33,11 +33,11 @@ import { setSubscriptions } from './notifications/subscribers.ts';
 import { setPause } from './queue/pauses.ts';
 import { stopRun } from './runs/apply-ends.ts';
 import { runJob, runJobs } from './runs/apply-enqueue.ts';
-import { expireWait } from './runs/apply-expiries.ts';
+import { endRestoredWait, expireWait } from './runs/apply-expiries.ts';
 import { finishExecution } from './runs/apply-finishes.ts';
 import { applyFireItem } from './runs/apply-fires.ts';
-import { continuePurge, endBackoffUnlessPurged, purgeQueue } from './runs/apply-queue-purge.ts';
-import { assignWaiting, recordNodeShortage } from './runs/apply-runs.ts';
+import { continuePurge, purgeQueue } from './runs/apply-queue-purge.ts';
+import { assignWaiting } from './runs/apply-runs.ts';
 import { endDelays } from './runs/apply-timers.ts';
 import { purge } from './runs/purge.ts';
 import { retryWorkflow } from './runs/retry-workflow.ts';
@@ -229,16 +229,9 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       return;
     case 'end-delays':
       return endDelays(applying, command.ids);
-    case 'end-backoffs':
-      for (const wait of command.waits) applyToWait(applying, wait, () => endBackoffUnlessPurged(applying, wait));
-      return;
     case 'expire':
-      for (const wait of command.waits) {
-        applyToWait(applying, wait, () => {
-          recordNodeShortage(state, wait.run, wait.lack);
-          expireWait(applying, wait.run, wait.ordinal, command.isRestored);
-        });
-      }
+      for (const wait of command.waits)
+        applyToWait(applying, wait, () => (command.isRestored ? endRestoredWait : expireWait)(applying, wait));
       return;
     case 'end-restore':
       return endRestore(applying);

@@ -10,13 +10,15 @@
  */
 import { parseExecutionId, parseRunId } from '../../../jobs/ids.ts';
 import type { State } from '../../state/core/state.ts';
+import { attemptsOfJob } from '../../state/history/large-run.ts';
 import { holdsOrphanedUnits } from '../../state/limits/shared-limits.ts';
 import type { AssignItem } from '../../state/model/command.ts';
 import type { StateEvent } from '../../state/model/event.ts';
 import type { Result } from '../../state/model/intent.ts';
-import type { LaneRow } from '../../state/model/queue-rows.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { JobRow, NodeRow, OpenRow, StateRow } from '../../state/model/rows.ts';
+import { firstIn, headsOf, lanePrefix } from '../../state/model/run-index.ts';
+import type { Wait } from '../../state/model/run-row.ts';
 import type { StatusRow } from '../../state/model/status-row.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 import { Reservations } from './reservations.ts';
@@ -147,7 +149,7 @@ export class LeaderCache {
     if (this.#isLoaded) return;
     this.#isLoaded = true;
     for (const lane of lanes.toSorted(byAge))
-      if (this.#state.has(keys.lane(lane.uid, lane.id))) this.waiting.open(lane);
+      if (firstIn(this.#state, lane.uid, lanePrefix(lane.id)) !== undefined) this.waiting.open(lane);
     for (const [execution, row] of open) {
       if (touched.has(execution)) continue;
       if (this.#hasJob(execution) || holdsOrphanedUnits(this.#state, execution)) this.open.set(execution, row);
@@ -198,7 +200,7 @@ export class LeaderCache {
 export interface SweepResult {
   readonly nodes: readonly NodeRow[];
   readonly open: ReadonlyMap<string, OpenRow>;
-  readonly lanes: readonly (Lane & Pick<LaneRow, 'fromMs'>)[];
+  readonly lanes: readonly (Lane & Pick<Wait, 'fromMs'>)[];
   readonly due: readonly (readonly [string, number])[];
   /** Jobs with rows left to purge. */
   readonly purges: readonly string[];
@@ -211,8 +213,9 @@ const PAGE_ROWS = 1_000;
 /** Ranges read only by the first sweep. Their size is bounded by nodes, slots and `pendingRunsMax`. */
 const FIRST: readonly Range[] = [
   ['node/', 'node0'],
+  ['runs/', 'runs0'],
+  // After the runs, because a deleted job's attempts move here.
   ['open/', 'open0'],
-  ['lane/', 'lane0'],
 ];
 
 /** Reads due jobs only up to the horizon, since there may be a million. */
@@ -226,13 +229,18 @@ function sweepRows(
   const lanes: SweepResult['lanes'][number][] = [];
   const due: [string, number][] = [];
   const purges: string[] = [];
+  const readActive = (uid: string): void => {
+    for (const { queue: id, fromMs } of headsOf(state, uid, 'lanes')) lanes.push({ uid, id, fromMs });
+    for (const { id, node, session, assignedMs } of attemptsOfJob(state, uid))
+      open.set(id, { type: 'open', node, session, assignedMs });
+  };
   scanAll(
     state,
     [...(isFirst ? FIRST : []), ['purge/', 'purge0'], ['due/', keys.endOf('due', horizonMs)]],
     ({ key, row }) => {
       if (row.type === 'node') nodes.push(row);
       else if (row.type === 'open') open.set(key.slice('open/'.length), row);
-      else if (row.type === 'lane') lanes.push({ ...keys.partsOfLane(key), fromMs: row.fromMs });
+      else if (row.type === 'index') readActive(keys.uidAtEnd(key));
       else if (row.type === 'purge') purges.push(keys.uidAtEnd(key));
       else if (row.type === 'due') due.push(keys.partsOfDue(key));
     },
@@ -240,7 +248,7 @@ function sweepRows(
   );
 }
 
-function byAge(left: Pick<LaneRow, 'fromMs'>, right: Pick<LaneRow, 'fromMs'>): number {
+function byAge(left: Pick<Wait, 'fromMs'>, right: Pick<Wait, 'fromMs'>): number {
   return left.fromMs - right.fromMs;
 }
 

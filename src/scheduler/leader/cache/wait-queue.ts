@@ -15,8 +15,9 @@ import type { Cause } from '../../../jobs/run.ts';
 import { jobRow } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
 import { keys } from '../../state/model/row-keys.ts';
-import type { WaitRow } from '../../state/model/rows.ts';
-import { priorityOfLane, waitsOfLane } from '../../state/queue/lanes.ts';
+import { firstIn, idsIn, lanePrefix } from '../../state/model/run-index.ts';
+import { findRun, type RunRow, type Wait, type WaitId, waitOf } from '../../state/model/run-row.ts';
+import { priorityOfLane } from '../../state/queue/lanes.ts';
 import { priorityOfCause, rankOf } from './priorities.ts';
 import type { Reservations } from './reservations.ts';
 
@@ -28,12 +29,13 @@ export interface Lane {
 /** The first wait of a lane that is not being assigned. */
 export interface Head {
   readonly lane: Lane;
-  readonly wait: WaitRow;
+  readonly run: RunRow;
+  readonly wait: Wait;
 }
 
 interface OpenLane extends Head {
   readonly rank: number;
-  readonly rest: Iterator<WaitRow, undefined>;
+  readonly rest: Iterator<WaitId, undefined>;
 }
 
 /** A job's runs start in exact order across this many lanes. Further lanes take turns. */
@@ -63,7 +65,7 @@ export class WaitQueue {
   }
 
   /** Takes note of a new or changed wait. */
-  add(wait: WaitRow): void {
+  add(wait: Wait): void {
     if (wait.lane !== undefined) this.open({ uid: partsOfRun(wait.run)[0], id: wait.lane });
   }
 
@@ -76,7 +78,7 @@ export class WaitQueue {
 
   /** Forgets a lane if it is empty. */
   close(lane: Lane): void {
-    if (this.#state.has(keys.lane(lane.uid, lane.id))) return;
+    if (firstIn(this.#state, lane.uid, lanePrefix(lane.id)) !== undefined) return;
     this.#asleep.delete(keyOf(lane));
     this.#leaveTurns(lane);
   }
@@ -165,21 +167,22 @@ export class WaitQueue {
       const lane = { uid, id };
       // A deleted job's waits are about to be removed.
       if (job === undefined) this.sleep(lane);
-      return this.#advance(lane, job, waitsOfLane(this.#state, uid, id));
+      return this.#advance(lane, job, idsIn(this.#state, uid, { prefix: lanePrefix(id) }));
     });
   }
 
   /** Returns the lane with its next wait that is not being assigned, if there is one. */
-  #advance(lane: Lane, job: Job | undefined, rest: Iterator<WaitRow, undefined>): OpenLane[] {
+  #advance(lane: Lane, job: Job | undefined, rest: Iterator<WaitId, undefined>): OpenLane[] {
     if (job === undefined) return [];
-    for (let wait = rest.next().value; wait !== undefined; wait = rest.next().value)
-      // A run id collision below feature level 10 can leave a wait without a run.
-      if (!this.#isReserved(wait) && this.#state.has(keys.run(...partsOfRun(wait.run))))
-        return [{ lane, wait, rest, rank: rankOf(job, priorityOfLane(lane.id), wait.fromMs) }];
+    for (let id = rest.next().value; id !== undefined; id = rest.next().value) {
+      const run = this.#isReserved(id) ? undefined : findRun(this.#state, id.run);
+      const wait = waitOf(this.#state, run, id.ordinal);
+      if (run && wait) return [{ lane, run, wait, rest, rank: rankOf(job, priorityOfLane(lane.id), wait.fromMs) }];
+    }
     return [];
   }
 
-  #isReserved({ run, ordinal }: WaitRow): boolean {
+  #isReserved({ run, ordinal }: WaitId): boolean {
     return this.#reservations.has(keys.wait(run, ordinal));
   }
 
@@ -205,9 +208,9 @@ function indexOfFirst(lanes: readonly OpenLane[]): number {
   return lanes.reduce((best, lane, index) => (isBefore(lane, lanes[best] as OpenLane) ? index : best), 0);
 }
 
-/** The runs of one request begin to wait in the same ms, and their ids sort by arrival. */
+/** The runs of one request begin to wait in the same ms. */
 function isBefore(left: OpenLane, right: OpenLane): boolean {
-  return left.rank === right.rank ? left.wait.run < right.wait.run : left.rank < right.rank;
+  return left.rank === right.rank ? left.run.group < right.run.group : left.rank < right.rank;
 }
 
 /** A lane's id starts with the cause of its runs. */

@@ -23,7 +23,6 @@ import type { RecordRow } from '../model/record-rows.ts';
 import { readRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow, NodeRow, StateRow } from '../model/rows.ts';
-import { restoreWait } from '../queue/job-queue.ts';
 import { INDEX_GAP, idIndex, offsetForNow } from './id-index.ts';
 import { nextCalendarVersion } from './records.ts';
 
@@ -45,20 +44,17 @@ const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   later: true,
   key: true,
   line: true,
-  behind: true,
   batch: true,
   'batch-part': true,
   member: true,
   held: true,
   wait: true,
-  lane: true,
   deadline: true,
   fire: true,
   purge: true,
   trigger: true,
   due: true,
   finished: true,
-  ended: true,
   failure: true,
   errors: true,
   payloads: true,
@@ -105,8 +101,7 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   settings: 'backup',
   jobs: 'backup',
   namesIndex: 'own',
-  // Counted as the rows arrive, because run ID collisions in old data left the count too high.
-  waits: 'own',
+  waits: 'backup',
   lanes: 'backup',
   lateFinishes: 'backup',
   requests: 'own',
@@ -213,7 +208,6 @@ function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
   if (row.type === 'meta') restoreMeta(applying, row);
   else if (row.type === 'record') restoreRecord(applying, key, row);
   else if (row.type === 'agent' || row.type === 'join-token') restoreAgentRow(applying, row);
-  else if (row.type === 'wait') restoreWait(applying, row);
   else if (isRestoredKind(row)) state.put(key, row);
   state.meta = { ...state.meta, restoring: { ...restoring, after: key, rows: restoring.rows + 1 } };
 }

@@ -1,5 +1,5 @@
 import type { Attributed } from '../../../jobs/caller.ts';
-import { causeOfRun, isOrderedRunId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
+import { causeOfRun, partsOfRun, type RunOrder, uidKey } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { isRequestedCause, type JobOfRun, type RunOverrides } from '../../../jobs/run.ts';
 import { followExecutor } from '../../../jobs/runs/follow-executor.ts';
@@ -9,8 +9,9 @@ import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
 import type { JobResult, Refusal, RequestRow, Result, WaitingCap } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
-import { keys } from '../model/row-keys.ts';
-import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
+import { keys, padded } from '../model/row-keys.ts';
+import type { JobRow, NameRow } from '../model/rows.ts';
+import { findRun, type RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import type { State } from './state.ts';
 
@@ -47,6 +48,9 @@ export interface ApplyContext {
   };
 }
 
+/** What it takes to store rows. */
+export type Writing = Pick<ApplyContext, 'state' | 'events'>;
+
 /** Another entry changed the state after the leader built this command, so the leader must build it again. */
 export class StaleCommand extends Error {}
 
@@ -59,43 +63,25 @@ export function jobNamed(state: State, name: string): JobRow | undefined {
   return uid === undefined ? undefined : jobRow(state, uid);
 }
 
+export function findStatus(state: Pick<State, 'get'>, uid: string): StatusRow | undefined {
+  return state.get<StatusRow>(keys.status(uid));
+}
+
 /** Throws if the row is missing: every job has one. */
 export function statusRow(state: Pick<State, 'get'>, uid: string): StatusRow {
-  const row = state.get<StatusRow>(keys.status(uid));
+  const row = findStatus(state, uid);
   if (row === undefined) throw new Error(`job ${uidKey(uid)} has no status row`);
   return row;
 }
 
+/** A status row that was read earlier in the entry may or may not show the change, so take its values first. */
 export function patchStatus(state: State, uid: string, change: Partial<StatusRow>): StatusRow {
-  const row = { ...statusRow(state, uid), ...change };
-  state.put(keys.status(uid), row);
-  return row;
+  return state.patch(keys.status(uid), statusRow(state, uid), change);
 }
 
 /** Returns a run referenced by a row or an entry, which exists as long as its job does. */
 export function runRow(state: State, run: string): RunRow {
-  return state.get<RunRow>(keys.run(...partsOfRun(run))) as RunRow;
-}
-
-/** Whether the run's ID is unique by construction, so that rows whose keys contain it cannot be left from another. */
-export function hasUniqueId({ id, createdMs }: Pick<RunRow, 'id' | 'createdMs'>): boolean {
-  return isOrderedRunId(id, createdMs);
-}
-
-export function patchRun(state: State, uid: string, key: string, change: Partial<RunRow>): RunRow {
-  const row = state.get<RunRow>(keys.run(uid, key));
-  if (row === undefined) throw new Error(`job ${uidKey(uid)} has no run ${key}`);
-  const changed = { ...row, ...change };
-  state.put(keys.run(uid, key), changed);
-  return changed;
-}
-
-/**
- * Follows a link in a list of runs. A run ID collision in old data can have left a dangling link, which ends the list
- * so that the other runs can proceed.
- */
-export function linkedRun(state: State, uid: string, key: string | null): string | null {
-  return key === null || state.has(keys.run(uid, key)) ? key : null;
+  return findRun(state, run) as RunRow;
 }
 
 const DUE = { type: 'due' } as const;
@@ -170,19 +156,20 @@ export function secretsFlag(...parts: readonly unknown[]): Pick<JobRow, 'readsSe
   return mentionsSecrets(parts) ? { readsSecrets: true } : {};
 }
 
-// The timer index for delayed runs, run keys and batches. It is sorted by time on disk, and a timer is loaded only
-// shortly before it is due.
-//
-//   run-job ──► later/<ms>/<run> ──► leader/timer-poller.ts ──► end-delays ──► wait/<run>
-
-export function addTimer({ state, events }: ApplyContext, id: string, atMs: number): void {
-  state.create(keys.later(atMs, id), { type: 'later' });
-  state.meta = { ...state.meta, later: (state.meta.later ?? 0) + 1 };
-  events.push({ type: 'later', id, atMs });
+export function countInMeta(state: State, counter: 'waits' | 'lanes' | 'later', sign: 1 | -1): void {
+  state.patch(keys.meta, state.meta, { [counter]: (state.meta[counter] ?? 0) + sign });
 }
 
-export function removeTimer({ state, events }: ApplyContext, id: string, atMs: number): void {
-  state.delete(keys.later(atMs, id));
-  state.meta = { ...state.meta, later: (state.meta.later ?? 0) - 1 };
-  events.push({ type: 'later', id, atMs: null });
+/** Returns what orders and identifies the job's next run or workflow run. */
+export function nextRunOrder({ state, loggedMs, index }: ApplyContext, uid: string): RunOrder {
+  const status = statusRow(state, uid);
+  const { groupMs, groupOrdinal } = status;
+  const createdMs = Math.max(loggedMs, groupOrdinal + 1 >= 1_000_000 ? groupMs + 1 : groupMs);
+  const ordinal = createdMs === groupMs ? groupOrdinal + 1 : 0;
+  state.patch(keys.status(uid), status, { groupMs: createdMs, groupOrdinal: ordinal });
+  return { createdMs, ordinal, index };
+}
+
+export function groupOf({ createdMs, ordinal }: Omit<RunOrder, 'index'>): string {
+  return `${createdMs}${padded(ordinal, 6)}`;
 }

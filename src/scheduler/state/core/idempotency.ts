@@ -10,7 +10,6 @@
 import { sha256Hex } from '../../../base/hash.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
-import { isFinished } from '../../../jobs/run.ts';
 import type {
   DesiredJob,
   Intent,
@@ -26,8 +25,10 @@ import type {
 } from '../model/intent.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
-import { type ApplyContext, jobRow, patchRun } from './apply-context.ts';
+import type { JobRow } from '../model/rows.ts';
+import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
+import { type ApplyContext, jobRow } from './apply-context.ts';
+import { patchRun } from './run-store.ts';
 import type { State } from './state.ts';
 
 export const RESPONSE_RETENTION_MS = 600_000;
@@ -103,7 +104,7 @@ export function storedResponse(state: State, request: RequestKey, sinceMs = kept
 function isRerunRequest(state: State, { again }: RequestKey, { answer }: RequestRow): boolean {
   if (answer.type !== 'run' || answer.run !== again) return false;
   const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
-  return run === undefined || (isFinished(run.state) && run.state !== 'succeeded');
+  return run === undefined || (hasEnded(run) && run.phase !== 'succeeded');
 }
 
 function keptSinceMs(state: State): number {
@@ -180,7 +181,8 @@ export function expireResponses({ state, loggedMs }: ApplyContext): void {
 /** Returns the response's run if it has not started. A pending run adopts the response. */
 function waitingRun(state: State, { answer }: RequestRow, scope: string): RunRow | undefined {
   const run = answer.type === 'run' ? state.get<RunRow>(keys.run(...partsOfRun(answer.run))) : undefined;
-  if (run?.state !== 'pending') return run?.state === 'delayed' ? run : undefined;
+  if (run === undefined || stateOf(run) === 'delayed') return run;
+  if (stateOf(run) !== 'pending') return undefined;
   if (run.request === undefined) return patchRun(state, ...partsOfRun(run.id), { request: scope });
   return run.request === scope ? run : undefined;
 }

@@ -29,13 +29,7 @@ import type { State } from './state.ts';
 const FATAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['storage-failed', 'directory-unusable', 'newer-directory']);
 
 /** The commands that start runs or end their waits. */
-const SUSPENDED: ReadonlySet<Command['type']> = new Set<Command['type']>([
-  'fire',
-  'assign',
-  'expire',
-  'end-delays',
-  'end-backoffs',
-]);
+const SUSPENDED: ReadonlySet<Command['type']> = new Set<Command['type']>(['fire', 'assign', 'expire', 'end-delays']);
 
 /** Runs `step`. If it throws, rolls it back, quarantines the job `uid` if there is one, and returns false. */
 export function contain(applying: ApplyContext, uid: string | undefined, step: () => void): boolean {

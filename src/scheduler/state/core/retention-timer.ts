@@ -1,6 +1,6 @@
 /** A job's one timer in `later/…` for the next expiry among its retained runs (`retention.ts`). */
-import { partsOfRun } from '../../../jobs/ids.ts';
-import { type ApplyContext, addTimer, patchStatus, removeTimer, statusRow } from './apply-context.ts';
+import { type ApplyContext, patchStatus, statusRow } from './apply-context.ts';
+import { addTimer, removeTimer } from './timers.ts';
 
 /** The id of a job's timer is `<uid>-r`: like a run id, with this letter in place of the cause. */
 const TIMER_SUFFIX = 'r';
@@ -12,8 +12,4 @@ export function setRetentionTimer(applying: ApplyContext, uid: string, atMs: num
   if (retentionMs !== null) removeTimer(applying, `${uid}-${TIMER_SUFFIX}`, retentionMs);
   if (atMs !== null) addTimer(applying, `${uid}-${TIMER_SUFFIX}`, atMs);
   patchStatus(applying.state, uid, { retentionMs: atMs });
-}
-
-export function isRetentionTimer(id: string): boolean {
-  return partsOfRun(id)[1] === TIMER_SUFFIX;
 }

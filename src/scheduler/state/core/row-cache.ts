@@ -91,12 +91,10 @@ function isLive(row: StateRow | null | undefined): boolean {
     case 'job':
     case 'status':
     case 'fire':
-    case 'open':
-    case 'lane':
       return true;
     // A queue can be far longer than the cache.
     case 'run':
-      return row.state === 'running';
+      return row.phase === 'running';
     case 'execution':
       return row.finishedMs === null;
     default:

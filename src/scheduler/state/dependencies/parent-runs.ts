@@ -7,7 +7,8 @@ import { satisfiesOutcome, triggersOf } from '../../../jobs/triggers.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { RunRow } from '../model/run-row.ts';
 import { NEW_STATUS, type ParentRunEnd, type StatusRow } from '../model/status-row.ts';
 
 /** Records a parent's ended run. Returns the parent runs that start the job now, or null if it does not start. */

@@ -8,14 +8,15 @@
  */
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { isFinished, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
+import type { RunOverrides, StoredPayload } from '../../../jobs/run.ts';
 import { EVENT_BYTES_MAX, joinParts } from '../../../jobs/runs/stored-payload.ts';
 import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { Refusal, StagedPart } from '../model/intent.ts';
 import type { PayloadEntry, PayloadPartRow, PayloadsRow } from '../model/payload-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { RunRow } from '../model/run-row.ts';
 
 export const STORED_BYTES_MAX = 128 * 1024 * 1024;
 export const STORED_PAYLOADS_MAX = 1_000;
@@ -125,7 +126,8 @@ function admitPart(
     deletePayload(applying, uid, entry.id);
   if ((entryOf(state, uid, id)?.parts ?? 0) !== index)
     return { type: 'refused', code: 'conflict', message: 'the upload of the payload was interrupted: send it again' };
-  const hasEnded = (key: string): boolean => isFinished(state.get<RunRow>(keys.run(uid, key))?.state ?? 'cancelled');
+  const hasEnded = (key: string): boolean =>
+    (state.get<RunRow>(keys.run(uid, key)) ?? { finishedMs: 0 }).finishedMs !== undefined;
   for (;;) {
     const entries = entriesOf(state, uid);
     const bytes = entries.reduce((sum, { storedBytes }) => sum + storedBytes, data.length);

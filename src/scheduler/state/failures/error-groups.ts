@@ -5,9 +5,9 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { lastExecutions } from '../history/large-run.ts';
 import type { ErrorGroup, ErrorsRow } from '../model/failure-rows.ts';
-import type { RowSource } from '../model/reader.ts';
+import { type RowSource, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { RunRow } from '../model/rows.ts';
+import type { RunRow } from '../model/run-row.ts';
 
 /** With this many groups, a new error is grouped without its line of output, which may differ for every run. */
 const DETAILED_GROUPS_MAX = 80;
@@ -17,7 +17,7 @@ const OTHER_ERRORS = 'other errors';
 const ID_LENGTH = 8;
 
 export function causeOfFailure(source: Pick<RowSource, 'get'>, run: RunRow): FailureCause {
-  return failureCause(run, lastExecutions(source, run, 1)[0]);
+  return failureCause(runView(run), lastExecutions(source, run, 1)[0]);
 }
 
 /** Counts a failed run in its group, and returns the group's id. */

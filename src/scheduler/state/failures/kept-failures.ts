@@ -1,18 +1,21 @@
 /**
- * A job's kept failures: its failed runs that carry a payload or key, until they are retried, discarded or dropped by
+ * A job's kept failures: its failed runs that carry a payload, a key or parent runs, until they are retried, discarded or dropped by
  * retention. They are linked, so that any of them can leave, and counted in the job's status row.
  *
  *   failure/<uid>/<n>   oldestFailure ◄──► … ◄──► newestFailure ◄── a run fails
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { isProblem, isRequestedCause } from '../../../jobs/run.ts';
+import type { Job } from '../../../jobs/job-fields.ts';
+import { isOwed, isProblem, isRequestedCause } from '../../../jobs/run.ts';
 import { isRepeatKey } from '../../../jobs/runs/repeat-key.ts';
-import { type ApplyContext, patchRun, patchStatus, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
+import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { PurgeRow, RunRow } from '../model/rows.ts';
+import type { PurgeRow } from '../model/rows.ts';
+import type { EndedRun, RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { joinGroup, leaveGroup } from './error-groups.ts';
 
@@ -22,8 +25,10 @@ export function isSubmitted({ cause, change }: RunRow): boolean {
 }
 
 /** Whether the run has failed, and holds something that running the job again would not bring back. */
-export function isWorthKeeping(run: RunRow): boolean {
-  if (!isProblem(run.state) || run.isStopped === true || !isSubmitted(run)) return false;
+export function isWorthKeeping({ ephemeral }: Job, run: EndedRun): boolean {
+  if (!isProblem(run.phase) || run.isStopped === true || !isOwed(run) || !isOwnWork(run.change)) return false;
+  // A child run has its parents' results. An ephemeral job needs only one of them to succeed.
+  if (run.parents !== undefined && !ephemeral) return true;
   const hasInput = Object.keys(run.change?.executorConfig ?? {}).length > 0 || run.afterBatch !== undefined;
   return hasInput || Object.keys(keysOfRun(run)).length > 0 || (run.batch !== undefined && run.scheduledAtMs === null);
 }

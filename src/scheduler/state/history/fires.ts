@@ -6,15 +6,13 @@
  *   status.fireHead ─► [open 12:03] ─older─► [ran 11:00…12:02, 63] ─older─► [missed 10:58…10:59, 2] ◄─ status.fireTail
  */
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
-import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { mustShed } from '../limits/backlog-caps.ts';
-import { isDiskScarce } from '../limits/backpressure.ts';
 import type { BackfillPosition } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
-import type { FireRow, JobRow, RunRow } from '../model/rows.ts';
+import type { FireRow, JobRow } from '../model/rows.ts';
+import type { RunRequest, RunRow } from '../model/run-row.ts';
 
 export interface NewFire {
   readonly firstMs: number;
@@ -201,7 +199,7 @@ export function splitForBackfill(
 }
 
 /** Records an ended backfill, and merges its time with matching neighbours. */
-export function endBackfill({ state, index }: ApplyContext, uid: string, { scheduledAtMs, state: end }: RunRow): void {
+export function endBackfill({ state, index }: ApplyContext, uid: string, { scheduledAtMs, phase: end }: RunRow): void {
   const fire = scheduledAtMs === null ? undefined : state.get<FireRow>(keys.fire(uid, scheduledAtMs));
   if (fire?.fills === undefined) return;
   const { fills, ...rest } = fire;
@@ -219,18 +217,7 @@ export function endBackfill({ state, index }: ApplyContext, uid: string, { sched
 
 export type Decision = Pick<NewFire, 'outcome' | 'reason'>;
 
-export function decideTrigger({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, overlaps: boolean): Decision {
-  if (job.disabled) return { outcome: 'skipped', reason: 'disabled' };
-  if (loggedMs < (job.startsAtMs ?? 0)) return { outcome: 'skipped', reason: 'not-yet' };
-  if (loggedMs > (job.expiresAtMs ?? loggedMs)) return { outcome: 'skipped', reason: 'expired' };
-  if (statusRow(state, uid).isSpent) return { outcome: 'skipped', reason: 'expired' };
-  const pauses = pausesOf(job, statusRow(state, uid).paused, state.pauses);
-  if (pausedThroughMs(pauses) >= loggedMs) return { outcome: 'skipped', reason: 'paused' };
-  if (statusRow(state, uid).quarantine !== null) return { outcome: 'missed', reason: 'quarantined' };
-  if (overlaps) return { outcome: 'skipped', reason: 'overlap' };
-  const hasCapacity = !isDiskScarce(state) && !mustShed(state, { uid, job });
-  return hasCapacity ? { outcome: 'open', reason: '' } : { outcome: 'missed', reason: 'shed' };
-}
+export const OPEN_FIRE: Decision = { outcome: 'open', reason: '' };
 
 /** Records a trigger and returns its time in the fire history. */
 export function recordTrigger(applying: ApplyContext, { uid, generation }: JobRow, decision: Decision): number {
@@ -257,6 +244,6 @@ export function newestFire(state: State, uid: string): FireRow | undefined {
 }
 
 /** Returns the run's time in the fire history, or null if it has none, as for a manual run. */
-export function fireTimeOf({ cause, scheduledAtMs, triggeredMs }: RunRow): number | null {
+export function fireTimeOf({ cause, scheduledAtMs, triggeredMs }: RunRequest): number | null {
   return cause === CAUSE.schedule ? scheduledAtMs : (triggeredMs ?? null);
 }

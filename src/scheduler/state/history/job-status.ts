@@ -1,15 +1,16 @@
 /** Updates a job's `status` and its consecutive failures (`pause_after`) when a run ends. */
 import type { JobStatus } from '../../../jobs/job.ts';
 import { hasPauseEnded } from '../../../jobs/pause.ts';
-import { hasFailed, type RunOverrides, type RunState } from '../../../jobs/run.ts';
+import { hasFailed, type RunEnd, type RunOverrides, type RunState } from '../../../jobs/run.ts';
 import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { EndedRun, RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 
 /** Null leaves the status unchanged. */
-const JOB_STATUS: Readonly<Record<RunState, JobStatus | null>> = {
-  ...{ delayed: null, pending: null, running: null, missed: null },
+const JOB_STATUS: Readonly<Record<RunEnd, JobStatus | null>> = {
+  missed: null,
   succeeded: 'success',
   'partially-failed': 'partially_failed',
   failed: 'failed',
@@ -20,17 +21,22 @@ const INPUTS: ReadonlySet<string> = new Set(['payload', 'input', WRITTEN_INPUT, 
 
 type StatusUpdate = Partial<Pick<StatusRow, 'status' | 'failures' | 'paused' | 'taken'>>;
 
-export function statusAfterRun(applying: ApplyContext, { job }: JobRow, status: StatusRow, run: RunRow): StatusUpdate {
+export function statusAfterRun(
+  applying: ApplyContext,
+  { job }: JobRow,
+  status: StatusRow,
+  run: EndedRun,
+): StatusUpdate {
   const { loggedMs } = applying;
   const isRelevant = affectsStatus(run);
   return {
-    status: (isRelevant ? JOB_STATUS[run.state] : undefined) ?? status.status,
-    ...(isRelevant && run.state === 'succeeded' && status.taken !== null ? { taken: null } : {}),
-    ...(job.pauseAfter === null || !isRelevant ? {} : countFailures(job.pauseAfter, status, run.state, loggedMs)),
+    status: (isRelevant ? JOB_STATUS[run.phase] : undefined) ?? status.status,
+    ...(isRelevant && run.phase === 'succeeded' && status.taken !== null ? { taken: null } : {}),
+    ...(job.pauseAfter === null || !isRelevant ? {} : countFailures(job.pauseAfter, status, run.phase, loggedMs)),
   };
 }
 
-export function affectsStatus({ state: end, isStopped, change }: RunRow): boolean {
+export function affectsStatus({ phase: end, isStopped, change }: RunRow): boolean {
   const wasCancelled = isStopped === true && end !== 'succeeded';
   return !wasCancelled && isOwnWork(change);
 }

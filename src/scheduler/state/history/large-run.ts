@@ -3,10 +3,11 @@
  * entry needs only a few of them, because each target's first attempt stores the attempt count and the run refers to
  * the deciding attempt.
  */
-import { partsOfRun } from '../../../jobs/ids.ts';
 import { executionView, type RowSource } from '../model/reader.ts';
-import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, RunRow } from '../model/rows.ts';
+import type { ExecutionRow } from '../model/rows.ts';
+import { idsIn, SECTION } from '../model/run-index.ts';
+import { attemptOf, findRun, numberOfAttempt, type Run, type RunRow } from '../model/run-row.ts';
+import type { IndexSource } from '../model/sorted-index.ts';
 import type { ExecutionView } from '../model/views.ts';
 
 /** Maximum attempts that an entry reads or removes at once. */
@@ -17,9 +18,9 @@ export function isLarge({ targets, attempts }: Pick<RunRow, 'targets' | 'attempt
 }
 
 /** Returns a target's number of attempts. They are numbered without gaps, and only the last can be open. */
-export function attemptsOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordinal: number): number {
-  const rowOf = (attempt: number) => source.get<ExecutionRow>(keys.execution(...partsOfRun(run.id), ordinal, attempt));
-  if (run.targets === 1 && run.attempts > 0 && rowOf(run.attempts) !== undefined) return run.attempts;
+export function attemptsOfTarget(source: Pick<RowSource, 'get'>, run: Run, ordinal: number): number {
+  if (ordinal === 0) return run.attempt === undefined ? 0 : numberOfAttempt(run.attempt);
+  const rowOf = (attempt: number) => attemptOf(source, run, ordinal, attempt);
   const first = rowOf(1);
   if (first === undefined) return 0;
   let count = first.attempts ?? 1;
@@ -28,18 +29,32 @@ export function attemptsOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, or
   return count;
 }
 
-/** The last attempt of a target. While it is assigned, the target has no row in `wait/`. */
+/** The last attempt of a target. While it is assigned, the target has no wait. */
 export function lastOfTarget(source: Pick<RowSource, 'get'>, run: RunRow, ordinal: number): ExecutionRow | undefined {
   const attempt = run.attempts === 1 ? 1 : attemptsOfTarget(source, run, ordinal);
-  return source.get(keys.execution(...partsOfRun(run.id), ordinal, attempt));
+  return attemptOf(source, run, ordinal, attempt);
 }
 
 /** Returns the deciding attempt, followed by the last attempt of each of the first `max` targets. */
 export function lastExecutions(source: Pick<RowSource, 'get'>, run: RunRow, max: number): readonly ExecutionView[] {
-  const [uid, key] = partsOfRun(run.id);
   const ids = new Map<string, ExecutionView>();
   const add = (row: ExecutionRow | undefined) => row && ids.set(row.id, executionView(run, row));
-  if (run.judgedBy !== undefined) add(source.get(keys.execution(uid, key, ...run.judgedBy)));
+  if (run.judgedBy !== undefined) add(attemptOf(source, run, ...run.judgedBy));
   for (let ordinal = 0; ordinal < Math.min(run.targets, max); ordinal += 1) add(lastOfTarget(source, run, ordinal));
   return [...ids.values()];
+}
+
+export function* assignedAttempts(source: Pick<RowSource, 'get'>, run: RunRow): Iterable<ExecutionRow> {
+  for (let ordinal = 0; run.phase === 'running' && ordinal < run.targets; ordinal += 1) {
+    const row = lastOfTarget(source, run, ordinal);
+    if (row?.state === 'assigned') yield row;
+  }
+}
+
+/** Yields the unfinished attempts of a job's runs. */
+export function* attemptsOfJob(source: IndexSource, uid: string): Iterable<ExecutionRow> {
+  for (const { run: id } of idsIn(source, uid, { prefix: SECTION.running })) {
+    const run = findRun(source, id);
+    if (run !== undefined) yield* assignedAttempts(source, run);
+  }
 }

@@ -12,7 +12,8 @@ import { contain } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
 import { BOOT, childrenOf } from '../dependencies/children.ts';
 import type { JobRow, NodeRow } from '../model/rows.ts';
-import { createRun } from '../runs/apply-runs.ts';
+import { admit } from '../runs/admission.ts';
+import { createRun, requestOf } from '../runs/apply-runs.ts';
 
 /** Bounded because one entry starts all of them. */
 export const BOOT_JOBS_MAX = 200;
@@ -29,8 +30,8 @@ export function startBootJobs(applying: ApplyContext, node: NodeRow): void {
   for (const uid of childrenOf(applying, BOOT)) {
     const row = jobRow(applying.state, uid);
     if (row === undefined || !runsOn(row, node, applying.loggedMs)) continue;
-    const fields = { change: { node: node.node, targets: 1 } };
-    contain(applying, uid, () => createRun(applying, row, { cause: CAUSE.event, scheduledAtMs: null, fields }, []));
+    const run = { ...requestOf(applying, row, CAUSE.event), change: { node: node.node, targets: 1 } };
+    contain(applying, uid, () => createRun(applying, row, run, admit(applying, row, run, { isAccepted: true })));
   }
 }
 

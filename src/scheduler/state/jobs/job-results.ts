@@ -12,6 +12,7 @@ import {
   refused,
   statusRow,
 } from '../core/apply-context.ts';
+import { setRetentionTimer } from '../core/retention-timer.ts';
 import { detachFailures } from '../failures/kept-failures.ts';
 import { greatest } from '../history/fires.ts';
 import type { ImportedResults, JobResult } from '../model/intent.ts';
@@ -20,7 +21,6 @@ import { keys } from '../model/row-keys.ts';
 import type { PurgeRow } from '../model/rows.ts';
 import { scheduleRemoval } from '../runs/ephemeral-jobs.ts';
 import { purge } from '../runs/purge.ts';
-import { setRetentionTimer } from '../core/retention-timer.ts';
 
 /** Keeps the higher count and the later time, so that the import is idempotent. */
 export function importResults(applying: ApplyContext, results: readonly ImportedResults[]): Applied {
@@ -52,7 +52,6 @@ export function forgetRuns(applying: ApplyContext, name: string): Applied {
   const left = state.get<PurgeRow>(keys.purge(row.uid));
   state.put(keys.purge(row.uid), {
     type: 'purge',
-    openHead: null,
     finishedFirst: left?.finishedFirst ?? finishedFirst,
     finishedNext,
     failedFirst: left?.failedFirst ?? failedFirst,

@@ -7,10 +7,12 @@ import { isJobName, parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { type Units, withAttemptsStarted, withUnitsAcquired } from '../../../jobs/placement/concurrency-limit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
+import { patchRun, storeAttempt } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, HeldRow, RunRow } from '../model/rows.ts';
+import type { ExecutionRow, HeldRow } from '../model/rows.ts';
+import { findAttempt, type RunRow } from '../model/run-row.ts';
 
 const LIMITS_MAX = 100;
 
@@ -91,9 +93,11 @@ function setLimits(state: State, limits: State['limits']): void {
 //   job deleted ──► purge reaches the run ──► held/<run>, open/<execution> ──► finishes ──► units are released
 
 /** Releases the units of a purged active run, or keeps them in a row while `attempts` are still running. */
-export function orphanUnits(state: State, { id, holds }: RunRow, attempts: number): void {
-  if (holds === undefined || attempts === 0) releaseUnits(state, holds);
-  else state.create(keys.held(id), { type: 'held', units: holds, attempts });
+export function orphanUnits(state: State, { id, holds }: RunRow, attempts: readonly ExecutionRow[]): void {
+  if (holds === undefined || attempts.length === 0) return releaseUnits(state, holds);
+  state.create(keys.held(id), { type: 'held', units: holds, attempts: attempts.length });
+  for (const { id: execution, node, session, assignedMs } of attempts)
+    state.put(keys.open(execution), { type: 'open', node, session, assignedMs });
 }
 
 /** Whether the leader must keep tracking an open execution of a deleted job. */
@@ -103,11 +107,13 @@ export function holdsOrphanedUnits(state: State, execution: string): boolean {
   return state.has(keys.held(run)) || state.get<RunRow>(keys.run(...partsOfRun(run)))?.holds !== undefined;
 }
 
-/** Handles a finished attempt of a deleted job. `row` is undefined if the run's rows have already been removed. */
-export function endOrphan(state: State, run: string, key: string, row: ExecutionRow | undefined, finish: Finish): void {
-  if (!state.has(keys.open(finish.execution))) return;
-  state.delete(keys.open(finish.execution));
-  if (row !== undefined) return state.put(key, { ...row, state: finish.outcome });
+/** Handles a finished attempt of a deleted job, whose run may have been removed already. */
+export function endOrphan(state: State, run: string, { execution, outcome }: Finish): void {
+  const found = findAttempt(state, execution);
+  if (found?.row.state === 'assigned')
+    patchRun(state, ...partsOfRun(run), storeAttempt(state, found.run, { ...found.row, state: outcome }));
+  if (!state.has(keys.open(execution))) return;
+  state.delete(keys.open(execution));
   const held = state.get<HeldRow>(keys.held(run));
   if (held === undefined) return;
   if (held.attempts > 1) return state.put(keys.held(run), { ...held, attempts: held.attempts - 1 });

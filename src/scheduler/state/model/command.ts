@@ -175,10 +175,8 @@ type InternalChange =
   | { readonly type: 'gathered'; readonly commands: readonly RunCommand[] }
   | { readonly type: 'fire'; readonly items: readonly FireItem[] }
   | { readonly type: 'assign'; readonly items: readonly AssignItem[] }
-  /** Fires the timers of these delayed runs, run keys or batches. */
+  /** Fires these timers (`timers.ts`). */
   | { readonly type: 'end-delays'; readonly ids: readonly string[] }
-  /** Moves retries whose backoff has ended into their lanes. */
-  | { readonly type: 'end-backoffs'; readonly waits: readonly Pick<AssignItem, 'run' | 'ordinal'>[] }
   /** Ends or extends the waits of runs and targets that have found no slot by their deadline. */
   | {
       readonly type: 'expire';

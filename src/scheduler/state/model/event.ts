@@ -7,7 +7,7 @@ import type { ExecutionOutcome } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import type { FinishedRun, Result } from './intent.ts';
-import type { WaitRow } from './rows.ts';
+import type { Wait } from './run-row.ts';
 
 export type StateEvent =
   /** The job's next scheduled time. Also emitted after a rejected fire, so that the leader plans it again. */
@@ -24,8 +24,8 @@ export type StateEvent =
       /** Triggered by a parent instead of a schedule. */
       readonly isTrigger?: true;
     }
-  | { readonly type: 'waiting'; readonly wait: WaitRow }
-  /** A timer in `later/…` is set to `atMs`, or removed if that is null. */
+  | { readonly type: 'waiting'; readonly wait: Wait }
+  /** A timer is set to `atMs`, or removed if that is null. */
   | { readonly type: 'later'; readonly id: string; readonly atMs: number | null }
   | { readonly type: 'delays-ended' }
   /** The last wait has left one of a job's lanes. */

@@ -1,4 +1,4 @@
-/** Row types for queued work: batches, timers, lanes, run keys, serial queues and deferred children. */
+/** Row types for queued work: batches, timers, run keys, serial queues and deferred children. */
 
 import type { ErrorCode } from '../../../base/errors.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
@@ -75,27 +75,12 @@ export interface BatchMemberRow {
   readonly ended?: { readonly state: RunState; readonly atMs: number };
 }
 
-/** `behind/<run>`: lists a run that waits behind its concurrency key. */
-export interface BehindRow {
-  readonly type: 'behind';
-}
-
-/** `later/<ms>/<id>`: a timer for the delayed run, deduplication key or batch with that id. */
+/** `later/<ms>/<owner>`: the earliest entry of `timers/<owner>`. */
 export interface TimerRow {
   readonly type: 'later';
 }
 
-/** `lane/<uid>/<id>`: the ends of a FIFO list of waits (`lanes.ts`). */
-export interface LaneRow {
-  readonly type: 'lane';
-  readonly first: string;
-  readonly last: string;
-  readonly count: number;
-  /** Since when the first run has been waiting. */
-  readonly fromMs: number;
-}
-
-/** `deadline/<ms>/<run>[/<ordinal>]`: a wait's backoff or start deadline ends. */
+/** `deadline/<ms>/<run>[/<ordinal>]`: a wait's start deadline, or its recheck. */
 export interface DeadlineRow {
   readonly type: 'deadline';
 }
@@ -110,26 +95,17 @@ export interface RunKeyRow {
   readonly ended?: RunView;
 }
 
-/** `line/<uid>/<hash of the key>`: the runs of one concurrency key. */
+/** `line/<uid>/<hash of the key>`: the turns of one concurrency key. */
 export interface SerialQueueRow {
   readonly type: 'line';
-  /** The first run that may execute now. */
-  readonly turn?: string;
-  /** Absent if no run is waiting. */
-  readonly first?: string;
-  readonly last?: string;
-  /** The waiting scheduled or child run. Further ones are skipped. */
-  readonly due?: string;
-  /** Further runs that may execute now (`key-turns.ts`). */
-  readonly others?: readonly string[];
+  /** The runs that may execute now, as `<cause><key>`. */
+  readonly turns: readonly string[];
+  /** Its runs may need different nodes. */
+  readonly isMixed?: true;
   /** Recent starts, counted for a `key_rate` with this window. */
   readonly started?: { readonly perMs: number; readonly counts: StartCounts };
-  /** The time of the key's timer in `later/…`. */
+  /** The time of the key's timer. */
   readonly timerMs?: number;
-  /** Hashes of its neighbours among the job's keys with waiting runs. */
-  readonly listed?: { readonly newer: string | null; readonly older: string | null };
-  /** Edited limits have yet to be applied to this key and the older ones. */
-  readonly isSweepNext?: true;
 }
 
 /** `trigger/<n>`: children still to be started after a run. */

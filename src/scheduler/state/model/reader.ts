@@ -1,21 +1,11 @@
 /** Builds client views from rows. Works on the in-memory state and, in the API, on rows read from disk. */
 
-import { partsOfRun } from '../../../jobs/ids.ts';
 import { type Pause, pausesOf, type SharedPause } from '../../../jobs/pause.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { FinishedRun } from './intent.ts';
 import { keys } from './row-keys.ts';
-import {
-  type ExecutionRow,
-  type FinishedRow,
-  type FireRow,
-  type JobRow,
-  type MetaRow,
-  type NameRow,
-  NEVER_MS,
-  type RunRow,
-  type StateRow,
-} from './rows.ts';
+import type { ExecutionRow, FireRow, JobRow, MetaRow, NameRow, StateRow } from './rows.ts';
+import { attemptOf, numberOfAttempt, type RunRow, reasonOf, stateOf } from './run-row.ts';
 import type { StatusRow } from './status-row.ts';
 import type { ExecutionView, JobView, MissView, PauseView, RunView } from './views.ts';
 
@@ -120,29 +110,32 @@ export function newestMiss(source: RowSource, uid: string, fireHead: number | nu
   return null;
 }
 
+const SHOWN = [
+  ...(['lack', 'leftOut', 'change', 'options', 'by', 'stoppedBy', 'updatedBy', 'retriedAs', 'isDiscarded'] as const),
+  ...(['holds', 'parents', 'needsSinceMs', 'workflow', 'beginsMs', 'priority'] as const),
+] satisfies (keyof RunRow & keyof RunView)[];
+
 export function runView(row: RunRow): RunView {
-  const { id, job, cause, state, reason, scheduledAtMs, createdMs, finishedMs, group, targets } = row;
-  const { lack, leftOut, change, by, stoppedBy, holds, parents, needsSinceMs, beginsMs, key, line, priority } = row;
-  const view = { id, job, cause, state, reason, scheduledAtMs, createdMs, finishedMs, group, targets };
-  return {
-    ...view,
-    ...(lack === undefined ? {} : { lack }),
-    ...(leftOut === undefined ? {} : { leftOut }),
-    ...(change === undefined ? {} : { change }),
-    ...(by === undefined ? {} : { by }),
-    ...(stoppedBy === undefined ? {} : { stoppedBy }),
-    ...(row.updatedBy === undefined ? {} : { updatedBy: row.updatedBy }),
-    ...(row.retriedAs === undefined ? {} : { retriedAs: row.retriedAs }),
-    ...(row.isDiscarded === undefined ? {} : { isDiscarded: row.isDiscarded }),
-    ...(holds === undefined ? {} : { holds }),
-    ...(parents === undefined ? {} : { parents }),
-    ...(needsSinceMs === undefined ? {} : { needsSinceMs }),
-    ...(row.workflow === undefined ? {} : { workflow: row.workflow }),
-    ...(beginsMs === undefined || beginsMs === NEVER_MS ? {} : { beginsMs }),
-    ...(line === undefined || line === '' ? {} : { concurrencyKey: line }),
-    ...(priority === undefined ? {} : { priority }),
-    ...(key === undefined || key === '' ? {} : { key }),
-  };
+  const {
+    id,
+    job,
+    cause,
+    phase,
+    scheduledAtMs,
+    createdMs,
+    finishedMs = null,
+    group,
+    targets,
+    key = '',
+    line = '',
+  } = row;
+  const [state, reason] = [stateOf(row), reasonOf(row)];
+  const view = { id, job, cause, phase, state, reason, scheduledAtMs, createdMs, finishedMs, group, targets };
+  const optional: Partial<Record<keyof RunView, unknown>> = view;
+  for (const field of SHOWN) if (row[field] !== undefined) optional[field] = row[field];
+  if (line !== '') optional.concurrencyKey = line;
+  if (key !== '') optional.key = key;
+  return view;
 }
 
 export function executionView(run: RunRow, row: ExecutionRow): ExecutionView {
@@ -150,7 +143,7 @@ export function executionView(run: RunRow, row: ExecutionRow): ExecutionView {
     id: row.id,
     run: run.id,
     job: run.job,
-    attempt: Number(row.id.slice(row.id.lastIndexOf('-') + 1)),
+    attempt: numberOfAttempt(row),
     group: run.group,
     node: row.node,
     nodeName: row.nodeName,
@@ -173,47 +166,18 @@ export function finishedRun(
   source: RowSource,
   uid: string,
   run: RunRow,
-  executions = executionsOf(source, uid, run),
+  executions = executionsOf(source, run),
 ): FinishedRun {
   const job = source.get<JobRow>(keys.job(uid));
   return { run: runView(run), executions, job: job === undefined ? null : jobView(source, job) };
 }
 
-/** Yields ended runs numbered below `before`, newest first, then older failures. Numbers may have gaps. */
-export function* retainedRuns(
-  source: Pick<RowSource, 'get'>,
-  uid: string,
-  { finishedFirst, finishedNext, failedFirst, failedNext }: StatusRow,
-  before = finishedNext,
-): Iterable<{ readonly number: number; readonly run: RunRow | undefined }> {
-  const runOf = (row: FinishedRow | undefined) => row && source.get<RunRow>(keys.run(uid, row.run));
-  for (let number = Math.min(before, finishedNext) - 1; number >= finishedFirst; number -= 1)
-    yield { number, run: runOf(source.get<FinishedRow>(keys.finished(uid, number))) };
-  for (let position = failedNext - 1; position >= failedFirst; position -= 1) {
-    const row = source.get<FinishedRow>(keys.failed(uid, position));
-    const number = row?.number ?? 0;
-    if (number < before) yield { number, run: runOf(row) };
-  }
-}
-
-/** Returns the times after which all ended runs, and all failed runs, are retained; null if none was dropped. */
-export function historyOf(
-  source: Pick<RowSource, 'get'>,
-  uid: string,
-  status: StatusRow,
-): { readonly allMs: number | null; readonly failuresMs: number | null } {
-  const oldest = source.get<FinishedRow>(keys.finished(uid, status.finishedFirst))?.run ?? '';
-  const allMs = status.finishedFirst === 0 ? null : (source.get<RunRow>(keys.run(uid, oldest))?.finishedMs ?? null);
-  return { allMs, failuresMs: status.failuresSinceMs === null ? allMs : status.failuresSinceMs || null };
-}
-
 /** Returns all executions of a run, ordered by target and then by attempt. */
-export function executionsOf(source: RowSource, uid: string, run: RunRow): readonly ExecutionView[] {
+export function executionsOf(source: RowSource, run: RunRow): readonly ExecutionView[] {
   const executions: ExecutionView[] = [];
-  const [, key] = partsOfRun(run.id);
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
-      const row = source.get<ExecutionRow>(keys.execution(uid, key, ordinal, attempt));
+      const row = attemptOf(source, run, ordinal, attempt);
       if (row === undefined) break;
       executions.push(executionView(run, row));
     }

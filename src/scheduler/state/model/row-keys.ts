@@ -14,12 +14,13 @@ export const keys = {
   generation: (uid: string, generation: number) => `generation/${uidKey(uid)}/${padded(generation, 8)}`,
   due: (nextMs: number, uid: string) => `due/${padded(nextMs, 15)}/${uidKey(uid)}`,
   run: keyOfRun,
-  /** `id` is that of a run, a batch or a run key (`run-keys.ts`). */
-  later: (atMs: number, id: string) => `later/${padded(atMs, 15)}/${id}`,
+  runs: (uid: string) => keysOfJob(uid).runs,
+  history: (uid: string) => keysOfJob(uid).history,
+  timers: (owner: string) => `timers/${owner}`,
+  later: (atMs: number, owner: string) => `later/${padded(atMs, 15)}/${owner}`,
   batch: (id: string) => `batch/${id}`,
   batchPart: (id: string, number: number) => `batch-part/${id}/${padded(number, 4)}`,
   member: (id: string) => `member/${id}`,
-  behind: (run: string) => `behind/${run}`,
   line: (uid: string, hash: string) => `line/${uidKey(uid)}/${hash}`,
   key: (uid: string, hash: string) => `key/${uidKey(uid)}/${hash}`,
   execution: (uid: string, key: string, ordinal: number, attempt: number) =>
@@ -27,17 +28,14 @@ export const keys = {
   open: (execution: string) => `open/${execution}`,
   held: (run: string) => `held/${run}`,
   wait: (run: string, ordinal: number | null) => (ordinal === null ? keyOfWait(run) : `wait/${run}/${ordinal}`),
-  waitsOfJob: (uid: string): [from: string, to: string] => [`wait/${uid}-`, `wait/${uid}.`],
-  lane: (uid: string, lane: string) => `lane/${uidKey(uid)}/${lane}`,
   deadline: (atMs: number, run: string, ordinal: number | null) =>
     `deadline/${padded(atMs, 15)}/${run}${ordinal === null ? '' : `/${ordinal}`}`,
-  finished: (uid: string, number: number) => `finished/${uidKey(uid)}/${padded(number, 12)}`,
   failed: (uid: string, number: number) => `failed/${uidKey(uid)}/${padded(number, 12)}`,
   failure: (uid: string, number: number) => `failure/${uidKey(uid)}/${padded(number, 12)}`,
   errors: (uid: string) => `errors/${uidKey(uid)}`,
   payloads: (uid: string) => `payloads/${uidKey(uid)}`,
   payload: (uid: string, id: string, part: number) => `payload/${uidKey(uid)}/${id}/${padded(part, 5)}`,
-  ended: (finishedMs: number, run: string) => `ended/${padded(finishedMs, 15)}/${run}`,
+  ended: 'ended',
   fire: (uid: string, firstMs: number) => `fire/${uidKey(uid)}/${padded(firstMs, 15)}`,
   node: (node: string) => `node/${node}`,
   agent: (node: string) => `agent/${escaped(node)}`,
@@ -68,35 +66,26 @@ export const keys = {
   endOf: (index: 'due' | 'later' | 'deadline' | 'message' | 'check', untilMs: number) =>
     `${index}/${padded(untilMs + 1, 15)}`,
   partsOfDue: (key: string): [uid: string, nextMs: number] => [uidOfKey(key), Number(key.split('/')[1])],
-  partsOfLane: (key: string): { uid: string; id: string } => {
-    const cut = key.lastIndexOf('/');
-    return { uid: uidOfKey(key.slice(0, cut)), id: key.slice(cut + 1) };
-  },
   /** Returns the uid at the end of a key, such as a status key. */
   uidAtEnd: (key: string) => uidOfKey(key),
 };
 
 /** Caches the last job's keys: an entry uses them repeatedly, and a reused string is hashed only once. */
 function keysOfJob(uid: string): typeof recent {
-  if (uid !== recent.uid) recent = { uid, job: `job/${uidKey(uid)}`, status: `status/${uidKey(uid)}` };
+  if (uid === recent.uid) return recent;
+  const key = uidKey(uid);
+  recent = { uid, job: `job/${key}`, status: `status/${key}`, runs: `runs/${key}`, history: `history/${key}` };
   return recent;
 }
 
-let recent = { uid: '', job: '', status: '' };
+let recent = { uid: '', job: '', status: '', runs: '', history: '' };
 
-/** Caches the last two runs, which are usually a run and its neighbour in a list. */
 function keyOfRun(uid: string, key: string): string {
-  if (key !== lastRun.key || uid !== lastRun.uid) {
-    const isPrevious = key === previousRun.key && uid === previousRun.uid;
-    const next = isPrevious ? previousRun : { uid, key, row: `run/${uidKey(uid)}/${key}` };
-    previousRun = lastRun;
-    lastRun = next;
-  }
+  if (key !== lastRun.key || uid !== lastRun.uid) lastRun = { uid, key, row: `run/${uidKey(uid)}/${key}` };
   return lastRun.row;
 }
 
 let lastRun = { uid: '', key: '', row: '' };
-let previousRun = lastRun;
 
 const keyOfWait = cacheLast((run) => `wait/${run}`);
 

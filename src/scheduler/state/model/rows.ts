@@ -1,8 +1,7 @@
 /**
  * The row types of the replicated state, a key-value store; `row-keys.ts` has their keys. `MetaRow` is the single row
  * with the cluster-wide values. Keys use fixed-width job ids (uids), so one job's rows never mix with another's.
- * `apply` never scans: it reaches a job's runs and schedule history through lists whose ends are in the job's status
- * row. Property order is part of the stored bytes.
+ * `apply` never scans: it reaches rows by key, or in order through a sorted index (`sorted-index.ts`).
  */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
@@ -12,10 +11,7 @@ import type { Job } from '../../../jobs/job.ts';
 import type { MachineStart } from '../../../jobs/machine-boot.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit, Units } from '../../../jobs/placement/concurrency-limit.ts';
-import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
-import type { EndedBatch } from '../../../jobs/runs/ended-batch.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
-import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import type { NotificationSubscription } from '../../../messages/subscriptions.ts';
 import type { AgentCounts, AgentRows } from './agent-rows.ts';
 import type { AuditCounts, AuditRow, ChangeStamp, VersionRow, VersionsRow } from './audit-rows.ts';
@@ -30,9 +26,7 @@ import type {
   BatchMemberRow,
   BatchPartRow,
   BatchRow,
-  BehindRow,
   DeadlineRow,
-  LaneRow,
   RunKeyRow,
   SerialQueueRow,
   TimerRow,
@@ -40,9 +34,10 @@ import type {
   TriggerRow,
 } from './queue-rows.ts';
 import type { RecordCounts, RecordRow } from './record-rows.ts';
+import type { RunRow, WaitRow } from './run-row.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { IndexRow } from './sorted-index.ts';
-import type { ParentRunEnd, StatusRow } from './status-row.ts';
+import type { StatusRow } from './status-row.ts';
 import type { WorkflowRows } from './workflow-rows.ts';
 
 export interface MetaRow extends ClusterLevel {
@@ -59,7 +54,7 @@ export interface MetaRow extends ClusterLevel {
   readonly namesIndex: number;
   /** Number of runs and targets waiting for a slot. */
   readonly waits: number;
-  /** The number of `lane/…` rows. */
+  /** The number of lanes with waits. */
   readonly lanes?: number;
   readonly lateFinishes: number;
   /** Stored responses: their count, how many are refusals, and the ends of their expiry list. */
@@ -78,7 +73,7 @@ export interface MetaRow extends ClusterLevel {
   readonly calendarsPlanned?: number;
   /** Number of jobs using each calendar. A calendar in use cannot be deleted. */
   readonly calendarJobs?: Readonly<Record<string, number>>;
-  /** Number of `later/…` rows; absent until first used. */
+  /** Number of timers; absent until first used. */
   readonly later?: number;
   /** Uids of the jobs for which the leader proposes `continue-purge`; absent if none. */
   readonly purging?: readonly string[];
@@ -146,96 +141,7 @@ export interface GenerationRow extends ScheduleSettings {
   readonly schedule: string;
 }
 
-/** `run/<uid>/<cause><key>`. `by`: who started it. */
-export interface RunRow extends Attributed {
-  readonly type: 'run';
-  readonly id: string;
-  readonly job: string;
-  readonly cause: Cause;
-  readonly state: RunState;
-  readonly reason: string;
-  readonly scheduledAtMs: number | null;
-  readonly createdMs: number;
-  readonly finishedMs: number | null;
-  /** Start deadline, in cluster time. */
-  readonly startByMs: number;
-  readonly group: string;
-  readonly targets: number;
-  readonly openTargets: number;
-  readonly succeeded: number;
-  readonly failed: number;
-  readonly cancelled: number;
-  /** Highest attempt number of any target, so that all its executions can be found by key. */
-  readonly attempts: number;
-  /** Whether any attempt may have started. */
-  readonly hasStarted: boolean;
-  /** How often an attempt was lost together with others, and used up no retry. */
-  readonly sharedLosses?: number;
-  /** Overrides of the job's fields for this run. */
-  readonly change?: RunOverrides;
-  /** Secret references in `change` are resolved. */
-  readonly readsSecrets?: true;
-  /** Why no node was available, if the run had to wait or was missed. */
-  readonly lack?: NodeShortage;
-  /** Nodes skipped because an earlier run was still using them (`busy-nodes.ts`). */
-  readonly leftOut?: SkippedNodes;
-  /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
-  readonly isStopped?: true;
-  /** Absent if another run replaced it, or below feature level 7. */
-  readonly stoppedBy?: Caller;
-  /** The last caller who updated or postponed the run by its key. */
-  readonly updatedBy?: Caller;
-  /** The run is a backfill counted in its fire's `fills`. */
-  readonly isFilling?: true;
-  /** For a run triggered by a parent: the `firstMs` of its `FireRow`. */
-  readonly triggeredMs?: number;
-  /** The parent runs that triggered it or that it waited for. */
-  readonly parents?: readonly ParentRunEnd[];
-  /** The run needs parent runs that end at or after this time. */
-  readonly needsSinceMs?: number;
-  /** The workflow run that it belongs to. */
-  readonly workflow?: WorkflowContext;
-  /** Shared-limit units held until the run ends. */
-  readonly holds?: Units;
-  /** For a multi-node run: the final attempt of the target that failed last. */
-  readonly judgedBy?: readonly [ordinal: number, attempt: number];
-  /** A `slow` notification has been sent. */
-  readonly isSlow?: true;
-  /** When a delayed run's delay ends or ended. */
-  readonly beginsMs?: number;
-  /** The idempotency key of its request, if the response may be out of the expiry list. */
-  readonly request?: string;
-  /** Deduplication key, unique among the job's active runs. Empty for gathered events. */
-  readonly key?: string;
-  /** Priority among the job's waiting runs. */
-  readonly priority?: number;
-  /** The `index` of the last purge that began before the run changed its kind. */
-  readonly sparedBy?: number;
-  /** Batch id. */
-  readonly batch?: string;
-  /** The batch whose end started it. */
-  readonly afterBatch?: EndedBatch;
-  /** The id of its newest `member/` row, if other batches count it too. */
-  readonly member?: string;
-  /** The concurrency key of its serial queue, and its neighbours there while it waits. */
-  readonly line?: string;
-  readonly ahead?: string;
-  readonly behind?: string;
-  /** A `delayed` run waits for its turn there, and has no `beginsMs`. */
-  readonly isBehind?: true;
-  /** When it joined its serial queue after a delay. Defaults to `createdMs`. */
-  readonly linedUpMs?: number;
-  /** Its number in `failure/…`, if it is or was a kept failure. */
-  readonly failure?: number;
-  /** The run that retries it. */
-  readonly retriedAs?: string;
-  readonly isDiscarded?: true;
-  /** Neighbours in the list of active or delayed runs, as `<cause><key>`. */
-  readonly newer: string | null;
-  readonly older: string | null;
-}
-
-/** `execution/<uid>/<cause><key>/<ordinal>/<attempt>`. */
+/** An attempt: in its run's row, or else in `execution/<uid>/<cause><key>/<ordinal>/<attempt>`. */
 export interface ExecutionRow {
   readonly type: 'execution';
   readonly id: string;
@@ -253,7 +159,7 @@ export interface ExecutionRow {
   readonly isTriedAgain?: true;
   /** A worker job's `lease`, fixed at assignment for the same reason. */
   readonly leaseMs?: number;
-  /** On a target's first attempt in a multi-node run: its attempt count. Absent if 1, or below feature level 9. */
+  /** On the first attempt of a further target: its attempt count. Absent if 1, or below feature level 9. */
   readonly attempts?: number;
   readonly state: ExecutionState;
   readonly reason: string;
@@ -267,46 +173,12 @@ export interface ExecutionRow {
   readonly storedBytes: number;
 }
 
-/** `open/<execution>`: an assigned, unfinished execution, which a new leader takes over. */
+/** `open/<execution>`: an unfinished attempt of a deleted job, whose run still holds shared-limit units. */
 export interface OpenRow {
   readonly type: 'open';
   readonly node: string;
   readonly session: number;
   readonly assignedMs: number;
-}
-
-/** A "wait" for a slot: `wait/<run>` for a pending run, `wait/<run>/<ordinal>` for a target awaiting a retry. */
-export interface WaitRow {
-  readonly type: 'wait';
-  readonly run: string;
-  readonly ordinal: number | null;
-  /** Start of the wait in cluster time; for a retry, the end of its backoff. 0 below feature level 3. */
-  readonly fromMs: number;
-  readonly untilMs: number;
-  /** The deadline, if `untilMs` is only the time of a recheck (`start-deadlines.ts`). */
-  readonly endMs?: number;
-  /** A pause outlasted the deadline, so the run gets a new one after the pause. */
-  readonly wasHeld?: true;
-  /** Later runs of its serial queue go first, because no node could take it. */
-  readonly isBehind?: true;
-  /** The node that the target is pinned to, or null for any matching node. */
-  readonly node: string | null;
-  /** The node on which it failed, if the retry should use another. */
-  readonly avoid?: string;
-  readonly attempt: number;
-  readonly tries: number;
-  /** Set only for a whole run. */
-  readonly priority?: number;
-  /** The run has released its shared-limit units until this retry. */
-  readonly needsUnits?: true;
-  /** See `job-queue.ts`. */
-  readonly phase?: 'backoff' | 'ready' | 'passed';
-  /** It has been `passed`, and keeps its age in a lane of its own. */
-  readonly wasPassed?: true;
-  /** While it is ready: its lane, and its neighbours there. */
-  readonly lane?: string;
-  readonly ahead?: string;
-  readonly behind?: string;
 }
 
 /** `fire/<uid>/<first time>`: a range of scheduled times or parent triggers with the same outcome. */
@@ -374,17 +246,12 @@ export interface NodeRow {
 export interface DueRow {
   readonly type: 'due';
 }
+/** `failed/<uid>/<n>`: a failed run that is older than those in `history/<uid>`. */
 export interface FinishedRow {
   readonly type: 'finished';
   readonly run: string;
-  /** In `failed/…`: the number that the run had in `finished/…`. */
+  /** The number that the run had there. */
   readonly number?: number;
-}
-
-/** `ended/<ms>/<run>`: the ended runs of all jobs, by end time. */
-export interface EndedRow {
-  readonly type: 'ended';
-  readonly state: RunState;
 }
 
 export type StateRow =
@@ -399,11 +266,9 @@ export type StateRow =
   | ExecutionRow
   | OpenRow
   | TimerRow
-  | LaneRow
   | DeadlineRow
   | RunKeyRow
   | SerialQueueRow
-  | BehindRow
   | BatchRow
   | BatchMemberRow
   | BatchPartRow
@@ -417,7 +282,6 @@ export type StateRow =
   | TriggerRow
   | DueRow
   | FinishedRow
-  | EndedRow
   | FailureRow
   | ErrorsRow
   | PayloadsRow
@@ -437,9 +301,8 @@ export const NEVER_MS = 253_402_214_400_000;
 /** `purge/<uid>`: the lists of a job that still have rows to remove. */
 export interface PurgeRow {
   readonly type: 'purge';
-  readonly openHead: string | null;
-  /** Absent if there are no delayed runs. */
-  readonly delayedHead?: string;
+  /** No delayed run is among the job's timers before this entry. */
+  readonly timersFrom?: string;
   readonly finishedFirst: number;
   readonly finishedNext: number;
   /** Absent if there are no retained failures. */

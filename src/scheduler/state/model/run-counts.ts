@@ -1,4 +1,7 @@
 /** A job's number of unfinished runs by condition, from the counters in its status row. */
+
+import { CAUSE } from '../../../jobs/run.ts';
+import { hasEnded, type RunRow, stateOf } from './run-row.ts';
 import type { StatusRow } from './status-row.ts';
 
 export interface RunCounts {
@@ -20,4 +23,15 @@ export function runCounts(status: StatusRow): RunCounts {
     retrying: backoffRuns,
     running: openRuns - waiting - backoffRuns,
   };
+}
+
+export type RunCounter = 'openRuns' | 'delayedRuns' | 'behindRuns' | 'waitingRuns' | 'backoffRuns' | 'backfills';
+
+/** Returns the counters that include the run. */
+export function countersOf(run: RunRow | undefined): readonly RunCounter[] {
+  if (run === undefined || hasEnded(run)) return [];
+  if (stateOf(run) === 'delayed') return run.on === 'key' ? ['delayedRuns', 'behindRuns'] : ['delayedRuns'];
+  const counters: RunCounter[] = run.cause === CAUSE.backfill ? ['openRuns', 'backfills'] : ['openRuns'];
+  if (run.wait !== undefined) counters.push(run.phase === 'retrying' ? 'backoffRuns' : 'waitingRuns');
+  return counters;
 }

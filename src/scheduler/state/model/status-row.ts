@@ -22,21 +22,15 @@ export interface StatusRow {
   /** The two parts of the newest run's `group` (Dkron's run identifier): a timestamp and a tie-breaker. */
   readonly groupMs: number;
   readonly groupOrdinal: number;
-  /** Number of active (pending or running) runs, and the newest in their list. */
+  /** Number of active (pending or running) runs. */
   readonly openRuns: number;
-  readonly openHead: string | null;
-  /** Number of delayed runs, and the newest in their list. */
+  /** Number of delayed runs. */
   readonly delayedRuns: number;
-  readonly delayedHead: string | null;
   /** Active runs that wait in the job's queue, and those in a backoff (`job-queue.ts`). */
   readonly waitingRuns: number;
   readonly backoffRuns: number;
-  /** Those of `waitingRuns` and `backoffRuns` that are pending. */
-  readonly pendingRuns: number;
   /** Those of `delayedRuns` that wait behind a concurrency key. */
   readonly behindRuns: number;
-  /** The hash of the newest concurrency key with runs behind it (`key-turns.ts`). */
-  readonly keysHead: string | null;
   /** Number of active runs that are backfills. */
   readonly backfills: number;
   /** The run that waits for the job's other runs to end. Only then does it start waiting for a slot. */
@@ -103,8 +97,8 @@ export interface QueuePurge extends Attributed {
   readonly lastGroup: string;
   readonly runs: number;
   readonly cancelled: number;
-  /** The next run to examine; null when the purge is done. */
-  readonly cursor: { readonly list: 'delayed' | 'active'; readonly next: string | null } | null;
+  /** Where to continue, as `<index> <entry>`; null when the purge is done. */
+  readonly cursor: string | null;
 }
 
 export interface Quarantine {
@@ -135,7 +129,6 @@ export const NEW_STATUS: StatusRow = {
   groupMs: 0,
   groupOrdinal: 0,
   openRuns: 0,
-  openHead: null,
   backfills: 0,
   queued: null,
   failures: 0,
@@ -154,15 +147,12 @@ export const NEW_STATUS: StatusRow = {
   arrived: [],
   startedRuns: 0,
   delayedRuns: 0,
-  delayedHead: null,
   quarantine: null,
   purge: null,
   isSpent: false,
   waitingRuns: 0,
   backoffRuns: 0,
-  pendingRuns: 0,
   behindRuns: 0,
-  keysHead: null,
   failedRuns: 0,
   oldestFailure: null,
   newestFailure: null,

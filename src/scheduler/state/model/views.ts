@@ -6,7 +6,8 @@ import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { Job, JobStatus } from '../../../jobs/job.ts';
 import type { Label, Pause } from '../../../jobs/pause.ts';
 import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
-import type { Cause, NodeShortage, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { Cause, NodeShortage, RunOverrides, RunPhase, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
@@ -71,6 +72,7 @@ export interface RunView extends Attributed {
   readonly id: string;
   readonly job: string;
   readonly cause: Cause;
+  readonly phase: RunPhase;
   readonly state: RunState;
   /** Why it ended as it did, or ''. */
   readonly reason: string;
@@ -83,6 +85,7 @@ export interface RunView extends Attributed {
   readonly lack?: NodeShortage;
   readonly leftOut?: SkippedNodes;
   readonly change?: RunOverrides;
+  readonly options?: RunOptions;
   readonly parents?: readonly ParentRunEnd[];
   /** The run needs parent runs that end at or after this time. */
   readonly needsSinceMs?: number;

@@ -1,6 +1,6 @@
 /** Builds client views of workflow runs. Works on the in-memory state and, in the API, on rows read from disk. */
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import { parseWorkflowId, partsOfRun } from '../../../jobs/ids.ts';
+import { parseWorkflowId } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import {
   isWorkflowFinished,
@@ -12,7 +12,7 @@ import {
 } from '../../../jobs/workflows/workflow.ts';
 import type { RowSource } from './reader.ts';
 import { keys } from './row-keys.ts';
-import type { RunRow } from './rows.ts';
+import { stateOfRun } from './run-row.ts';
 import type { StepRow, WorkflowRow } from './workflow-rows.ts';
 
 type Rows = Pick<RowSource, 'get'>;
@@ -103,6 +103,6 @@ export function stepViews(source: Rows, row: WorkflowRow): readonly StepView[] {
   return [...stepsOf(source, row)].reverse().map((step) => {
     const { type: _type, older: _older, isNotifying: _notifying, hasOverrides: _overrides, state, ...view } = step;
     if (state !== 'active') return { ...view, state };
-    return { ...view, state: source.get<RunRow>(keys.run(...partsOfRun(step.run as string)))?.state ?? 'pending' };
+    return { ...view, state: stateOfRun(source, step.run as string) ?? 'pending' };
   });
 }

@@ -1,12 +1,13 @@
 /** Emits notifications when runs start, end or are missed. */
 import type { FireReason } from '../../../jobs/fire.ts';
-import { type ApplyContext, runRow } from '../core/apply-context.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import { affectsStatus } from '../history/job-status.ts';
 import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts';
 import { executionView } from '../model/reader.ts';
-import type { ExecutionRow, JobRow, RunRow } from '../model/rows.ts';
+import type { ExecutionRow, JobRow } from '../model/rows.ts';
+import type { EndedRun, RunRow } from '../model/run-row.ts';
 import { addCheck, takeChecks } from './checks.ts';
 import { queueNotification } from './notification-queue.ts';
 import { endOfRun, summarizeRun } from './run-summary.ts';
@@ -19,15 +20,14 @@ import {
   summarizeJob,
 } from './subscribers.ts';
 
-export function notifyStart(applying: ApplyContext, row: JobRow, run: string): void {
+export function notifyStart(applying: ApplyContext, row: JobRow, run: RunRow): void {
   const { state, loggedMs } = applying;
-  const startedRun = runRow(state, run);
-  meetDeadlines(state, row.uid, 'not-started', startedRun.createdMs, () => loggedMs);
+  meetDeadlines(state, row.uid, 'not-started', run.createdMs, () => loggedMs);
   if (!hasSubscribers(state, row.job, 'started')) return;
   notifySubscribers(applying, row, {
     happening: 'started',
-    nominalMs: startedRun.scheduledAtMs,
-    run: summarizeRun(state, startedRun),
+    nominalMs: run.scheduledAtMs,
+    run: summarizeRun(state, run),
   });
 }
 
@@ -44,10 +44,10 @@ export function notifyMiss(
 }
 
 /** Runs that do not affect the job's status (cancelled, or with an overridden command) cause no notification. */
-export function notifyEnd(applying: ApplyContext, row: JobRow, run: RunRow): void {
+export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): void {
   const { state } = applying;
   const { uid, job } = row;
-  if (run.state === 'succeeded' && affectsStatus(run))
+  if (run.phase === 'succeeded' && affectsStatus(run))
     meetDeadlines(state, uid, 'not-succeeded', run.createdMs, () => endOfRun(state, run));
   if (!mayHaveSubscribers(state, job)) return;
   const about = {
@@ -55,7 +55,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: RunRow): voi
     run: summarizeRun(state, run),
     reason: run.reason,
   };
-  if (run.state === 'missed') {
+  if (run.phase === 'missed') {
     const nominalMs = fireTimeOf(run);
     if (nominalMs === null) return;
     // Assignment cleared the start deadline, but the nodes refused the run, so restore the check.
@@ -66,7 +66,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: RunRow): voi
   }
   if (!affectsStatus(run)) return;
   const { failures: before, isTroubled } = notificationStateOf(state, uid);
-  if (run.state !== 'succeeded') {
+  if (run.phase !== 'succeeded') {
     const failures = before + 1;
     const isEarly = failures < (job.notify?.after ?? 1);
     patchNotificationState(state, uid, { failures, isTroubled: isTroubled || !isEarly });
@@ -90,9 +90,8 @@ export function shortageFields({ job }: JobRow, { lack, change }: RunRow): Pick<
   return lack === undefined ? {} : { lack, tags: change?.tags ?? job.tags };
 }
 
-/** Queues a finished execution's output for its job's processors, like a notification. `key` is its row key. */
-export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, key: string): void {
-  const ended = applying.state.get<ExecutionRow>(key) as ExecutionRow;
+/** Queues a finished execution's output for its job's processors, like a notification. */
+export function processOutput(applying: ApplyContext, row: JobRow, run: RunRow, ended: ExecutionRow): void {
   const { id, attempt, nodeName, scheduledAtMs, startedMs, exitCode, outputTail, outputBytes } = executionView(
     run,
     ended,

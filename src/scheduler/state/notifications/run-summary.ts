@@ -1,11 +1,9 @@
 /** Summarises a run for a notification, reading only a few attempts of a large run. */
-import { partsOfRun } from '../../../jobs/ids.ts';
 import type { State } from '../core/state.ts';
 import { isLarge, lastExecutions } from '../history/large-run.ts';
 import type { RunSummary } from '../model/notification-rows.ts';
 import { executionsOf, executionView } from '../model/reader.ts';
-import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, RunRow } from '../model/rows.ts';
+import { attemptOf, type RunRow, stateOf } from '../model/run-row.ts';
 import type { ExecutionView } from '../model/views.ts';
 
 const NODES_MAX = 20;
@@ -17,13 +15,13 @@ interface Attempts {
 }
 
 export function summarizeRun(state: State, run: RunRow): RunSummary {
-  const { id, scheduledAtMs, finishedMs } = run;
+  const { id, scheduledAtMs, finishedMs = null } = run;
   const { last, all } = attemptsOf(state, run);
   const decided = decidingAttempt(run, last);
   const starts = all.flatMap(({ startedMs }) => startedMs ?? []);
   return {
     id,
-    state: run.state,
+    state: stateOf(run),
     scheduledAtMs,
     startedMs: starts.length === 0 ? null : Math.min(...starts),
     finishedMs,
@@ -44,13 +42,12 @@ export function endOfRun(state: State, run: RunRow): number {
 }
 
 function attemptsOf(state: State, run: RunRow): Attempts {
-  const [uid, key] = partsOfRun(run.id);
   if (isLarge(run)) {
     const last = lastExecutions(state, run, NODES_MAX);
-    const first = state.get<ExecutionRow>(keys.execution(uid, key, 0, 1));
+    const first = attemptOf(state, run, 0, 1);
     return { last, all: first === undefined ? last : [executionView(run, first), ...last] };
   }
-  const all = executionsOf(state, uid, run);
+  const all = executionsOf(state, run);
   return { last: all.filter(({ attempt }, position) => all[position + 1]?.attempt !== attempt + 1), all };
 }
 
@@ -62,9 +59,9 @@ function countOf(all: readonly ExecutionView[], last: ExecutionView): number {
 }
 
 /** Returns the newest unsuccessful attempt, or the newest attempt if all succeeded. */
-function decidingAttempt({ state }: RunRow, last: readonly ExecutionView[]): ExecutionView | undefined {
+function decidingAttempt({ phase }: RunRow, last: readonly ExecutionView[]): ExecutionView | undefined {
   const bad = last.filter((execution) => execution.state !== 'succeeded');
-  const candidates = state === 'succeeded' || bad.length === 0 ? last : bad;
+  const candidates = phase === 'succeeded' || bad.length === 0 ? last : bad;
   return candidates.reduce<ExecutionView | undefined>(
     (newest, one) => ((one.finishedMs ?? 0) >= (newest?.finishedMs ?? 0) ? one : newest),
     undefined,

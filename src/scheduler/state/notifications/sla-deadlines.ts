@@ -5,13 +5,15 @@
  */
 import { partsOfRun, runIdOf } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
-import { type ApplyContext, jobRow, patchRun } from '../core/apply-context.ts';
+import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { containUnlessSuspended } from '../core/quarantine.ts';
+import { patchRun } from '../core/run-store.ts';
 import { fireTimeOf, type NewFire } from '../history/fires.ts';
 import type { Command } from '../model/command.ts';
 import type { Check } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import { type RunRow, reasonOf, stateOf } from '../model/run-row.ts';
 import { longWaitingRuns } from '../queue/long-waits.ts';
 import { activePauses } from '../queue/pauses.ts';
 import { LONG_WAIT_MS } from '../queue/start-deadlines.ts';
@@ -77,7 +79,7 @@ function notifySlow(applying: ApplyContext, id: string, limitMs: number): void {
   const [uid, key] = partsOfRun(id);
   const row = jobRow(state, uid);
   const run = state.get<RunRow>(keys.run(uid, key));
-  if (row === undefined || run?.state !== 'running' || run.isSlow === true) return;
+  if (row === undefined || run === undefined || stateOf(run) !== 'running' || run.isSlow === true) return;
   patchRun(state, uid, key, { isSlow: true });
   notifySubscribers(applying, row, {
     happening: 'slow',
@@ -96,7 +98,7 @@ function notifyCheck(applying: ApplyContext, row: JobRow, { what, nominalMs, atM
   if ((what === 'not-started' ? mustStartWithinMs : mustSucceedBy) === null) return;
   const { state } = applying;
   const run = state.get<RunRow>(keys.run(...partsOfRun(runIdOf(row.uid, CAUSE.schedule, nominalMs))));
-  const lack = run?.state === 'pending' ? shortageFields(row, run) : {};
+  const lack = run !== undefined && stateOf(run) === 'pending' ? shortageFields(row, run) : {};
   patchNotificationState(state, row.uid, { isTroubled: true });
   notifySubscribers(applying, row, { happening: what, nominalMs, limitMs: atMs - nominalMs, ...lack });
 }
@@ -105,10 +107,10 @@ function notifyCheck(applying: ApplyContext, row: JobRow, { what, nominalMs, atM
 function notifyWaiting(applying: ApplyContext, row: JobRow): void {
   const { state, loggedMs } = applying;
   if (activePauses(state, row.uid, loggedMs).length > 0) return;
-  const run = longWaitingRuns(state, row.uid).find((one) => one.state === 'running' || fireTimeOf(one) !== null);
+  const run = longWaitingRuns(state, row.uid).find((one) => stateOf(one) === 'running' || fireTimeOf(one) !== null);
   if (run === undefined) return;
   patchNotificationState(state, row.uid, { isTroubled: true });
-  const { scheduledAtMs: nominalMs, reason } = run;
+  const [nominalMs, reason] = [run.scheduledAtMs, reasonOf(run)];
   notifySubscribers(applying, row, {
     happening: 'waiting',
     nominalMs,

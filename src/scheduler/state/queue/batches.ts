@@ -5,12 +5,15 @@
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isProblem, type RunOverrides, type RunState } from '../../../jobs/run.ts';
-import { type ApplyContext, addTimer, jobNamed, patchRun, removeTimer } from '../core/apply-context.ts';
+import { type ApplyContext, jobNamed } from '../core/apply-context.ts';
+import { patchRun } from '../core/run-store.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
 import type { FollowUpRequest, Refusal, RunOutcome } from '../model/intent.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import type { BatchMemberRow, BatchRow, FollowUp } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import { type RunRow, stateOf } from '../model/run-row.ts';
 import { holdResults, releaseResults } from './batch-holds.ts';
 import { followUpRefusal } from './follow-up-refusal.ts';
 
@@ -71,9 +74,8 @@ export function addToBatch(applying: ApplyContext, id: string, part: BatchPart):
   const row = state.get<BatchRow>(keys.batch(id));
   if (row === undefined) return;
   const untilMs = row.createdMs + PARTS_TIMEOUT_MS;
-  const isAwaited = state.has(keys.later(untilMs, id));
-  if (isLast && isAwaited) removeTimer(applying, id, untilMs);
-  if (!isLast && !isAwaited && untilMs > loggedMs) addTimer(applying, id, untilMs);
+  if (isLast) removeTimer(applying, id, untilMs);
+  else if (untilMs > loggedMs) addTimer(applying, id, untilMs);
   const listed = row.followUp && { followUp: listPart(applying, id, row.followUp, part) };
   storeBatch(applying, id, { ...row, runs: row.runs + added.length, isWhole: row.isWhole || isLast, ...listed });
 }
@@ -98,7 +100,8 @@ export function joinBatch({ state, index }: ApplyContext, batch: string, run: Ru
 
 /** Counts a run that has ended or is deleted with its job. */
 export function countInBatch(applying: ApplyContext, run: RunRow): void {
-  const { batch, member, afterBatch, state: end } = run;
+  const { batch, member, afterBatch } = run;
+  const end = stateOf(run);
   if (batch !== undefined) countEnd(applying, batch, end, run.reason === RESTORED);
   if (member !== undefined) countForMembers(applying, member, end);
   if (afterBatch !== undefined) endFollowUp(applying, afterBatch.id, end);

@@ -6,16 +6,16 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasFreeUnits, ratesAllow, type SharedLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import type { NodeShortage } from '../../../jobs/run.ts';
 import { type Blocker, shortageBlocker } from '../../../jobs/runs/blockers.ts';
+import { jobRow, statusRow } from '../core/apply-context.ts';
+import { isPurged } from '../core/purged-runs.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow, WaitRow } from '../model/rows.ts';
-import type { StatusRow } from '../model/status-row.ts';
+import type { JobRow } from '../model/rows.ts';
+import { isBackoff, type RunRequest, type RunRow, type Wait } from '../model/run-row.ts';
 import { isHeldByKeyRate } from './key-limits.ts';
 import { isAnyRunning, mustStartAlone } from './long-waits.ts';
-import { activePauses, deferringPause } from './pauses.ts';
-import { isPurged } from './purged-runs.ts';
-import { isBehindKey } from './serial-queues.ts';
+import { pauseOfRun, pausesOfJob } from './pauses.ts';
 
 /** What the rows do not say. A caller omits what it cannot know: `apply` evaluates no calendar and chooses no node. */
 export interface Circumstances {
@@ -36,31 +36,43 @@ export interface Circumstances {
 export function blockerOf(
   source: StateSource,
   run: RunRow,
-  wait: WaitRow | undefined,
+  wait: Wait | undefined,
   circumstances: Circumstances,
 ): Blocker | null {
   if (isPurged(source, run)) return 'purged';
-  if (wait === undefined) return blockerOutsideQueue(source, run, circumstances.nowMs);
+  if (run.phase === 'delayed') return 'time';
+  if (run.on === 'key') return blockerOfKey(source, run, circumstances.nowMs);
+  if (wait === undefined) return run.on === 'overlap' ? 'overlap' : null;
+  if (isBackoff(wait) && wait.fromMs > circumstances.nowMs) return 'backoff';
+  return startBlocker(source, jobRow(source, partsOfRun(run.id)[0]) as JobRow, run, wait, circumstances);
+}
+
+/** The same for a due run that has a turn of its key. A new run has no `wait`. */
+export function startBlocker(
+  source: StateSource,
+  row: JobRow,
+  run: RunRequest | RunRow,
+  wait: Wait | undefined,
+  circumstances: Circumstances,
+): Blocker | null {
   const { nowMs, isBlackout = false, limits = source.meta.limits ?? [], attempts = 1, lack } = circumstances;
-  const [uid] = partsOfRun(run.id);
-  const row = source.get<JobRow>(keys.job(uid)) as JobRow;
-  const isWhole = wait.ordinal === null;
-  if (wait.isBehind === true) return blockerOfKey(source, run, nowMs);
-  if (wait.phase === 'backoff' && wait.fromMs > nowMs) return 'backoff';
-  if (source.get<StatusRow>(keys.status(uid))?.quarantine) return 'quarantined';
+  const { uid, job } = row;
+  const status = statusRow(source, uid);
+  if (status.quarantine !== null) return 'quarantined';
   if (isBlackout) return 'blackout';
-  const pause = deferringPause(source, run.id, activePauses(source, uid, nowMs));
+  const pause = pauseOfRun(job, run, pausesOfJob(source, row, status, nowMs));
   if (pause !== null) return pause.isDisabled === true ? 'disabled' : 'paused';
-  if (isWhole && awaitsParents(source, row, run)) return 'parents';
-  if (mustStartAlone(source, run.id) && (circumstances.isAnyRunning?.() ?? isAnyRunning(source, uid))) return 'overlap';
-  const units = row.job.limits;
-  if (units !== null && needsUnits(wait) && !hasFreeUnits(limits, units)) return 'limit';
-  if (!ratesAllow(limits, units, nowMs, attempts)) return 'rate';
+  if ((wait?.ordinal ?? null) === null && awaitsParents(source, row, run)) return 'parents';
+  if (mustStartAlone(source, job, run) && (circumstances.isAnyRunning?.() ?? isAnyRunning(source, uid)))
+    return 'overlap';
+  if (job.limits !== null && (wait === undefined || needsUnits(wait)) && !hasFreeUnits(limits, job.limits))
+    return 'limit';
+  if (!ratesAllow(limits, job.limits, nowMs, attempts)) return 'rate';
   return lack === undefined ? null : shortageBlocker(lack);
 }
 
 /** Whether the run must acquire units of shared limits. A retry needs none if its run has kept them. */
-export function needsUnits(wait: WaitRow): boolean {
+export function needsUnits(wait: Wait): boolean {
   return wait.ordinal === null || wait.needsUnits === true;
 }
 
@@ -69,21 +81,4 @@ function blockerOfKey(source: StateSource, { id, line = '' }: RunRow, nowMs: num
   if (line === '') return 'overlap';
   const job = source.get<JobRow>(keys.job(partsOfRun(id)[0]));
   return job !== undefined && isHeldByKeyRate(source, job, line, nowMs) ? 'rate' : 'concurrency_key';
-}
-
-function blockerOutsideQueue(source: StateSource, run: RunRow, nowMs: number): Blocker | null {
-  switch (run.state) {
-    case 'delayed':
-      return isBehindKey(run) ? blockerOfKey(source, run, nowMs) : 'time';
-    // It joins the queue when the job's other runs have ended.
-    case 'pending':
-      return 'overlap';
-    case 'running':
-    case 'succeeded':
-    case 'partially-failed':
-    case 'failed':
-    case 'cancelled':
-    case 'missed':
-      return null;
-  }
 }

@@ -7,12 +7,14 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { RUN_TARGETS_MAX, runsOnAllNodes } from '../../../jobs/placement/placement.ts';
 import { CAUSE, type SkippedNodes } from '../../../jobs/run.ts';
-import { statusRow } from '../core/apply-context.ts';
+import { runRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { lastOfTarget } from '../history/large-run.ts';
 import type { Target } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
+import type { JobRow, NodeRow } from '../model/rows.ts';
+import { openRunIds } from '../model/run-index.ts';
+import { type Run, type RunRequest, type RunRow, stateOf, waitOf } from '../model/run-row.ts';
 
 export interface PartialPlacement {
   readonly targets: readonly Target[];
@@ -37,25 +39,35 @@ export function forbidsOverlapPerNode(state: State, job: JobRow['job']): boolean
   return job.concurrency === 'forbid' && runsOnAllNodes(job, state.meta.settings.defaultTargets);
 }
 
-/** Whether a child run can start on a node where an active run has finished. The leader assigns all free nodes. */
-export function canWaitForFreeNodes(state: State, { uid, job }: JobRow): boolean {
-  if (!forbidsOverlapPerNode(state, job)) return false;
-  const nodes = [...(nodesOfActiveRuns(state, uid) ?? [])];
-  return nodes.some(([node, isBusy]) => !isBusy && isAvailable(state.get<NodeRow>(keys.node(node))));
+/** Returns where a run can go although it overlaps others. A child run has no targets yet, and waits for all free nodes. */
+export function freeNodesFor(
+  state: State,
+  row: JobRow,
+  { cause }: RunRequest,
+  targets: readonly Target[],
+): PartialPlacement | null {
+  if (cause === CAUSE.schedule) return placeOnFreeNodes(state, row, targets);
+  if (cause !== CAUSE.parent || !forbidsOverlapPerNode(state, row.job)) return null;
+  const nodes = [...(nodesOfActiveRuns(state, row.uid) ?? [])];
+  const isAnyFree = nodes.some(([node, isBusy]) => !isBusy && isAvailable(state.get<NodeRow>(keys.node(node))));
+  return isAnyFree ? { targets: [], leftOut: { nodes: [], count: 0 } } : null;
 }
 
-/** Placeholder in the row of a run that will skip busy nodes once it is assigned. */
-export const SKIPPED_NODES_PENDING: SkippedNodes = { nodes: [], count: 0 };
+/** Returns the targets' nodes, or null if there are none or any has since changed session or been drained. */
+export function openNodes(state: State, targets: readonly Target[]): readonly NodeRow[] | null {
+  const nodes = targets.map(({ node }) => state.get<NodeRow>(keys.node(node)));
+  const isOpen = nodes.every((row, at): row is NodeRow => isAvailable(row) && row.session === targets[at]?.session);
+  return isOpen && nodes.length > 0 ? nodes : null;
+}
 
 /** Returns the targets for a run that has waited. They are empty if it skips busy nodes and all are busy. */
 export function placeAfterWait(
   state: State,
-  run: string,
+  { id, leftOut }: Run,
   targets: readonly Target[],
 ): Pick<PartialPlacement, 'targets'> & Partial<PartialPlacement> {
-  const [uid, key] = partsOfRun(run);
-  const skipsBusy = state.get<RunRow>(keys.run(uid, key))?.leftOut !== undefined;
-  return skipsBusy ? (skipBusyNodes(state, uid, targets, key) ?? { targets: [] }) : { targets };
+  if (leftOut === undefined) return { targets };
+  return skipBusyNodes(state, partsOfRun(id)[0], targets, id) ?? { targets: [] };
 }
 
 function skipBusyNodes(
@@ -87,15 +99,12 @@ function isAvailable(row: NodeRow | undefined): row is NodeRow {
  */
 function nodesOfActiveRuns(state: State, uid: string, asking?: string): ReadonlyMap<string, boolean> | null {
   const nodes = new Map<string, boolean>();
-  let key = statusRow(state, uid).openHead;
-  for (let examined = 0; key !== null; ) {
-    const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
-    if (run === undefined) break;
-    const isAsking = key === asking;
-    key = run.older;
-    if (isAsking) continue;
+  let examined = 0;
+  for (const id of openRunIds(state, uid)) {
+    if (id === asking) continue;
+    const run = runRow(state, id);
     // A pending backfill goes after all other runs.
-    if (run.state === 'pending' && run.cause !== CAUSE.backfill) return null;
+    if (stateOf(run) === 'pending' && run.cause !== CAUSE.backfill) return null;
     examined += Math.max(1, run.targets);
     if (examined > RUN_TARGETS_MAX) return null;
     for (const [node, isBusy] of nodesOf(state, run)) nodes.set(node, isBusy || nodes.get(node) === true);
@@ -107,7 +116,7 @@ function* nodesOf(state: State, run: RunRow): Iterable<readonly [string, boolean
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     const row = lastOfTarget(state, run, ordinal);
     if (row === undefined) continue;
-    const wait = row.state === 'assigned' ? undefined : state.get<WaitRow>(keys.wait(run.id, ordinal));
+    const wait = row.state === 'assigned' ? undefined : waitOf(state, run, ordinal);
     yield [wait?.node ?? row.node, row.state === 'assigned' || wait !== undefined];
   }
 }

@@ -5,8 +5,9 @@ import { countsAtRate, freeAtMs, type Rate, type StartCounts } from '../../../jo
 import type { SerialQueueRow } from '../model/queue-rows.ts';
 import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
-import { turnsOf } from './serial-queues.ts';
+import type { JobRow } from '../model/rows.ts';
+import { type RunRow, stateOf } from '../model/run-row.ts';
+import type { KeyQueue } from './serial-queues.ts';
 
 export interface KeyLimits {
   readonly concurrency: number;
@@ -25,19 +26,13 @@ export function startsOf({ started }: SerialQueueRow, rate: Rate, nowMs: number)
   return started === undefined ? [] : countsAtRate(started.counts, started.perMs, rate, nowMs);
 }
 
-export interface KeyQueue {
-  readonly job: JobRow;
-  readonly hash: string;
-  readonly row: SerialQueueRow;
-}
-
 /**
  * Returns when the key's next run may get a turn, or Infinity if a run with a turn must start or end first. A run that
  * has a turn but no slot yet reserves a start, so that such runs cannot exceed the rate by starting together.
  */
 export function nextTurnMs(source: RowSource, queue: KeyQueue, nowMs: number): number {
   const { concurrency, rate } = limitsOfKey(queue.job.job, queue.hash);
-  const turns = turnsOf(queue.row).length;
+  const turns = queue.row.turns.length;
   if (turns >= concurrency) return Number.POSITIVE_INFINITY;
   if (rate === null) return nowMs;
   const reserved = turns - runningTurns(source, queue);
@@ -47,7 +42,7 @@ export function nextTurnMs(source: RowSource, queue: KeyQueue, nowMs: number): n
 /** Whether one more start would exceed the key's limits. After an edit, that can apply to a run that has a turn. */
 export function isKeyExhausted(source: RowSource, queue: KeyQueue, nowMs: number): boolean {
   const { concurrency, rate } = limitsOfKey(queue.job.job, queue.hash);
-  if (turnsOf(queue.row).length > concurrency && runningTurns(source, queue) >= concurrency) return true;
+  if (queue.row.turns.length > concurrency && runningTurns(source, queue) >= concurrency) return true;
   return rate !== null && freeAtMs({ rate, started: startsOf(queue.row, rate, nowMs) }, 1, nowMs) > nowMs;
 }
 
@@ -56,11 +51,10 @@ export function isHeldByKeyRate(source: RowSource, job: JobRow, line: string, no
   const hash = hashKey(line);
   const { concurrency, rate } = limitsOfKey(job.job, hash);
   const row = rate === null ? undefined : source.get<SerialQueueRow>(keys.line(job.uid, hash));
-  return (
-    row !== undefined && turnsOf(row).length < concurrency && nextTurnMs(source, { job, hash, row }, nowMs) > nowMs
-  );
+  return row !== undefined && row.turns.length < concurrency && nextTurnMs(source, { job, hash, row }, nowMs) > nowMs;
 }
 
 function runningTurns(source: RowSource, { job, row }: KeyQueue): number {
-  return turnsOf(row).filter((own) => source.get<RunRow>(keys.run(job.uid, own))?.state === 'running').length;
+  const runs = row.turns.flatMap((own) => source.get<RunRow>(keys.run(job.uid, own)) ?? []);
+  return runs.filter((run) => stateOf(run) === 'running').length;
 }

@@ -2,59 +2,71 @@
  * Gives turns to the runs of a concurrency key, within the key's limits. Only runs with a turn wait for a slot, and the
  * next one joins the back of its job's queue, so keys take turns however many runs each has.
  *
- * A key has a timer while its rate holds runs back, or until its last start has left the rate's window. A job's keys
- * with runs behind them are linked, so that a sweep can apply edited limits to them, a few per log entry:
- *
- *   status.keysHead ──► line/<uid>/<hash> ◄──► line/<uid>/<hash> (isSweepNext, timer) ◄──► …
+ * A key has a timer while its rate holds runs back, or until its last start has left the rate's window.
  */
+
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
-import type { Job } from '../../../jobs/job.ts';
+import type { Job } from '../../../jobs/job-fields.ts';
 import { freeAtMs, withStarts } from '../../../jobs/placement/rate-limit.ts';
-import { type ApplyContext, addTimer, jobRow, patchStatus, removeTimer, statusRow } from '../core/apply-context.ts';
-import type { State } from '../core/state.ts';
+import { placementKey } from '../../../jobs/run.ts';
+import { type ApplyContext, jobRow, runRow } from '../core/apply-context.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
+import { markDelayed } from '../core/transitions.ts';
 import type { SerialQueueRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
-import { isKeyExhausted, type KeyQueue, limitsOfKey, nextTurnMs, startsOf } from './key-limits.ts';
-import { appendRun, linkRun, turnsOf, unlinkRun, withTurns } from './serial-queues.ts';
+import type { JobRow } from '../model/rows.ts';
+import { behindEntry, behindPrefix, firstIn, headsOf, idsIn, SECTION } from '../model/run-index.ts';
+import type { Run, RunRequest, RunRow, Wait } from '../model/run-row.ts';
+import { type FoundWait, setWait, startWaiting } from './job-queue.ts';
+import { isKeyExhausted, limitsOfKey, nextTurnMs, startsOf } from './key-limits.ts';
+import { firstBehind, type KeyQueue, queueOf } from './serial-queues.ts';
+import { withRecheck } from './start-deadlines.ts';
 
-/** The id of a key's timer is `<job uid>-l<hash>`: like a run id, with this letter in place of the cause. */
-const ID_PREFIX = 'l';
 /** Per log entry. Beyond it, a key gives only one turn at once, and leaves the others to its timer. */
 const TURNS_MAX = 200;
+/** Limits for `passTurn`: runs that it may always examine, and the total per log entry beyond which it stops. */
+const EXAMINED_MIN = 20;
+const EXAMINED_MAX = 1_000;
 
-/** Whether a new run with this key would have to wait behind it. */
-export function isKeyBusy({ state, loggedMs }: ApplyContext, job: JobRow, line: string): boolean {
-  const queue = queueOf(state, job, hashKey(line));
-  return queue.row.first !== undefined || nextTurnMs(state, queue, loggedMs) > loggedMs;
+/** Whether a due run has to wait behind its key. A delayed run may have a turn already. */
+export function isKeyBusy({ state, loggedMs }: ApplyContext, job: JobRow, run: RunRequest | Run): boolean {
+  if (run.line === undefined) return false;
+  const queue = queueOf(state, job, hashKey(run.line));
+  if ('id' in run && queue.row.turns.includes(keyOf(run))) return false;
+  return firstBehind(state, job.uid, queue.hash) !== undefined || nextTurnMs(state, queue, loggedMs) > loggedMs;
 }
 
-/** Gives a due run a turn, or else puts it behind its key and returns false. */
-export function joinKey(applying: ApplyContext, job: JobRow, { id, line }: RunRow): boolean {
+export function takeTurn(applying: ApplyContext, job: JobRow, run: Run): void {
+  if (run.line !== undefined) storeQueue(applying, withTurn(queueOf(applying.state, job, hashKey(run.line)), run));
+}
+
+/**
+ * Call for a run that is new behind its key, or whose nodes have changed. If the key's runs may now need different
+ * nodes, those with a turn are rechecked, so that they can be overtaken (`passTurn`).
+ */
+export function reviewKey(applying: ApplyContext, job: JobRow, run: RunRow): void {
   const { state } = applying;
-  if (line === undefined) return true;
-  const queue = queueOf(state, job, hashKey(line));
-  const [, own] = partsOfRun(id);
-  const turns = turnsOf(queue.row);
-  if (turns.includes(own)) return true;
-  const isBusy = isKeyBusy(applying, job, line);
-  const row = isBusy ? appendRun(state, job.uid, queue.row, own) : withTurns(queue.row, [...turns, own]);
-  storeQueue(applying, { ...queue, row });
-  return !isBusy;
+  if (run.line === undefined) return;
+  const queue = queueOf(state, job, hashKey(run.line));
+  const ahead = queue.row.turns.map((own) => `${job.uid}-${own}`);
+  const differs = (id: string | undefined): boolean =>
+    id !== undefined && nodesOf(job, runRow(state, id)) !== nodesOf(job, run);
+  if (queue.row.isMixed === true || ![ahead[0], firstBehind(state, job.uid, queue.hash)].some(differs))
+    return storeQueue(applying, queue);
+  storeQueue(applying, { ...queue, row: { ...queue.row, isMixed: true } });
+  for (const other of ahead.slice(0, TURNS_MAX).map((id) => runRow(state, id)))
+    if (other.wait?.ordinal === null)
+      setWait(applying, job, other, withRecheck(applying, job, other, other.wait, other.wait.fromMs));
 }
 
-/** Removes a run from its key, and returns the ids of the runs that got a turn. The caller must start them. */
-export function leaveKey(applying: ApplyContext, job: JobRow, { id, line }: RunRow): readonly string[] {
-  if (line === undefined) return [];
-  const queue = queueOf(applying.state, job, hashKey(line));
-  const [uid, own] = partsOfRun(id);
-  const turns = turnsOf(queue.row).filter((other) => other !== own);
-  return giveTurns(applying, { ...queue, row: withTurns(unlinkRun(applying.state, uid, queue.row, own), turns) });
+/** Call when a run has ended or is delayed again. */
+export function leaveKey(applying: ApplyContext, job: JobRow, run: Run): void {
+  if (run.line !== undefined) giveTurns(applying, withoutTurn(queueOf(applying.state, job, hashKey(run.line)), run));
 }
 
-/** Counts an attempt towards its key's rate. The run must be `running` already. */
-export function chargeKeyRate(applying: ApplyContext, job: JobRow, { line }: RunRow): void {
+/** Counts an attempt towards its key's rate. The run must be running already. */
+export function chargeKeyRate(applying: ApplyContext, job: JobRow, { line }: Run): void {
   if (line === undefined || job.job.keyRate === null) return;
   const { state, loggedMs } = applying;
   const queue = queueOf(state, job, hashKey(line));
@@ -64,150 +76,154 @@ export function chargeKeyRate(applying: ApplyContext, job: JobRow, { line }: Run
   storeQueue(applying, { ...queue, row: { ...queue.row, started: { perMs: rate.perMs, counts } } });
 }
 
-/**
- * If an edit has lowered the key's limits so that `run` may not start, moves the key's runs that wait for a slot back
- * behind it, and returns them. The caller must suspend their waits.
- */
-export function revokeTurns(applying: ApplyContext, job: JobRow, { line }: RunRow): readonly string[] {
+/** If an edit has lowered the key's limits so that `run` may not start, takes back all unused turns and returns true. */
+export function revokeTurns(applying: ApplyContext, job: JobRow, { line }: Run): boolean {
   const { state, loggedMs } = applying;
-  if (line === undefined) return [];
-  const queue = queueOf(state, job, hashKey(line));
-  if (!isKeyExhausted(state, queue, loggedMs)) return [];
-  const turns = turnsOf(queue.row);
-  const revoked = turns.filter((own) => state.has(keys.wait(`${job.uid}-${own}`, null)));
-  const kept = turns.filter((own) => !revoked.includes(own));
-  const row = revoked.reduceRight((before, own) => linkRun(state, job.uid, before, own), withTurns(queue.row, kept));
-  storeQueue(applying, { ...queue, row });
-  return revoked.map((own) => `${job.uid}-${own}`);
+  if (line === undefined) return false;
+  let queue = queueOf(state, job, hashKey(line));
+  if (!isKeyExhausted(state, queue, loggedMs)) return false;
+  for (const run of queue.row.turns.map((own) => runRow(state, `${job.uid}-${own}`)))
+    if (run.wait?.ordinal === null) queue = revokeTurn(applying, queue, run, run.wait);
+  storeQueue(applying, queue);
+  return true;
 }
 
-/** Starts a sweep if an edit has changed the limits per key. */
-export function applyKeyLimits(applying: ApplyContext, job: JobRow, before: Job): void {
-  if (job.job.keyConcurrency === before.keyConcurrency && isSameJson(job.job.keyRate, before.keyRate)) return;
-  sweepFrom(applying, job, statusRow(applying.state, job.uid).keysHead);
-}
-
-export function isTurnTimer(id: string): boolean {
-  return partsOfRun(id)[1].startsWith(ID_PREFIX);
-}
-
-/** Handles a key's timer, and returns the ids of the runs that got a turn. The caller must start them. */
-export function onTurnTimer(applying: ApplyContext, id: string): readonly string[] {
-  const { state, loggedMs, events, work } = applying;
-  const [uid, letterAndHash] = partsOfRun(id);
-  let hash: string | null = letterAndHash.slice(ID_PREFIX.length);
-  const { timerMs = null, isSweepNext } = state.get<SerialQueueRow>(keys.line(uid, hash)) ?? {};
-  const job = jobRow(state, uid);
-  if (timerMs === null || timerMs > loggedMs) {
-    events.push({ type: 'later', id, atMs: timerMs });
-    return [];
-  }
-  if (job === undefined) {
-    deleteQueue(applying, uid, hash);
-    return [];
-  }
-  const runs: string[] = [];
-  do {
-    const { isSweepNext: _next, timerMs: setMs, ...row }: SerialQueueRow = queueOf(state, job, hash).row;
-    if (setMs !== undefined) removeTimer(applying, timerId(uid, hash), setMs);
-    runs.push(...giveTurns(applying, { job, hash, row }));
+/**
+ * Passes the turn from a run that no node can take to the first later run that needs other nodes. Runs that need the same
+ * nodes keep their order, and overtaken runs take turns if no other can go. Returns false if no such run is near.
+ */
+export function passTurn(applying: ApplyContext, { row: job, run, wait }: FoundWait): boolean {
+  const { state, work } = applying;
+  const queue = queueOf(state, job, hashKey(run.line ?? ''));
+  const firsts = new Map([[nodesOf(job, run), run]]);
+  let examined = 0;
+  let next: RunRow | undefined;
+  for (const { run: id } of idsIn(state, job.uid, { prefix: behindPrefix(queue.hash) })) {
+    if (next !== undefined || (examined >= EXAMINED_MIN && work.linedUp >= EXAMINED_MAX)) break;
+    examined += 1;
     work.linedUp += 1;
-    hash = isSweepNext === true ? (row.listed?.older ?? null) : null;
-  } while (hash !== null && work.linedUp < TURNS_MAX);
-  sweepFrom(applying, job, hash);
-  return runs;
+    const other = runRow(state, id);
+    if (firsts.has(nodesOf(job, other))) continue;
+    firsts.set(nodesOf(job, other), other);
+    if (other.wait === undefined) next = other;
+  }
+  const overtaken = [...firsts.values()].slice(1);
+  next ??= overtaken.find((other) => behindEntry(other) > behindEntry(run)) ?? overtaken[0];
+  if (next !== undefined) storeQueue(applying, giveTurn(applying, revokeTurn(applying, queue, run, wait), next));
+  return next !== undefined;
+}
+
+/** Applies edited limits to all keys with runs behind them. */
+export function applyKeyLimits(applying: ApplyContext, { uid, job }: JobRow, before: Job): void {
+  const isChanged = job.keyConcurrency !== before.keyConcurrency || !isSameJson(job.keyRate, before.keyRate);
+  if (isChanged && firstIn(applying.state, uid, SECTION.behind) !== undefined) addTimer(applying, `${uid}-m`, 0);
+}
+
+/** Continues that sweep. Its timer is `<uid>-m<hash of the next key>`, and is always due. */
+export function onSweepTimer(applying: ApplyContext, id: string): void {
+  const { state, work } = applying;
+  const [uid, key] = partsOfRun(id);
+  const job = jobRow(state, uid);
+  removeTimer(applying, id, 0);
+  if (job === undefined) return;
+  for (const { queue: hash } of headsOf(state, uid, 'behind', key.slice(1))) {
+    if (work.linedUp >= TURNS_MAX) return addTimer(applying, `${uid}-m${hash}`, 0);
+    giveTurns(applying, queueOf(state, job, hash));
+    work.linedUp += 1;
+  }
+}
+
+/** A key's timer is `<uid>-l<hash>`. */
+export function onTurnTimer(applying: ApplyContext, id: string): void {
+  const { state, loggedMs, events } = applying;
+  const [uid, key] = partsOfRun(id);
+  const hash = key.slice(1);
+  const { timerMs = null, ...row } = state.get<SerialQueueRow>(keys.line(uid, hash)) ?? {};
+  if (timerMs === null || timerMs > loggedMs) return void events.push({ type: 'later', id, atMs: timerMs });
+  const job = jobRow(state, uid);
+  removeTimer(applying, id, timerMs);
+  if (job === undefined) state.delete(keys.line(uid, hash));
+  else giveTurns(applying, { job, hash, row: row as SerialQueueRow });
 }
 
 /** Removes the key of a deleted job's run. */
-export function dropKey(applying: ApplyContext, { id, line }: RunRow): void {
-  if (line !== undefined) deleteQueue(applying, partsOfRun(id)[0], hashKey(line));
+export function dropKey(applying: ApplyContext, { id, line }: Run): void {
+  if (line === undefined) return;
+  const [[uid], hash] = [partsOfRun(id), hashKey(line)];
+  const timerMs = applying.state.replace<SerialQueueRow>(keys.line(uid, hash), null)?.timerMs;
+  if (timerMs !== undefined) removeTimer(applying, `${uid}-l${hash}`, timerMs);
 }
 
-function deleteQueue(applying: ApplyContext, uid: string, hash: string): void {
-  const timerMs = applying.state.get<SerialQueueRow>(keys.line(uid, hash))?.timerMs;
-  if (timerMs !== undefined) removeTimer(applying, timerId(uid, hash), timerMs);
-  applying.state.delete(keys.line(uid, hash));
-}
-
-function giveTurns(applying: ApplyContext, queue: KeyQueue): readonly string[] {
+function giveTurns(applying: ApplyContext, before: KeyQueue): void {
   const { state, loggedMs, work } = applying;
-  const { uid } = queue.job;
-  const given: string[] = [];
-  let { row } = queue;
-  while (row.first !== undefined && nextTurnMs(state, { ...queue, row }, loggedMs) <= loggedMs) {
-    if (given.length > 0 && work.linedUp >= TURNS_MAX) break;
+  let queue = before;
+  while (queue === before || work.linedUp < TURNS_MAX) {
+    const next = firstBehind(state, queue.job.uid, queue.hash);
+    if (next === undefined || nextTurnMs(state, queue, loggedMs) > loggedMs) break;
     work.linedUp += 1;
-    given.push(row.first);
-    row = withTurns(unlinkRun(state, uid, row, row.first), [...turnsOf(row), row.first]);
+    // An overtaken run is rechecked at once, so that the runs behind it proceed if its nodes are still down.
+    queue = giveTurn(applying, queue, runRow(state, next), 0);
   }
-  storeQueue(applying, { ...queue, row });
-  return given.map((own) => `${uid}-${own}`);
+  storeQueue(applying, queue);
 }
 
-/** Stores a changed row with its timer and its links, or deletes it if the key has no runs and no recent starts. */
+function giveTurn(applying: ApplyContext, queue: KeyQueue, run: RunRow, recheckFromMs?: number): KeyQueue {
+  const { state, loggedMs } = applying;
+  const restoredMs = state.meta.restored?.untilMs ?? 0;
+  if (run.wait !== undefined) {
+    const { isBehind: _isBehind, ...wait } = run.wait;
+    setWait(applying, queue.job, run, withRecheck(applying, queue.job, run, wait, recheckFromMs));
+  }
+  // A run that a restore has left behind may have run already, and is missed when its delay ends.
+  else if ((run.linedUpMs ?? run.createdMs) < restoredMs) markDelayed(applying, run, restoredMs);
+  else startWaiting(applying, queue.job, { ...run, beginsMs: loggedMs });
+  return withTurn(queue, run);
+}
+
+function revokeTurn(applying: ApplyContext, queue: KeyQueue, run: RunRow, wait: Wait): KeyQueue {
+  setWait(applying, queue.job, run, withRecheck(applying, queue.job, run, { ...wait, isBehind: true }));
+  return withoutTurn(queue, run);
+}
+
+/** Stores a changed row with its timer, or deletes it if the key has no runs and no recent starts. */
 function storeQueue(applying: ApplyContext, queue: KeyQueue): void {
   const { state } = applying;
   const { job, hash } = queue;
-  const { timerMs: beforeMs, ...row } = relinked(applying, queue);
-  const timerMs = timerOf(applying, { job, hash, row }, beforeMs);
-  if (beforeMs !== undefined && beforeMs !== timerMs) removeTimer(applying, timerId(job.uid, hash), beforeMs);
-  if (timerMs !== undefined && beforeMs !== timerMs) addTimer(applying, timerId(job.uid, hash), timerMs);
-  if (row.turn === undefined && row.first === undefined && timerMs === undefined)
-    state.delete(keys.line(job.uid, hash));
+  const { timerMs: beforeMs, ...row } = queue.row;
+  const hasRuns = firstBehind(state, job.uid, hash) !== undefined;
+  const timerMs = hasRuns ? turnTimeOf(applying, queue) : expiryOf(applying, queue);
+  if (beforeMs !== undefined && beforeMs !== timerMs) removeTimer(applying, `${job.uid}-l${hash}`, beforeMs);
+  if (timerMs !== undefined && beforeMs !== timerMs) addTimer(applying, `${job.uid}-l${hash}`, timerMs);
+  if (row.turns.length === 0 && !hasRuns && timerMs === undefined) state.delete(keys.line(job.uid, hash));
   else state.put(keys.line(job.uid, hash), timerMs === undefined ? row : { ...row, timerMs });
 }
 
-function timerOf(
-  { state, loggedMs }: ApplyContext,
-  queue: KeyQueue,
-  beforeMs = Number.POSITIVE_INFINITY,
-): number | undefined {
-  const { row } = queue;
-  if (row.first !== undefined) {
-    const atMs = row.isSweepNext === true ? loggedMs : nextTurnMs(state, queue, loggedMs);
-    // An overdue timer keeps its time, so that a stream of new runs cannot put it off.
-    return atMs <= loggedMs ? Math.min(atMs, beforeMs) : Number.isFinite(atMs) ? atMs : undefined;
-  }
-  const { rate } = limitsOfKey(queue.job.job, queue.hash);
-  if (rate === null || row.turn !== undefined) return undefined;
+function turnTimeOf({ state, loggedMs }: ApplyContext, queue: KeyQueue): number | undefined {
+  const atMs = nextTurnMs(state, queue, loggedMs);
+  // An overdue timer keeps its time, so that a stream of new runs cannot put it off.
+  if (atMs <= loggedMs) return Math.min(atMs, queue.row.timerMs ?? atMs);
+  return Number.isFinite(atMs) ? atMs : undefined;
+}
+
+function expiryOf({ loggedMs }: ApplyContext, { job, hash, row }: KeyQueue): number | undefined {
+  const { rate } = limitsOfKey(job.job, hash);
+  if (rate === null || row.turns.length > 0) return undefined;
   const emptyMs = freeAtMs({ rate, started: startsOf(row, rate, loggedMs) }, rate.count, loggedMs);
   return emptyMs > loggedMs ? emptyMs : undefined;
 }
 
-/** Adds the key to its job's list or removes it, depending on whether runs are behind it. */
-function relinked(applying: ApplyContext, { job, hash, row }: KeyQueue): SerialQueueRow {
-  const { state } = applying;
-  const { listed, isSweepNext, ...unlisted } = row;
-  if ((listed === undefined) === (row.first === undefined)) return row;
-  if (listed === undefined) {
-    const older = statusRow(state, job.uid).keysHead;
-    patchLinks(state, job.uid, older, { newer: hash });
-    patchStatus(state, job.uid, { keysHead: hash });
-    return { ...row, listed: { newer: null, older } };
-  }
-  const { newer, older } = listed;
-  patchLinks(state, job.uid, newer, { older });
-  patchLinks(state, job.uid, older, { newer });
-  if (newer === null) patchStatus(state, job.uid, { keysHead: older });
-  if (isSweepNext === true) sweepFrom(applying, job, older);
-  return unlisted;
+function withTurn(queue: KeyQueue, run: Run): KeyQueue {
+  return { ...queue, row: { ...queue.row, turns: [...withoutTurn(queue, run).row.turns, keyOf(run)] } };
 }
 
-function patchLinks(state: State, uid: string, hash: string | null, links: Partial<SerialQueueRow['listed']>): void {
-  const row = hash === null ? undefined : state.get<SerialQueueRow>(keys.line(uid, hash));
-  if (hash !== null && row?.listed !== undefined)
-    state.put(keys.line(uid, hash), { ...row, listed: { ...row.listed, ...links } });
+function withoutTurn(queue: KeyQueue, run: Run): KeyQueue {
+  return { ...queue, row: { ...queue.row, turns: queue.row.turns.filter((other) => other !== keyOf(run)) } };
 }
 
-function sweepFrom(applying: ApplyContext, job: JobRow, hash: string | null): void {
-  if (hash === null) return;
-  storeQueue(applying, { job, hash, row: { ...queueOf(applying.state, job, hash).row, isSweepNext: true } });
+function keyOf({ id }: Run): string {
+  return partsOfRun(id)[1];
 }
 
-function queueOf(state: State, job: JobRow, hash: string): KeyQueue {
-  return { job, hash, row: state.get<SerialQueueRow>(keys.line(job.uid, hash)) ?? { type: 'line' } };
-}
-
-function timerId(uid: string, hash: string): string {
-  return `${uid}-${ID_PREFIX}${hash}`;
+function nodesOf({ job }: JobRow, { change }: Run): string {
+  return placementKey(change, job);
 }

@@ -4,65 +4,67 @@
  * runs, which would not recur, are overtaken instead.
  */
 
-import { partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap, queuesAllRuns } from '../../../jobs/job.ts';
+import type { Job } from '../../../jobs/job-fields.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
-import { jobRow, linkedRun, statusRow } from '../core/apply-context.ts';
+import { jobRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { StateSource } from '../model/reader.ts';
-import { keys } from '../model/row-keys.ts';
-import type { RunRow, WaitRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import { openRunIds } from '../model/run-index.ts';
+import { findRun, type RunRequest, type RunRow, stateOf, type Wait, waitOf } from '../model/run-row.ts';
 import { LONG_WAIT_MS } from './start-deadlines.ts';
 
-/** Maximum rows examined, newest runs first, since the scan blocks every server. */
+/** Maximum rows examined, since the scan blocks every server. */
 const ROWS_MAX = 1_000;
 /** A started run with more targets than this is never considered to be in a long wait. */
 const TARGETS_MAX = 100;
 
 /** Whether an active run blocks the job's next run. True if there are too many active runs to examine. */
-export function hasBlockingRun(state: State, uid: string, isIgnored: (run: RunRow) => boolean): boolean {
-  let next: string | null = null;
-  for (const run of openRuns(state, uid)) {
-    next = run.older;
-    if (!isIgnored(run) && !(isRequestedCause(run.cause) && longWaits(state, run).length > 0)) return true;
+export function hasBlockingRun(
+  state: State,
+  uid: string,
+  { ignoresBackfills, ignoresQueued }: Partial<Record<'ignoresBackfills' | 'ignoresQueued', boolean>>,
+): boolean {
+  const { openRuns: count, backfills, queued } = statusRow(state, uid);
+  let left = count - (ignoresBackfills ? backfills : 0) - (ignoresQueued && queued !== null ? 1 : 0);
+  for (const run of left === 0 ? [] : openRuns(state, uid)) {
+    if ((ignoresBackfills && run.cause === CAUSE.backfill) || (ignoresQueued && run.on === 'overlap')) continue;
+    if (!isRequestedCause(run.cause) || longWaits(state, run).length === 0) return true;
+    left -= 1;
   }
-  // The scan may have been cut short. `openRuns` cannot tell: ID collisions in old data left it too high.
-  return linkedRun(state, uid, next) !== null;
+  return left > 0;
 }
 
-/** Returns the job's runs that are in a long wait, newest first. */
+/** Returns the job's runs that are in a long wait. */
 export function longWaitingRuns(state: State, uid: string): readonly RunRow[] {
   return [...openRuns(state, uid)].filter((run) => longWaits(state, run).length > 0);
 }
 
-/** Returns the run's wait rows if all its unfinished work is in a long wait, and otherwise none. */
-export function longWaits(
-  state: StateSource,
-  { id, state: runState, targets, openTargets }: RunRow,
-): readonly WaitRow[] {
-  const isLong = (wait: WaitRow | undefined): wait is WaitRow =>
+/** Returns the run's waits if all its unfinished work is in a long wait, and otherwise none. */
+export function longWaits(state: StateSource, run: RunRow): readonly Wait[] {
+  const { targets, tally } = run;
+  const isLong = (wait: Wait | undefined): wait is Wait =>
     wait !== undefined && wait.fromMs + LONG_WAIT_MS <= state.meta.loggedMs;
-  if (runState === 'pending') return [state.get<WaitRow>(keys.wait(id, null))].filter(isLong);
+  if (tally === undefined) return [run.wait].filter(isLong);
   if (targets > TARGETS_MAX) return [];
-  const waits: WaitRow[] = [];
+  const waits: Wait[] = [];
   // Usually the first target already shows that the run is progressing.
-  for (let ordinal = 0; waits.length + targets - ordinal >= openTargets; ordinal += 1) {
+  for (let ordinal = 0; waits.length + targets - ordinal >= tally.open; ordinal += 1) {
     if (ordinal === targets) return waits;
-    const wait = state.get<WaitRow>(keys.wait(id, ordinal));
-    if (isLong(wait)) waits.push(wait);
+    waits.push(...[waitOf(state, run, ordinal)].filter(isLong));
   }
   return [];
 }
 
-/** Yields active runs, newest first, up to `ROWS_MAX` rows. Stops at a dangling link, so the leader never throws. */
+/** Yields active runs, the running ones first, up to `ROWS_MAX` rows. */
 export function* openRuns(state: StateSource, uid: string): Iterable<RunRow> {
-  let key = statusRow(state, uid).openHead;
-  for (let examined = 0; key !== null && examined < ROWS_MAX; ) {
-    const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
-    if (run === undefined) return;
-    key = run.older;
-    examined += 1 + Math.min(run.targets, TARGETS_MAX);
-    yield run;
+  let examined = 0;
+  for (const id of statusRow(state, uid).openRuns === 0 ? [] : openRunIds(state, uid)) {
+    const run = findRun(state, id);
+    if (run !== undefined) yield run;
+    examined += 1 + Math.min(run?.targets ?? 0, TARGETS_MAX);
+    if (examined >= ROWS_MAX) return;
   }
 }
 
@@ -71,48 +73,35 @@ export function* openRuns(state: StateSource, uid: string): Iterable<RunRow> {
 // when it assigns a run, and `apply` checks it again.
 
 /** False for every run that `isAnyRunning` counts, so two runs never wait for each other. */
-export function mustStartAlone(state: StateSource, id: string): boolean {
-  const row = jobRow(state, partsOfRun(id)[0]);
-  if (row === undefined || !(forbidsOverlap(row.job) || queuesAllRuns(row.job))) return false;
-  const run = state.get<RunRow>(keys.run(...partsOfRun(id)));
-  if (run === undefined) return false;
+export function mustStartAlone(state: StateSource, job: Job, run: RunRequest | RunRow): boolean {
+  if (!(forbidsOverlap(job) || queuesAllRuns(job))) return false;
+  const isStarted = 'phase' in run && stateOf(run) === 'running';
   // The job's serial queue has neither runs with a concurrency key, nor those from before an edit.
-  if (queuesAllRuns(row.job)) return run.state === 'pending';
+  if (queuesAllRuns(job)) return !isStarted;
   // Manual runs and backfills always start.
   if (run.cause === CAUSE.hand || run.cause === CAUSE.backfill || isBootRun(run)) return false;
   // A run that skips busy nodes (`leftOut`) cannot overlap: it goes only to nodes that the others do not use.
-  return run.state === 'pending' ? run.leftOut === undefined : longWaits(state, run).length > 0;
+  return isStarted ? longWaits(state, run).length > 0 : run.leftOut === undefined;
 }
 
-/** Examines only the newest active runs. Assuming that an unexamined one is running could block the job forever. */
+/** Includes runs between attempts. Assuming that an unexamined run is running could block the job forever. */
 export function isAnyRunning(state: StateSource, uid: string): boolean {
-  const row = jobRow(state, uid);
-  if (row !== undefined && queuesAllRuns(row.job)) return hasStartedRun(state, uid);
-  for (const run of openRuns(state, uid))
-    if (run.state === 'running' && run.cause !== CAUSE.backfill && longWaits(state, run).length === 0) return true;
-  return false;
-}
-
-/** Includes runs between attempts. The list confirms the counters, since id collisions left `openRuns` too high. */
-function hasStartedRun(state: StateSource, uid: string): boolean {
-  const status = statusRow(state, uid);
-  if (status.openRuns <= status.pendingRuns + (status.queued === null ? 0 : 1)) return false;
-  let next: string | null = null;
+  const countsAll = queuesAllRuns((jobRow(state, uid) as JobRow).job);
   for (const run of openRuns(state, uid)) {
-    if (run.state === 'running') return true;
-    next = run.older;
+    if (stateOf(run) !== 'running') return false;
+    if (countsAll || (run.cause !== CAUSE.backfill && longWaits(state, run).length === 0)) return true;
   }
-  return next !== null && state.get<RunRow>(keys.run(uid, next)) !== undefined;
+  return false;
 }
 
 /** Whether a run triggered by an event is still pending. A later event would only wait for the same nodes. */
 export function isEventWaiting(state: State, uid: string): boolean {
   for (const run of openRuns(state, uid))
-    if (run.state === 'pending' && run.cause === CAUSE.event && !isBootRun(run)) return true;
+    if (stateOf(run) === 'pending' && run.cause === CAUSE.event && !isBootRun(run)) return true;
   return false;
 }
 
 /** An `@reboot` job has a separate run for each machine. */
-function isBootRun({ cause, change }: RunRow): boolean {
+export function isBootRun({ cause, change }: RunRequest): boolean {
   return cause === CAUSE.event && change?.node !== undefined;
 }

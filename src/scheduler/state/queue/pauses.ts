@@ -5,14 +5,17 @@
  */
 
 import { noSuch } from '../../../base/errors.ts';
-import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job-fields.ts';
 import { hasPauseEnded, type Label, type Pause, pausesOf, type SharedPause } from '../../../jobs/pause.ts';
-import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
+import { CAUSE } from '../../../jobs/run.ts';
 import {
   type Applied,
   type ApplyContext,
   appliedToJob,
+  findStatus,
   jobNamed,
+  jobRow,
   patchStatus,
   refused,
   statusRow,
@@ -20,36 +23,39 @@ import {
 import type { Command } from '../model/command.ts';
 import type { PauseChange } from '../model/intent.ts';
 import { longestPause, type RowSource } from '../model/reader.ts';
-import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import { findRun, type RunRequest } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import type { PauseView } from '../model/views.ts';
 
 type ActivePause = PauseView & { readonly isDisabled?: true };
 
 export function activePauses(source: RowSource, uid: string, nowMs: number): readonly ActivePause[] {
-  const row = source.get<JobRow>(keys.job(uid));
-  const status = source.get<StatusRow>(keys.status(uid));
-  if (row === undefined || status === undefined) return [];
-  const disabled: ActivePause = {
-    sinceMs: row.openedMs,
-    untilMs: null,
-    reason: 'the job is disabled',
-    isDisabled: true,
-  };
+  const [row, status] = [jobRow(source, uid), findStatus(source, uid)];
+  return row === undefined || status === undefined ? [] : pausesOfJob(source, row, status, nowMs);
+}
+
+export function pausesOfJob(source: RowSource, row: JobRow, status: StatusRow, nowMs: number): readonly ActivePause[] {
   const pauses = pausesOf(row.job, status.paused, source.pauses).filter((pause) => !hasPauseEnded(pause, nowMs));
-  return row.job.disabled ? [...pauses, disabled] : pauses;
+  if (!row.job.disabled) return pauses;
+  return [...pauses, { sinceMs: row.openedMs, untilMs: null, reason: 'the job is disabled', isDisabled: true }];
 }
 
 /** Returns the pause that defers the run longest, out of those from `activePauses`. */
-export function deferringPause(source: RowSource, run: string, pauses: readonly ActivePause[]): ActivePause | null {
+export function pauseOfRun({ onPause }: Job, run: RunRequest, pauses: readonly ActivePause[]): ActivePause | null {
+  const mayPass = onPause !== 'hold' && mayPassPause(run);
+  return longestPause(mayPass ? pauses.filter(({ sinceMs }) => run.createdMs < sinceMs) : pauses);
+}
+
+export function mayPassPause({ cause, afterBatch }: RunRequest): boolean {
+  return (cause === CAUSE.hand || cause === CAUSE.backfill) && afterBatch === undefined;
+}
+
+/** Like `pauseOfRun`, by the run's ID. */
+export function deferringPause(source: RowSource, id: string, pauses: readonly ActivePause[]): ActivePause | null {
   if (pauses.length === 0) return null;
-  const cause = causeOfRun(run);
-  // Scheduled and child runs always predate the pause, and event runs always wait, so the run's row is not needed.
-  if (!isRequestedCause(cause) || cause === CAUSE.event) return longestPause(pauses);
-  if (source.get<JobRow>(keys.job(partsOfRun(run)[0]))?.job.onPause === 'hold') return longestPause(pauses);
-  const { createdMs = 0, afterBatch } = source.get<RunRow>(keys.run(...partsOfRun(run))) ?? {};
-  return longestPause(pauses.filter(({ sinceMs }) => createdMs < sinceMs || afterBatch !== undefined));
+  const [row, run] = [jobRow(source, partsOfRun(id)[0]), findRun(source, id)];
+  return row === undefined || run === undefined ? longestPause(pauses) : pauseOfRun(row.job, run, pauses);
 }
 
 // Sets and ends pauses. `chain.ts` applies them to scheduled times.

@@ -1,11 +1,11 @@
 /** Deduplication keys: a job has at most one active run per key. A key can stay reserved after its run ends. */
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
-import { isFinished } from '../../../jobs/run.ts';
-import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { RunRow } from '../model/rows.ts';
+import { hasEnded, type RunRow } from '../model/run-row.ts';
 import type { RunView } from '../model/views.ts';
 
 /** The id of a key's timer is `<job uid>-k<hash>`: like a run id, with this letter in place of the cause. */
@@ -43,13 +43,9 @@ export function releaseKey(applying: ApplyContext, run: RunRow): void {
   const hash = hashKey(run.key);
   const row = state.get<RunKeyRow>(keys.key(uid, hash));
   if (row?.run !== own) return;
-  if (row.untilMs === undefined || !isFinished(run.state)) return deleteKey(applying, uid, hash);
+  if (row.untilMs === undefined || !hasEnded(run)) return deleteKey(applying, uid, hash);
   const { change: _change, ...ended } = runView(run);
   state.put(keys.key(uid, hash), { ...row, ended });
-}
-
-export function isKey(id: string): boolean {
-  return partsOfRun(id)[1].startsWith(ID_PREFIX);
 }
 
 /** Ends a key's reservation. A run that is still active keeps the key until it ends. */
@@ -63,7 +59,7 @@ export function onKeyTimer(applying: ApplyContext, id: string): void {
     return void events.push({ type: 'later', id, atMs: untilMs });
   removeTimer(applying, id, untilMs);
   const run = state.get<RunRow>(keys.run(uid, row.run));
-  if (run === undefined || isFinished(run.state)) state.delete(key);
+  if (run === undefined || hasEnded(run)) state.delete(key);
   else state.put(key, rest as RunKeyRow);
 }
 

@@ -4,13 +4,16 @@
  */
 
 import { START_WITHIN_MS_MIN } from '../../../jobs/fields/run-fields.ts';
+import { hashKey } from '../../../jobs/ids.ts';
 import { forbidsOverlap, type Job } from '../../../jobs/job.ts';
 import { runsOnAllNodes } from '../../../jobs/placement/placement.ts';
-import { CAUSE } from '../../../jobs/run.ts';
-import { DEPTH_IN_APPLY } from '../../../jobs/runs/follow-executor.ts';
+import { CAUSE, isOwed } from '../../../jobs/run.ts';
 import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
-import { type ApplyContext, jobOfRun, runRow, statusRow } from '../core/apply-context.ts';
-import { type JobRow, NEVER_MS, type RunRow, type WaitRow } from '../model/rows.ts';
+import { type ApplyContext, currentOverrides, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { type JobRow, NEVER_MS } from '../model/rows.ts';
+import type { Run, RunRow, Wait } from '../model/run-row.ts';
+import { queueOf } from './serial-queues.ts';
 
 /** After waiting this long for a slot, a run causes a notification. */
 export const LONG_WAIT_MS = 600_000;
@@ -57,24 +60,37 @@ function startWithinMs({ startWithinMs }: Pick<Job, 'startWithinMs'>): number {
 /** Time allowed for a node's upgrade or reboot. */
 export const RESTART_MS = 120_000;
 
-/** Returns a wait's deadline, with an earlier recheck if its node may never return. */
-export function waitDeadlines(
+/** Returns the run with a start deadline that is counted from now. */
+export function withStartDeadline(applying: ApplyContext, row: JobRow, run: Run): Run {
+  const nextMs = isOwed(run) ? null : statusRow(applying.state, row.uid).nextMs;
+  return withStartBy(run, startByOf(applying, row, run.scheduledAtMs, nextMs));
+}
+
+export function withStartBy<Row extends Run>(run: Row, startByMs: number): Row {
+  return startByMs === (run.startByMs ?? NEVER_MS) ? run : { ...run, startByMs };
+}
+
+/** Gives a wait a recheck before its deadline, if it could hold up other work for ever. No other wait is rewritten. */
+export function withRecheck(
   applying: ApplyContext,
-  wait: Pick<WaitRow, 'run' | 'ordinal'>,
-  endMs: number,
-): Pick<WaitRow, 'untilMs' | 'endMs'> {
-  const recheckMs = applying.loggedMs + RESTART_MS;
-  const mayBeStuck = recheckMs < endMs && (isAllNodesTarget(applying, wait) || isInSerialQueue(applying, wait));
-  return mayBeStuck ? { untilMs: recheckMs, endMs } : { untilMs: endMs };
+  row: JobRow,
+  run: Run,
+  wait: Wait,
+  sinceMs = applying.loggedMs,
+): Wait {
+  const { endMs = wait.untilMs } = wait;
+  const untilMs = Math.max(applying.loggedMs, sinceMs + RESTART_MS);
+  if (untilMs < endMs && mayHoldUpOthers(applying.state, row, run, wait)) return { ...wait, untilMs, endMs };
+  return wait.untilMs >= endMs ? wait : { ...wait, untilMs: endMs };
 }
 
-/** Whether the wait is one target of an all-nodes run, which would never end if that node stayed away. */
-function isAllNodesTarget({ state }: ApplyContext, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
-  const job = ordinal === null ? undefined : jobOfRun(state, run, DEPTH_IN_APPLY);
-  return job !== undefined && runsOnAllNodes(job, state.meta.settings.defaultTargets);
+/** The node of an all-nodes run's target may never return, and the runs behind a key may need other nodes. */
+export function mayHoldUpOthers(state: State, row: JobRow, run: Run, { ordinal, isBehind }: Wait): boolean {
+  if (ordinal !== null) return isOnAllNodes(state, row, run);
+  return run.line !== undefined && isBehind !== true && queueOf(state, row, hashKey(run.line)).row.isMixed === true;
 }
 
-/** Whether the run is in a serial queue, where later runs may need other nodes. */
-function isInSerialQueue({ state }: ApplyContext, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
-  return ordinal === null && runRow(state, run).line !== undefined;
+export function isOnAllNodes(state: State, { job }: JobRow, { change }: Run): boolean {
+  const effective = change === undefined ? job : { ...job, ...currentOverrides(job, change) };
+  return runsOnAllNodes(effective, state.meta.settings.defaultTargets);
 }

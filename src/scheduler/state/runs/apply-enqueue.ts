@@ -1,10 +1,15 @@
 /** Enqueues requested runs: manual runs, event runs and backfills. */
+
+import { definedFields } from '../../../base/defined-fields.ts';
 import { noSuch } from '../../../base/errors.ts';
-import { partsOfRun } from '../../../jobs/ids.ts';
-import { type Job, queuesAllRuns } from '../../../jobs/job.ts';
-import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
+import type { Job } from '../../../jobs/job.ts';
 import { CAUSE, isFinished, type RunOverrides } from '../../../jobs/run.ts';
-import { type EnqueueOptions, startsLater, withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
+import {
+  type EnqueueOptions,
+  runOptionsOf,
+  startsLater,
+  withEnqueueDefaults,
+} from '../../../jobs/runs/enqueue-options.ts';
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
@@ -12,7 +17,6 @@ import {
   type Applied,
   type ApplyContext,
   jobRow,
-  patchRun,
   refused,
   runRow,
   StaleCommand,
@@ -21,26 +25,21 @@ import {
 import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
 import { admitPayload, completePayload } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
-import { backlogRefusal } from '../limits/backlog-caps.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
 import type { EventRun, RunOutcome } from '../model/intent.ts';
 import type { BatchRow } from '../model/queue-rows.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, NameRow, RunRow } from '../model/rows.ts';
+import type { JobRow, NameRow } from '../model/rows.ts';
+import type { RunRequest, RunRow } from '../model/run-row.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
-import { isKeyBusy } from '../queue/key-turns.ts';
-import { isAnyRunning } from '../queue/long-waits.ts';
-import { activePauses } from '../queue/pauses.ts';
-import { activePurge } from '../queue/purged-runs.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
-import { queueKeyOfJob } from '../queue/serial-queues.ts';
 import type { Lineage } from '../workflows/membership.ts';
-import { cancelActiveRun, isForbidden, prepareExclusiveRun } from './apply-ends.ts';
-import { settleWithPurge } from './apply-queue-purge.ts';
-import { createRun } from './apply-runs.ts';
+import { type Admission, admit, isDeferred } from './admission.ts';
+import { cancelIfPurged } from './apply-queue-purge.ts';
+import { createRun, requestOf } from './apply-runs.ts';
 import { deduplicate } from './deduplicate.ts';
 
 type RunJob = Extract<Command, { type: 'run-job' }>;
@@ -49,7 +48,7 @@ type RunJobs = Extract<Command, { type: 'run-jobs' }>;
 /** Each event stores a response, so expired responses are removed after every this many events. */
 const EVENTS_PER_SWEEP = 50;
 
-interface RunRequest
+interface Enqueued
   extends Pick<RunJob, 'targets' | 'change' | 'terms' | 'scheduledAtMs' | 'place' | 'isEvent' | 'offsetMs'> {
   /** The request's idempotency key, if the request contains only this run. */
   readonly scope?: string;
@@ -168,8 +167,7 @@ export function jobToRun(
   return refused('not-found', `job '${command.name}' is disabled: enable it first`);
 }
 
-export function submitRun(applying: ApplyContext, row: JobRow, requested: RunRequest): RunOutcome {
-  const { state, loggedMs } = applying;
+export function submitRun(applying: ApplyContext, row: JobRow, requested: Enqueued): RunOutcome {
   const { isEvent = false, change, targets, scheduledAtMs } = requested;
   const terms = isEvent
     ? (requested.terms ?? optionsForEvent(row.job, change))
@@ -183,47 +181,32 @@ export function submitRun(applying: ApplyContext, row: JobRow, requested: RunReq
   }
   const noRoom = admitPayload(applying, row, change);
   if (noRoom !== undefined) return noRoom;
-  const beginsMs = terms.atMs ?? loggedMs + (terms.delayMs ?? 0);
+  const beginsMs = startTimeOf(applying, terms);
   const known = terms.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, terms.key);
   const shared = known && deduplicate(applying, row, known, { ...requested, onSameKey: terms.onSameKey, beginsMs });
   if (shared !== undefined && 'type' in shared) return shared;
   // An event that joins an existing run is not a duplicate.
   if (shared !== undefined) return { type: 'run', run: shared, ...(isEvent ? {} : { isRepeated: true }) };
 
-  const { concurrencyKey: line = queueKeyOfJob(row.job) } = terms;
-  const isDelayed = beginsMs > loggedMs || (line !== undefined && isKeyBusy(applying, row, line));
-  const mustWait = targets.length === 0 || isJobBlocked(applying, row, targets.length);
-  const full = backlogRefusal(state, row, { isDelayed, mustWait, reservesKey: terms.keyForMs !== undefined, change });
-  if (full !== undefined) return full;
-  const capped = isDelayed || mustWait ? capRefusal(applying) : undefined;
-  if (capped !== undefined) return capped;
-  const checksOverlap = isEvent && !isDelayed;
-  if (checksOverlap && isForbidden(state, row))
-    return { type: 'refused', code: 'conflict', message: overlapMessage(row.job) };
-  const isQueued = checksOverlap && row.job.concurrency === 'replace' && prepareExclusiveRun(applying, row);
-  // Cancel last, so that a refused request cancels nothing.
-  if (terms.onSameKey === 'replace' && known !== undefined && 'type' in known) cancelActiveRun(applying, known);
-  return { type: 'run', run: runView(createRequestedRun(applying, row, requested, { terms, beginsMs, isQueued })) };
+  const run = requestedRun(applying, row, requested, terms);
+  const replaces = terms.onSameKey === 'replace' && known !== undefined && 'type' in known ? known : undefined;
+  const admission = admit(applying, row, run, { targets, replaces, reservesKey: terms.keyForMs !== undefined });
+  if (admission.type === 'reject') return admission.refusal;
+  return { type: 'run', run: runView(createRequestedRun(applying, row, { ...requested, terms }, run, admission)) };
 }
 
 /** A purged run must not absorb a new request, so it is cancelled now, which frees its key. */
 export function unpurgedRunWithKey(applying: ApplyContext, uid: string, key: string): ReturnType<typeof runWithKey> {
   const known = runWithKey(applying, uid, key);
-  if (known === undefined || !('type' in known) || activePurge(applying.state, known.id) === undefined) return known;
-  return settleWithPurge(applying, known) ? undefined : runRow(applying.state, known.id);
-}
-
-/** Whether a new run must wait although the leader has chosen nodes for it. It then counts against the backlog cap. */
-function isJobBlocked({ state, loggedMs }: ApplyContext, { uid, job }: JobRow, attempts: number): boolean {
-  if (job.onPause === 'hold' && activePauses(state, uid, loggedMs).length > 0) return true;
-  return !hasUnits(state.limits, job.limits, loggedMs, attempts) || (queuesAllRuns(job) && isAnyRunning(state, uid));
+  return known !== undefined && 'type' in known && cancelIfPurged(applying, known) ? undefined : known;
 }
 
 /** Creates the `runoncreate` run of a put, with the job's default enqueue options. */
-export function runOnCreate(applying: ApplyContext, row: JobRow, targets: RunRequest['targets']): void {
+export function runOnCreate(applying: ApplyContext, row: JobRow, targets: Enqueued['targets']): void {
   const terms = optionsForJob(row.job);
   if (terms.key !== undefined && unpurgedRunWithKey(applying, row.uid, terms.key) !== undefined) return;
-  createRequestedRun(applying, row, { targets }, { terms, beginsMs: applying.loggedMs + (terms.delayMs ?? 0) });
+  const run = requestedRun(applying, row, { targets }, terms);
+  createRequestedRun(applying, row, { targets, terms }, run, admit(applying, row, run, { targets, isAccepted: true }));
 }
 
 /** Applies the job's defaults. Its key is escaped like a caller's, so that it never equals a key of `run again`. */
@@ -232,65 +215,60 @@ function optionsForJob(job: Job, given?: EnqueueOptions): EnqueueOptions {
   return withEnqueueDefaults(key === job.key ? job : { ...job, key }, given);
 }
 
-export function overlapMessage({ name }: Job): string {
-  return `the event starts no run of job '${name}': another one is open, and its concurrency is forbid`;
-}
-
 /** Events within the `gather` window share one delayed run. An event for a specific node (a reboot) is not gathered. */
 function optionsForEvent({ gatherMs }: Job, change: RunOverrides | undefined): EnqueueOptions {
   if (gatherMs === null || change?.node !== undefined) return {};
   return { delayMs: gatherMs, key: '', onSameKey: 'update' };
 }
 
-interface RunPlan {
-  readonly terms: EnqueueOptions;
-  readonly beginsMs: number;
-  /** The run waits for the runs that it replaces to end. */
-  readonly isQueued?: boolean;
+function startTimeOf({ loggedMs }: ApplyContext, { atMs, delayMs = 0 }: EnqueueOptions): number {
+  return atMs ?? loggedMs + delayMs;
+}
+
+function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, terms: EnqueueOptions): RunRequest {
+  const { scheduledAtMs, isEvent, change, batch, afterBatch, parents, place } = requested;
+  const { key, concurrencyKey: line, priority } = terms;
+  const cause = isEvent === true ? CAUSE.event : scheduledAtMs === undefined ? CAUSE.hand : CAUSE.backfill;
+  const startMs = startTimeOf(applying, terms);
+  const beginsMs = startMs > applying.loggedMs ? startMs : undefined;
+  const isFilling = place && (true as const);
+  const given = definedFields({
+    scheduledAtMs,
+    beginsMs,
+    change,
+    key,
+    line,
+    priority,
+    batch,
+    afterBatch,
+    parents,
+    isFilling,
+  });
+  return Object.assign(requestOf(applying, row, cause), given, change && secretsFlag(change), runOptionsOf(terms));
 }
 
 function createRequestedRun(
   applying: ApplyContext,
   row: JobRow,
-  requested: RunRequest,
-  { terms, beginsMs, isQueued }: RunPlan,
+  requested: Enqueued,
+  admitted: RunRequest,
+  admission: Admission,
 ): RunRow {
-  const { state } = applying;
-  const { scheduledAtMs, place, isEvent, targets, scope, batch } = requested;
-  const change = requested.change && completePayload(applying, row.uid, requested.change);
-  const cause = isEvent === true ? CAUSE.event : scheduledAtMs === undefined ? CAUSE.hand : CAUSE.backfill;
+  const { scheduledAtMs, place, scope, terms: { key, keyForMs } = {} } = requested;
   if (place !== undefined && scheduledAtMs !== undefined) {
-    if (!isRangeUnchanged(state, row.uid, place)) throw new StaleCommand();
+    if (!isRangeUnchanged(applying.state, row.uid, place)) throw new StaleCommand();
     splitForBackfill(applying, row.uid, scheduledAtMs, place);
   }
-  const { key, keyForMs, concurrencyKey: line, priority } = terms;
-  const origin = {
-    cause,
-    scheduledAtMs: null,
-    beginsMs,
-    ...(line === undefined ? {} : { line }),
-    ...(priority === undefined ? {} : { priority }),
-    fields: {
-      ...(change === undefined ? {} : { change, ...secretsFlag(change) }),
-      ...(requested.afterBatch === undefined ? {} : { afterBatch: requested.afterBatch }),
-      ...(requested.parents === undefined ? {} : { parents: requested.parents }),
-    },
-    lineage: requested.lineage ?? rootOf(requested, Math.max(beginsMs, applying.loggedMs)),
-  };
-  const run = createRun(applying, row, origin, targets, isQueued);
-  if (applying.cap !== undefined && runRow(state, run).state !== 'running') countAdmitted(applying, 1);
-  if (key !== undefined) acquireKey(applying, run, { key, ...(keyForMs === undefined ? {} : { keyForMs }) });
-  const own = {
-    ...(scheduledAtMs === undefined ? {} : { scheduledAtMs }),
-    ...(place === undefined ? {} : { isFilling: true as const }),
-    ...(scope !== undefined && runRow(state, run).state === 'delayed' ? { request: scope } : {}),
-    ...(batch === undefined ? {} : { batch }),
-    ...(key === undefined ? {} : { key }),
-  };
-  return Object.keys(own).length === 0 ? runRow(state, run) : patchRun(state, ...partsOfRun(run), own);
+  const change = admitted.change && completePayload(applying, row.uid, admitted.change);
+  const stored = definedFields({ change, request: isDeferred(admission) ? scope : undefined });
+  const lineage = requested.lineage ?? rootOf(requested, admitted.beginsMs ?? applying.loggedMs);
+  const run = createRun(applying, row, { ...admitted, ...stored }, admission, lineage);
+  if (admission.type !== 'start') countAdmitted(applying, 1);
+  if (key !== undefined) acquireKey(applying, run.id, { key, ...definedFields({ keyForMs }) });
+  return run;
 }
 
-function rootOf(requested: RunRequest, beginsMs: number): Lineage {
+function rootOf(requested: Enqueued, beginsMs: number): Lineage {
   const { scheduledAtMs } = requested;
   if (scheduledAtMs === undefined) return { type: 'root', logicalMs: beginsMs, ...offsetOf(requested) };
   return { type: 'root', logicalMs: scheduledAtMs, isBackfill: true, ...offsetOf(requested) };

@@ -6,23 +6,30 @@ import type { RefusalReason } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
-import { isCandidate, runsOnAllNodes } from '../../../jobs/placement/placement.ts';
-import { placementKey } from '../../../jobs/run.ts';
-import { DEPTH_IN_APPLY } from '../../../jobs/runs/follow-executor.ts';
-import { type ApplyContext, jobOfRun, jobRow, patchRun, runRow } from '../core/apply-context.ts';
+import { isCandidate } from '../../../jobs/placement/placement.ts';
+import { type ApplyContext, jobOfRun, jobRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
+import { lastOfTarget } from '../history/large-run.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
-import { endWait, findWait, replaceWait } from '../queue/job-queue.ts';
+import { type ExecutionRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
+import { findRun, hasEnded, type RunNotes, stateOf, type Wait, type WaitId } from '../model/run-row.ts';
+import { endTargetWait, type FoundWait, findWait, setWait } from '../queue/job-queue.ts';
+import { passTurn } from '../queue/key-turns.ts';
 import { isAnyRunning, mustStartAlone } from '../queue/long-waits.ts';
-import { activePauses, deferringPause } from '../queue/pauses.ts';
-import { hasRunsBehind, passTurn } from '../queue/serial-queues.ts';
-import { LONG_WAIT_MS, retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
-import { endRun, settleTarget, startNextInQueue } from './apply-ends.ts';
-import { resumeWait } from './apply-runs.ts';
+import { activePauses, pauseOfRun } from '../queue/pauses.ts';
+import { hasRunsBehind } from '../queue/serial-queues.ts';
+import {
+  isOnAllNodes,
+  LONG_WAIT_MS,
+  mayHoldUpOthers,
+  retryUntilMs,
+  withRecheck,
+  withStartBy,
+} from '../queue/start-deadlines.ts';
+import { endRun, settleTarget } from './apply-ends.ts';
 
 /** Time allowed for assigning a target to a node that has just reconnected. */
 const RECONNECT_GRACE_MS = 1_000;
@@ -33,22 +40,32 @@ const DEPARTURE_REASONS: ReadonlySet<string> = new Set([
   'storage-low',
 ] satisfies RefusalReason[]);
 
-/** Handles a wait whose deadline has passed according to the leader. */
-export function expireWait(applying: ApplyContext, run: string, ordinal: number | null, isRestored = false): void {
-  const waiting = findWait(applying, run, ordinal);
-  if (waiting === undefined || (waiting.untilMs > applying.loggedMs && !isRestored)) return;
-  if (isRestored || !extendWait(applying, waiting)) abandonWait(applying, waiting, isRestored);
+/** Handles a wait whose deadline or recheck is due according to the leader. `lack` explains a later miss. */
+export function expireWait(applying: ApplyContext, { lack, ...id }: WaitId & Pick<RunNotes, 'lack'>): void {
+  const stored = findWait(applying, id);
+  if (stored === undefined || stored.wait.untilMs > applying.loggedMs) return;
+  const found = lack === undefined ? stored : { ...stored, run: { ...stored.run, lack } };
+  if (!extendWait(applying, found)) abandonWait(applying, found);
 }
 
-export function abandonWait(applying: ApplyContext, waiting: WaitRow, isRestored = false): void {
-  const { run, ordinal } = waiting;
-  endWait(applying, run, ordinal);
-  const { state } = applying;
-  const row = runRow(state, run);
-  const target = ordinal === null ? undefined : ([ordinal, waiting.attempt - 1] as const);
-  if (ordinal === null) endRun(applying, row, 'missed', isRestored ? RESTORED : missReason(applying, row));
-  else if (isRestored) settleTarget(applying, row, 'lost', target);
-  else settleTarget(applying, row, isSkippedTarget(applying, waiting) ? 'left-out' : 'failed', target);
+export function abandonWait(applying: ApplyContext, found: FoundWait, outcome?: 'lost'): void {
+  const { run, wait } = found;
+  const { ordinal, attempt } = wait;
+  if (ordinal === null) return endRun(applying, run, 'missed', missReason(applying, found));
+  endTargetWait(applying, run, ordinal);
+  settleTarget(applying, run, outcome ?? (isSkippedTarget(applying, found) ? 'left-out' : 'failed'), [
+    ordinal,
+    attempt - 1,
+  ]);
+}
+
+/** Ends a run or target that was waiting in a backup, for whatever reason: the earlier cluster may have run it. */
+export function endRestoredWait(applying: ApplyContext, id: WaitId): void {
+  const run = jobRow(applying.state, partsOfRun(id.run)[0]) && findRun(applying.state, id.run);
+  if (run === undefined || hasEnded(run) || run.phase === 'delayed') return;
+  if (stateOf(run) !== 'running') return endRun(applying, run, 'missed', RESTORED);
+  const found = findWait(applying, id);
+  if (found !== undefined) abandonWait(applying, found, 'lost');
 }
 
 /** Scans a job's active runs once per entry, since one entry can expire 200 of its waits. */
@@ -59,78 +76,56 @@ function hasRunningRun({ state, work }: ApplyContext, uid: string): boolean {
   return isRunning;
 }
 
-function missReason(applying: ApplyContext, run: RunRow): FireReason {
+function missReason(applying: ApplyContext, { row, run }: FoundWait): FireReason {
   const { state } = applying;
   if (isDiskScarce(state)) return 'shed';
-  const { id, lack } = run;
-  const row = jobRow(state, partsOfRun(id)[0]);
-  if (row !== undefined && awaitsParents(state, row, run)) return 'parents';
-  if (mustStartAlone(state, id) && hasRunningRun(applying, partsOfRun(id)[0])) return 'overlap';
-  const limits = row?.job.limits ?? null;
+  const { lack } = run;
+  const { limits } = row.job;
+  if (awaitsParents(state, row, run)) return 'parents';
+  if (mustStartAlone(state, row.job, run) && hasRunningRun(applying, row.uid)) return 'overlap';
   if (!hasUnits(state.limits, limits, state.meta.loggedMs)) return 'limit';
   // Free units may be reserved for an older run. If a node was free, the run must have been waiting for the limit.
   const isNodeFree = lack !== undefined && lack.matching > lack.full + lack.drained + (lack.incapable ?? 0);
   return limits !== null && isNodeFree ? 'limit' : 'no-target';
 }
 
-/** Extends the wait if possible. Returns false if it has expired. */
-function extendWait(applying: ApplyContext, waiting: WaitRow): boolean {
-  const { state } = applying;
-  const { run, ordinal } = waiting;
-  const later = extendedWait(applying, waiting);
-  if (later === null) return false;
-  replaceWait(applying, later);
-  if (ordinal === null) patchRun(state, ...partsOfRun(run), { startByMs: later.endMs ?? later.untilMs });
-  return true;
-}
-
-/** Returns the extended wait if the run was paused or its node is busy or may return; null if the wait has expired. */
-function extendedWait(applying: ApplyContext, { wasHeld, ...waiting }: WaitRow): WaitRow | null {
+/** Extends the wait if the run was paused, or its node is busy or may return. Returns false if it has expired. */
+function extendWait(applying: ApplyContext, found: FoundWait): boolean {
   const { state, loggedMs } = applying;
-  const { run, endMs = 0 } = waiting;
-  if (isDeferredByPause(applying, run)) return { ...waiting, untilMs: loggedMs + LONG_WAIT_MS, wasHeld: true };
-  if (wasHeld === true) {
-    const job = jobRow(state, partsOfRun(run)[0]) as JobRow;
-    return {
-      ...waiting,
-      ...waitDeadlines(applying, waiting, retryUntilMs(applying, job, runRow(state, run), loggedMs)),
-    };
-  }
-  if (waiting.ordinal === null && endMs > loggedMs) return yieldQueueTurn(applying, waiting, endMs);
-  const isOver = endMs <= loggedMs || !mayNodeTakeTarget(state, waiting);
-  return isOver ? null : { ...waiting, ...waitDeadlines(applying, waiting, endMs) };
-}
-
-/** If no node can take the run at the head of a serial queue, lets a later run that needs other nodes go first. */
-function yieldQueueTurn(applying: ApplyContext, waiting: WaitRow, endMs: number): WaitRow {
-  const { state } = applying;
-  const run = runRow(state, waiting.run);
-  const [uid, key] = partsOfRun(run.id);
-  const job = jobRow(state, uid) as JobRow;
-  if (waiting.isBehind === true || run.line === undefined) return { ...waiting, untilMs: endMs };
+  const { row, run } = found;
+  const { wasHeld, endMs = 0, ...wait } = found.wait;
+  const extend = (later: Wait): true => {
+    setWait(
+      applying,
+      row,
+      wait.ordinal === null ? withStartBy(run, Math.max(later.endMs ?? 0, later.untilMs)) : run,
+      later,
+    );
+    return true;
+  };
+  const extendTo = (untilMs: number): true => extend(withRecheck(applying, row, run, { ...wait, untilMs }));
+  if (wait.ordinal === null && endMs >= NEVER_MS && !mayHoldUpOthers(state, row, run, wait)) return extendTo(endMs);
+  if (isDeferredByPause(applying, found))
+    return extend({ ...found.wait, untilMs: loggedMs + LONG_WAIT_MS, wasHeld: true });
+  if (wasHeld === true) return extendTo(retryUntilMs(applying, row, run, loggedMs));
+  if (endMs <= loggedMs) return false;
+  if (wait.ordinal !== null) return mayNodeTakeTarget(state, found) && extendTo(endMs);
   const { matching = 1, drained = 0, incapable = 0 } = run.lack ?? {};
-  const isStuck = matching <= drained + incapable && hasRunsBehind(state, run);
-  const next = isStuck ? passTurn(applying, run, ({ change }) => placementKey(change, job.job)) : undefined;
-  if (next === undefined) return { ...waiting, ...waitDeadlines(applying, waiting, endMs) };
-  patchRun(state, uid, key, { reason: 'overlap' });
-  if (next.state === 'pending') resumeWait(applying, next.id);
-  else startNextInQueue(applying, job, next);
-  return { ...waiting, untilMs: endMs, isBehind: true };
+  const isStuck = matching <= drained + incapable && wait.isBehind !== true && hasRunsBehind(state, run);
+  return (isStuck && passTurn(applying, found)) || extendTo(endMs);
 }
 
 /** Whether a pause defers the run. Pauses never extend `start_within`, after which the run is useless. */
-function isDeferredByPause({ state, loggedMs }: ApplyContext, run: string): boolean {
-  const [uid] = partsOfRun(run);
-  if (jobRow(state, uid)?.job.startWithinMs !== null) return false;
-  return deferringPause(state, run, activePauses(state, uid, loggedMs)) !== null;
+function isDeferredByPause({ state, loggedMs }: ApplyContext, { row, run }: FoundWait): boolean {
+  return row.job.startWithinMs === null && pauseOfRun(row.job, run, activePauses(state, row.uid, loggedMs)) !== null;
 }
 
 /** Whether the node may still take its target. A retry waits for an absent node unless other runs are queued. */
-function mayNodeTakeTarget(state: State, waiting: WaitRow): boolean {
-  const last = lastAttempt(state, waiting);
+function mayNodeTakeTarget(state: State, { run, wait }: FoundWait): boolean {
+  const last = lastOfTarget(state, run, wait.ordinal as number);
   const node = last && state.get<NodeRow>(keys.node(last.node));
-  const mayReturn = waiting.tries > 0 && !hasRunsBehind(state, runRow(state, waiting.run));
-  return node !== undefined && (mayReturn || !isIneligible(state, waiting, last as ExecutionRow, node));
+  const mayReturn = wait.tries > 0 && !hasRunsBehind(state, run);
+  return node !== undefined && (mayReturn || !isIneligible(state, wait, last as ExecutionRow, node));
 }
 
 /**
@@ -138,23 +133,16 @@ function mayNodeTakeTarget(state: State, waiting: WaitRow): boolean {
  * drained (as in an upgrade) and did not return in time: a moment later it would not have been a target. A node that
  * returned but had no free slot fails.
  */
-function isSkippedTarget({ state, loggedMs }: ApplyContext, waiting: WaitRow): boolean {
-  const last = lastAttempt(state, waiting);
-  const job = jobOfRun(state, waiting.run, DEPTH_IN_APPLY);
-  if (waiting.tries > 0 || last === undefined || job === undefined) return false;
-  if (!runsOnAllNodes(job, state.meta.settings.defaultTargets)) return false;
+function isSkippedTarget({ state, loggedMs }: ApplyContext, { row, run, wait }: FoundWait): boolean {
+  const last = lastOfTarget(state, run, wait.ordinal as number);
+  if (wait.tries > 0 || last === undefined || !isOnAllNodes(state, row, run)) return false;
   const node = state.get<NodeRow>(keys.node(last.node));
-  if (node === undefined || isIneligible(state, waiting, last, node)) return true;
+  if (node === undefined || isIneligible(state, wait, last, node)) return true;
   return node.session !== last.session && loggedMs - (node.openedMs ?? 0) < RECONNECT_GRACE_MS;
 }
 
-function isIneligible(state: State, { run }: WaitRow, last: ExecutionRow, node: NodeRow): boolean {
-  const job = jobOfRun(state, run, DEPTH_IN_APPLY);
+function isIneligible(state: State, { run }: Wait, last: ExecutionRow, node: NodeRow): boolean {
+  const job = jobOfRun(state, run);
   if (!node.isOpen || node.isDrained === true || job === undefined) return true;
   return !isCandidate(node, job) || (node.session === last.session && DEPARTURE_REASONS.has(last.reason));
-}
-
-function lastAttempt(state: State, { run, ordinal, attempt }: WaitRow): ExecutionRow | undefined {
-  if (ordinal === null) return undefined;
-  return state.get<ExecutionRow>(keys.execution(...partsOfRun(run), ordinal, attempt - 1));
 }

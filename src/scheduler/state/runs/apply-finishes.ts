@@ -2,63 +2,57 @@
 
 import { type Finish, mayHaveStarted, NODE_STOPPED } from '../../../jobs/execution.ts';
 import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
-import { runsOnAllNodes } from '../../../jobs/placement/placement.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { decideRetry, RETRIES_MADE_MAX } from '../../../jobs/runs/retry.ts';
 import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
-import { type ApplyContext, jobRow, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
+import { storeAttempt } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { fireTimeOf, resolveFire } from '../history/fires.ts';
 import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow, OpenRow, RunRow } from '../model/rows.ts';
+import { type ExecutionRow, type JobRow, NEVER_MS, type OpenRow } from '../model/rows.ts';
+import { findAttempt, type RunRow, type Wait } from '../model/run-row.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
-import { addWait, endWait } from '../queue/job-queue.ts';
-import { retryUntilMs, waitDeadlines } from '../queue/start-deadlines.ts';
+import { endTargetWait, setWait } from '../queue/job-queue.ts';
+import { isOnAllNodes, retryUntilMs, withRecheck, withStartBy } from '../queue/start-deadlines.ts';
 import { settleTarget } from './apply-ends.ts';
-import { acceptsLateResult, freeAttempt, isUndelivered, requeue } from './redelivery.ts';
+import { acceptsLateResult, freeAttempt, isUndelivered, redeliver } from './redelivery.ts';
 
 export function finishExecution(applying: ApplyContext, reported: Finish): void {
   const { state, events, loggedMs } = applying;
   const parts = parseExecutionId(reported.execution);
   if (parts === undefined) return lateFinish(applying, reported.execution);
-  const [uid, runKey] = partsOfRun(parts.run);
-  const key = keys.execution(uid, runKey, parts.ordinal, parts.attempt);
-  const row = state.get<ExecutionRow>(key);
+  const [uid] = partsOfRun(parts.run);
+  const found = findAttempt(state, reported.execution);
   const { execution, reporter } = reported;
-  if (reporter !== undefined && reporter !== (row ?? state.get<OpenRow>(keys.open(execution)))?.node)
+  if (reporter !== undefined && reporter !== (found?.row ?? state.get<OpenRow>(keys.open(execution)))?.node)
     return lateFinish(applying, execution);
   const job = jobRow(state, uid);
-  if (job === undefined) endOrphan(state, parts.run, key, row, reported);
-  const mayBeLate = reported.outcome === 'succeeded';
-  if (row !== undefined && job !== undefined && mayBeLate && acceptsLateResult(state, row))
-    return acceptLateResult(applying, job, row, reported);
-  if (row === undefined || job === undefined || row.state !== 'assigned')
-    return lateFinish(applying, reported.execution);
-
-  const before = runRow(state, parts.run);
-  const free = freeAttempt(job, before, row, reported);
+  if (job === undefined) endOrphan(state, parts.run, reported);
+  if (job === undefined || found === undefined) return lateFinish(applying, execution);
+  const { run: before, row } = found;
+  // A lost attempt's late success replaces its outcome, and calls off the retry.
+  const isLate = reported.outcome === 'succeeded' && acceptsLateResult(state, row);
+  if (isLate) endTargetWait(applying, before, parts.ordinal);
+  else if (row.state !== 'assigned') return lateFinish(applying, execution);
+  const free = isLate ? null : freeAttempt(job, before, row, reported);
   const finish = free?.finish ?? reclassifyFinish(before, reported);
-  state.put(key, finishedRow(row, finish));
-  state.delete(keys.open(finish.execution));
+  const ended = finishedRow(row, finish);
   // An execution that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
-  const run = { ...(free?.run ?? before), hasStarted: before.hasStarted || hasStarted };
+  const run = { ...(free?.run ?? before), ...storeAttempt(state, before, ended), ...(hasStarted && { hasStarted }) };
   const latenessMs =
     run.scheduledAtMs === null || run.cause === CAUSE.backfill || finish.startedAtMs === null
       ? null
       : Math.max(0, finish.startedAtMs - run.scheduledAtMs);
-  events.push({
-    type: 'finished',
-    execution: finish.execution,
-    node: row.node,
-    outcome: finish.outcome,
-    latenessMs,
-    reason: finish.reason,
-  });
-  if (hasStarted && job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, run, key);
+  const { outcome, reason } = finish;
+  // A lost attempt has had its `finished` event. The other one makes the leader acknowledge the result.
+  if (isLate) events.push({ type: 'late-finish', execution });
+  else events.push({ type: 'finished', execution, node: row.node, outcome, latenessMs, reason });
+  if (hasStarted && job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, run, ended);
   if (hasStarted) {
     if (!wasCancelled(run, finish) && free?.finish.outcome !== 'cancelled') countOutcome(state, uid, finish);
     const fireMs = fireTimeOf(run);
@@ -76,26 +70,25 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   // A retry gets a new start deadline; a refused attempt keeps its existing one.
   const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : reassignDeadlineMs(applying, run, row);
   if (untilMs === null) return settleTarget(applying, run, 'refused', target);
-  if (isUndelivered(state, job, run, row, finish)) return requeue(applying, job, run, fromMs, untilMs);
+  if (isUndelivered(state, job, run, row, finish)) return redeliver(applying, job, withStartBy(run, untilMs), fromMs);
   const { holds, ...withoutUnits } = run;
   const releasesUnits = job.job.releaseLimits === 'after-attempt' && run.targets === 1;
   if (releasesUnits) releaseUnits(state, holds);
-  state.put(keys.run(uid, runKey), releasesUnits ? withoutUnits : run);
   // In an all-nodes run, each target is pinned to its node.
-  const runsOnEveryNode =
-    finish.outcome !== 'lost' && runsOnAllNodes({ ...job.job, ...run.change }, state.meta.settings.defaultTargets);
+  const runsOnEveryNode = finish.outcome !== 'lost' && isOnAllNodes(state, job, run);
   const isPinned = runsOnEveryNode || (isRetry && retry.node === 'same');
-  addWait(applying, {
+  const wait: Wait = {
     run: parts.run,
     ordinal: parts.ordinal,
     fromMs,
-    ...waitDeadlines(applying, parts, untilMs),
+    untilMs,
     node: isPinned ? row.node : null,
     ...(isRetry && retry.node === 'other' && !isPinned ? { avoid: row.node } : {}),
     attempt: parts.attempt + 1,
     tries,
     ...(releasesUnits ? { needsUnits: true } : {}),
-  });
+  };
+  setWait(applying, job, releasesUnits ? withoutUnits : run, withRecheck(applying, job, run, wait));
   if (isRetry) watchWait(applying, job, fromMs, untilMs);
 }
 
@@ -113,20 +106,6 @@ function finishedRow(row: ExecutionRow, finish: Finish): ExecutionRow {
     outputBytes: finish.outputBytes,
     storedBytes: finish.storedBytes,
   };
-}
-
-/** Replaces a lost attempt's outcome with its late success, and calls off the retry. */
-function acceptLateResult(applying: ApplyContext, job: JobRow, row: ExecutionRow, finish: Finish): void {
-  const { state, events } = applying;
-  const { run, ordinal, attempt } = parseExecutionId(row.id) as NonNullable<ReturnType<typeof parseExecutionId>>;
-  const key = keys.execution(...partsOfRun(run), ordinal, attempt);
-  state.put(key, finishedRow(row, finish));
-  endWait(applying, run, ordinal);
-  // The attempt has had its `finished` event. This one makes the leader acknowledge the result.
-  events.push({ type: 'late-finish', execution: row.id });
-  if (job.isProcessed === true && job.job.processors !== null) processOutput(applying, job, runRow(state, run), key);
-  countOutcome(state, job.uid, finish);
-  settleTarget(applying, runRow(state, run), 'succeeded', [ordinal, attempt]);
 }
 
 /**
@@ -153,10 +132,11 @@ function retryAfter({ job }: JobRow, finish: Finish, reported: Finish, attempt: 
 /** Returns the start deadline for reassigning a refused attempt, or null if it has passed. */
 function reassignDeadlineMs(applying: ApplyContext, run: RunRow, { tries, startByMs }: ExecutionRow): number | null {
   const { loggedMs } = applying;
+  const { startByMs: runByMs = NEVER_MS } = run;
   // A target that waited for its node to return gets the run's full deadline back.
-  const untilMs = tries > 0 ? startByMs : Math.max(startByMs, run.startByMs);
+  const untilMs = tries > 0 ? startByMs : Math.max(startByMs, runByMs);
   if (untilMs > loggedMs) return untilMs;
-  return tries === 0 && wouldCatchUp(applying, run) ? loggedMs + run.startByMs - run.createdMs : null;
+  return tries === 0 && wouldCatchUp(applying, run) ? loggedMs + runByMs - run.createdMs : null;
 }
 
 /**
@@ -178,9 +158,12 @@ function wasCancelled(run: RunRow, { outcome }: Finish): boolean {
 function countOutcome(state: State, uid: string, finish: Finish): void {
   const status = statusRow(state, uid);
   if (finish.outcome === 'succeeded') {
-    patchStatus(state, uid, { successCount: status.successCount + 1, lastSuccessMs: finish.finishedAtMs });
+    state.patch(keys.status(uid), status, {
+      successCount: status.successCount + 1,
+      lastSuccessMs: finish.finishedAtMs,
+    });
   } else {
-    patchStatus(state, uid, { errorCount: status.errorCount + 1, lastErrorMs: finish.finishedAtMs });
+    state.patch(keys.status(uid), status, { errorCount: status.errorCount + 1, lastErrorMs: finish.finishedAtMs });
   }
 }
 

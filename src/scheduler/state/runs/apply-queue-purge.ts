@@ -1,10 +1,8 @@
 /**
  * Purges a job's backlog. The request only records which runs are selected, and from then on none of them starts
- * (`purged-runs.ts`). Each entry then cancels a bounded number, until the job's lists have been walked:
+ * (`purged-runs.ts`). Each entry then cancels a bounded number, until the job's indexes have been walked:
  *
  *   purge-queue ──► status.purge, meta.purging ──► the leader proposes continue-purge ──► … ──► cursor is null
- *
- * The list of delayed runs goes first, because runs move from there to the list of active runs and never back.
  */
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
@@ -13,27 +11,20 @@ import {
   type Applied,
   type ApplyContext,
   appliedToJob,
+  groupOf,
   jobNamed,
   jobRow,
   patchStatus,
   refused,
-  runRow,
   statusRow,
 } from '../core/apply-context.ts';
+import { isPurged, listAsPurging, PURGES_MAX, unlistIfDone } from '../core/purged-runs.ts';
 import { containUnlessSuspended, refusedByQuarantine } from '../core/quarantine.ts';
 import { keys } from '../model/row-keys.ts';
-import type { RunRow } from '../model/rows.ts';
 import { runCounts } from '../model/run-counts.ts';
+import { partsOfTimer, waitIdOfEntry } from '../model/run-index.ts';
+import { findRun, type RunRow } from '../model/run-row.ts';
 import type { QueuePurge } from '../model/status-row.ts';
-import { endBackoff, type WaitId } from '../queue/job-queue.ts';
-import {
-  activePurge,
-  isPurged,
-  listAsPurging,
-  PURGES_MAX,
-  spareFromPurge,
-  unlistIfDone,
-} from '../queue/purged-runs.ts';
 import { cancelActiveRun } from './apply-ends.ts';
 import { removeIfSpent } from './ephemeral-jobs.ts';
 
@@ -58,8 +49,8 @@ export function purgeQueue(
     return refused('overloaded', `${PURGES_MAX} jobs are being purged: try again when one is done`);
   const purge: QueuePurge = {
     ...{ index, sinceMs: loggedMs, only, runs: sizeOfBacklog(runCounts(status), only), cancelled: 0 },
-    lastGroup: `${status.groupMs}${String(status.groupOrdinal).padStart(6, '0')}`,
-    cursor: { list: 'delayed', next: only === 'retrying' ? null : status.delayedHead },
+    lastGroup: groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
+    cursor: only === 'delayed' ? 'timers ' : 'runs ',
     ...signature,
   };
   patchStatus(state, row.uid, { purge });
@@ -83,25 +74,18 @@ export function continuePurge(applying: ApplyContext, uid: string): void {
   unlistIfDone(state, uid);
 }
 
-/**
- * Call before an active run changes its kind, as when its delay ends. Cancels a purged run and returns true. Any other
- * run is marked, so that a purge in progress does not select it for its new kind.
- */
-export function settleWithPurge(applying: ApplyContext, run: RunRow): boolean {
+/** Cancels the run if a purge has selected it, and then returns true. Call before a run changes its phase by itself. */
+export function cancelIfPurged(applying: ApplyContext, run: RunRow): boolean {
   const { state } = applying;
-  const isSelected = isPurged(state, run);
-  if (isSelected) cancelPurged(applying, run);
-  else spareFromPurge(state, run.id);
-  return isSelected;
+  if (!isPurged(state, run)) return false;
+  const [uid] = partsOfRun(run.id);
+  const purge = statusRow(state, uid).purge as QueuePurge;
+  patchStatus(state, uid, { purge: { ...purge, cancelled: purge.cancelled + 1 } });
+  cancelActiveRun(applying, purge.by === undefined ? run : { ...run, stoppedBy: purge.by });
+  return true;
 }
 
-export function endBackoffUnlessPurged(applying: ApplyContext, wait: WaitId): void {
-  const { state } = applying;
-  const mayBeSelected = activePurge(state, wait.run) !== undefined && state.has(keys.wait(wait.run, wait.ordinal));
-  if (!mayBeSelected || !settleWithPurge(applying, runRow(state, wait.run))) endBackoff(applying, wait);
-}
-
-/** The cursor is stored before each cancellation, since `transitions.ts` moves it past runs that leave their list. */
+/** The cursor is stored before each cancellation, which can move it back (`trackForPurge`). */
 function cancelSome(applying: ApplyContext, uid: string): void {
   const { state } = applying;
   for (
@@ -109,23 +93,14 @@ function cancelSome(applying: ApplyContext, uid: string): void {
     visited < VISITED_PER_ENTRY && cancelled < CANCELLED_PER_ENTRY;
     visited += 1
   ) {
-    const { purge, openHead } = statusRow(state, uid);
+    const { purge } = statusRow(state, uid);
     if (!purge?.cursor) return;
-    const { list, next } = purge.cursor;
-    const run = next === null ? undefined : state.get<RunRow>(keys.run(uid, next));
-    const following =
-      list === 'delayed' && purge.only !== 'delayed' ? { list: 'active' as const, next: openHead } : null;
-    patchStatus(state, uid, { purge: { ...purge, cursor: run === undefined ? following : { list, next: run.older } } });
-    if (run === undefined || !isPurged(state, run)) continue;
-    cancelPurged(applying, run);
-    cancelled += 1;
+    const [index, from] = purge.cursor.split(' ') as ['runs' | 'timers', string];
+    const entry = state.index(keys[index](uid)).first('', from);
+    const following = index === 'runs' && purge.only === null ? 'timers ' : null;
+    patchStatus(state, uid, { purge: { ...purge, cursor: entry === undefined ? following : `${index} ${entry}\0` } });
+    const id = entry && (index === 'runs' ? waitIdOfEntry(uid, entry).run : partsOfTimer(entry)[0]);
+    const run = id === undefined ? undefined : findRun(state, id);
+    if (run !== undefined && cancelIfPurged(applying, run)) cancelled += 1;
   }
-}
-
-function cancelPurged(applying: ApplyContext, run: RunRow): void {
-  const { state } = applying;
-  const [uid] = partsOfRun(run.id);
-  const purge = statusRow(state, uid).purge as QueuePurge;
-  patchStatus(state, uid, { purge: { ...purge, cancelled: purge.cancelled + 1 } });
-  cancelActiveRun(applying, purge.by === undefined ? run : { ...run, stoppedBy: purge.by });
 }

@@ -1,21 +1,19 @@
 /** Applies `on_same_key` to a request whose deduplication key another run holds. */
-import { partsOfRun } from '../../../jobs/ids.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
-import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
+import { type EnqueueOptions, runOptionsOf } from '../../../jobs/runs/enqueue-options.ts';
 import { carriesPayload, mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
 import { type ApplyContext, runRow, secretsFlag } from '../core/apply-context.ts';
+import { keepPhase, markDelayed } from '../core/transitions.ts';
 import { canGather, gatherPayload } from '../events/stored-payloads.ts';
 import type { Refusal } from '../model/intent.ts';
 import { runView } from '../model/reader.ts';
-import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow, WaitRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import { type RunRow, stateOf } from '../model/run-row.ts';
 import type { RunView } from '../model/views.ts';
-import { endWait, replaceWait } from '../queue/job-queue.ts';
-import { leaveKey } from '../queue/key-turns.ts';
-import { isBehindKey } from '../queue/serial-queues.ts';
+import { setWait } from '../queue/job-queue.ts';
+import { leaveKey, reviewKey } from '../queue/key-turns.ts';
 import { updateWorkflowInputs } from '../workflows/membership.ts';
-import { overtakeLongWaits, startNextInQueue } from './apply-ends.ts';
-import { delayAgain, postponeRun } from './transitions.ts';
+import { overtakeLongWaits } from './apply-ends.ts';
 
 export interface Duplicate {
   readonly onSameKey: EnqueueOptions['onSameKey'];
@@ -38,7 +36,7 @@ export function deduplicate(
   if (onSameKey === 'keep') return run === undefined ? (known as RunView) : runView(run);
   if (onSameKey === 'replace' || run === undefined) return undefined;
   // A started run has already read its payload. Events are gathered only during the delay.
-  const isUpdatable = run.state === 'delayed' || (run.state === 'pending' && !isEvent);
+  const isUpdatable = stateOf(run) === 'delayed' || (stateOf(run) === 'pending' && !isEvent);
   return isUpdatable && canGather(applying.state, run, request.change)
     ? update(applying, job, run, request)
     : undefined;
@@ -54,7 +52,8 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
   }
   const kept = merged && change && withPayloadOf(applying, run, change, merged);
   const isPostponed = onSameKey === 'postpone' && postpone(applying, job, run, beginsMs);
-  if (!isPostponed && merged === undefined && priority === undefined) return runView(run);
+  const options = runOptionsOf(request.terms, run.options);
+  if (!isPostponed && (merged ?? priority ?? options.options) === undefined) return runView(run);
   const ranked = priority === undefined ? {} : { priority };
   // The reason why no node took the run may not apply to its new tags.
   const { lack: _lack, ...placeable } = runRow(state, run.id);
@@ -62,12 +61,14 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
     ...((change?.tags ?? change?.node) === undefined ? runRow(state, run.id) : placeable),
     ...(kept === undefined ? {} : { change: kept, ...secretsFlag(kept) }),
     ...ranked,
+    ...options,
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
   };
-  state.put(keys.run(...partsOfRun(run.id)), updated);
+  // Its lane depends on its priority and its nodes.
+  if (updated.wait === undefined) keepPhase(applying, updated);
+  else setWait(applying, job, updated, updated.wait);
+  if (updated.phase !== 'delayed') reviewKey(applying, job, updated);
   updateWorkflowInputs(applying, job, updated);
-  const wait = state.get<WaitRow>(keys.wait(run.id, null));
-  if (wait !== undefined) replaceWait(applying, { ...wait, ...ranked });
   return runView(updated);
 }
 
@@ -81,17 +82,12 @@ function withPayloadOf(applying: ApplyContext, run: RunRow, change: RunOverrides
 
 /** Returns false if the run keeps its position: behind its key, or after it was handed back by a node. */
 function postpone(applying: ApplyContext, job: JobRow, run: RunRow, untilMs: number): boolean {
-  const { state, loggedMs } = applying;
-  if (isBehindKey(run)) return false;
-  if (run.state === 'delayed') {
-    postponeRun(applying, run, untilMs);
-    return true;
-  }
-  if (untilMs <= loggedMs || run.attempts > 0 || !state.has(keys.wait(run.id, null))) return false;
-  endWait(applying, run.id, null);
-  const admitted = leaveKey(applying, job, run);
-  delayAgain(applying, runRow(state, run.id), untilMs);
-  for (const next of admitted) startNextInQueue(applying, job, runRow(state, next));
+  const isDelayed = run.phase === 'delayed';
+  if (!isDelayed && (untilMs <= applying.loggedMs || run.attempts > 0 || run.wait === undefined)) return false;
+  const { lack: _lack, ...delayed } = run;
+  markDelayed(applying, delayed, Math.max(untilMs, applying.loggedMs));
+  if (isDelayed) return true;
+  leaveKey(applying, job, run);
   // A scheduled run may have waited for this one.
   overtakeLongWaits(applying, job);
   return true;

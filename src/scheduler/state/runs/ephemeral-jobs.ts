@@ -1,14 +1,18 @@
 /**
- * An ephemeral job is deleted after its first success. If it has accepted other runs by then, it is "spent" instead:
+ * An ephemeral job is deleted after its first success. If it has accepted other runs or kept a failure, it is "spent" instead:
  * its schedule and parents start nothing more, and it is deleted when those runs have ended and no failure is kept.
  */
+
+import { parseRunId } from '../../../jobs/ids.ts';
 import { isRequestedCause } from '../../../jobs/run.ts';
 import { dropVersions } from '../audit/audit.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
+import { listAsPurging } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
-import { listAsPurging } from '../queue/purged-runs.ts';
+import type { JobRow } from '../model/rows.ts';
+import { partsOfTimer, waitIdOfEntry } from '../model/run-index.ts';
+import { entriesOf } from '../model/sorted-index.ts';
 import { removeJob } from './purge.ts';
 
 /** After this many scheduled runs in a list, an accepted run is assumed to follow. That is checked again as they end. */
@@ -17,9 +21,8 @@ const VISITED_MAX = 1_000;
 /** Called when a run of an ephemeral job has succeeded. */
 export function spendJob(applying: ApplyContext, row: JobRow): void {
   const { state } = applying;
-  if (statusRow(state, row.uid).isSpent) return removeIfSpent(applying, row);
-  if (hasAcceptedRuns(state, row.uid)) patchStatus(state, row.uid, { isSpent: true });
-  else removeEphemeral(applying, row);
+  patchStatus(state, row.uid, { isSpent: true });
+  removeIfSpent(applying, row);
 }
 
 /** Called when any run has ended. The callers of a cancellation still need the job, so a later entry deletes it. */
@@ -37,17 +40,19 @@ function isDone(state: State, uid: string): boolean {
 }
 
 function hasAcceptedRuns(state: State, uid: string): boolean {
-  const { openHead, delayedHead, batchHolds } = statusRow(state, uid);
+  const { openRuns, delayedRuns, batchHolds } = statusRow(state, uid);
   // A follow-up run may still need the results.
   if (batchHolds !== null) return true;
-  return [delayedHead, openHead].some((head) => {
-    for (let [key, visited] = [head, 0]; key !== null; visited += 1) {
-      const run: RunRow | undefined = state.get<RunRow>(keys.run(uid, key));
-      if (visited === VISITED_MAX || (run !== undefined && isRequestedCause(run.cause))) return true;
-      key = run?.older ?? null;
+  const others = new Set<string>();
+  let visited = 0;
+  for (const index of openRuns + delayedRuns === 0 ? [] : (['runs', 'timers'] as const))
+    for (const entry of entriesOf(state, keys[index](uid))) {
+      const id = index === 'runs' ? waitIdOfEntry(uid, entry).run : partsOfTimer(entry)[0];
+      const cause = parseRunId(id)?.cause;
+      if (++visited > VISITED_MAX || (cause !== undefined && isRequestedCause(cause))) break;
+      if (cause !== undefined) others.add(id);
     }
-    return false;
-  });
+  return others.size < openRuns + delayedRuns;
 }
 
 function removeEphemeral(applying: ApplyContext, row: JobRow): void {

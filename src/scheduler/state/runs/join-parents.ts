@@ -18,8 +18,8 @@ import {
 } from '../workflows/matching.ts';
 import { sharedSlotOf } from '../workflows/shared-ancestor.ts';
 import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
-import { triggerChild } from './apply-ends.ts';
 import { markRetried } from './settle-failures.ts';
+import { triggerChild } from './trigger-child.ts';
 
 export interface Deciding {
   /** The id of the workflow run. */

@@ -4,29 +4,33 @@
  * continue: their results are discarded, and only their use of shared limits is tracked (`shared-limits.ts`).
  */
 
-import { executionIdOf } from '../../../jobs/ids.ts';
-import { isFinished } from '../../../jobs/run.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
 import { countCalendars } from '../cluster/records.ts';
-import { type ApplyContext, linkedRun, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
+import { dropUnlistedResponse } from '../core/idempotency.ts';
 import { contain, endQuarantine } from '../core/quarantine.ts';
 import { setRetentionTimer } from '../core/retention-timer.ts';
+import { deleteRun, patchRun } from '../core/run-store.ts';
+import type { State } from '../core/state.ts';
 import { detachFromParent, orphanChildren } from '../dependencies/children.ts';
-import { purgePayload } from '../events/stored-payloads.ts';
+import { purgePayload, releasePayload } from '../events/stored-payloads.ts';
 import { detachFailures } from '../failures/kept-failures.ts';
-import { ATTEMPTS_PER_ENTRY_MAX, attemptsOfTarget, isLarge } from '../history/large-run.ts';
+import { ATTEMPTS_PER_ENTRY_MAX, assignedAttempts, attemptsOfTarget, isLarge } from '../history/large-run.ts';
 import { orphanUnits } from '../limits/shared-limits.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow, RunRow } from '../model/rows.ts';
+import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow } from '../model/rows.ts';
+import { type HistoryEntry, historyEntry, historyText } from '../model/run-history.ts';
+import { firstIn, waitIdOfEntry } from '../model/run-index.ts';
+import { findRun, hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
 import { takeChecks } from '../notifications/checks.ts';
 import { countInBatch } from '../queue/batches.ts';
-import { endWait } from '../queue/job-queue.ts';
+import { endTargetWait } from '../queue/job-queue.ts';
 import { dropKey } from '../queue/key-turns.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';
 import { trimWorkflows } from '../workflows/workflow-retention.ts';
-import { removeRun } from './transitions.ts';
 
 /** Approximate number of rows that one entry removes. */
 const REMOVED_PER_ENTRY = 200;
@@ -52,8 +56,6 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
   const { finishedFirst, failedFirst = status.failedFirst } = state.get<PurgeRow>(keys.purge(uid)) ?? status;
   state.put(keys.purge(uid), {
     type: 'purge',
-    openHead: status.openHead,
-    ...(status.delayedHead === null ? {} : { delayedHead: status.delayedHead }),
     finishedFirst,
     finishedNext: status.finishedNext,
     ...(status.failedNext === 0 ? {} : { failedFirst, failedNext: status.failedNext }),
@@ -88,53 +90,41 @@ const ROWS_OF_DELAYED = 4;
 /** Performs one purge step, or returns null when done. `removed` estimates the number of rows. */
 function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: PurgeRow; removed: number } | null {
   const { state } = applying;
+  const dropPart = (key: string | undefined, rest: PurgeRow, unlist?: () => void): ReturnType<typeof purgeOne> => {
+    const run = key === undefined ? undefined : state.get<RunRow>(keys.run(uid, key));
+    const part = run === undefined ? 0 : shrinkLargeRun(applying, run);
+    if (part > 0) return { rest: row, removed: part };
+    unlist?.();
+    if (run !== undefined) dropRun(applying, run);
+    return {
+      rest,
+      removed: run !== undefined && stateOf(run) === 'delayed' ? ROWS_OF_DELAYED : 1 + (run?.targets ?? 0),
+    };
+  };
   const payloadRows = purgePayload(applying, uid);
   if (payloadRows > 0) return { rest: row, removed: payloadRows };
-  if (row.openHead !== null) {
-    const part = shrinkLargeRun(applying, uid, row.openHead);
-    if (part > 0) return { rest: row, removed: part };
-    const run = dropRun(applying, uid, row.openHead);
-    if (run !== undefined) dropWaits(applying, run.id, run.targets);
-    return { rest: { ...row, openHead: run?.older ?? null }, removed: 1 + (run?.targets ?? 0) };
+  const active = state.has(keys.job(uid)) ? undefined : nextActive(state, uid, row);
+  if (active !== undefined) return dropPart(active.run, active.rest);
+  const { finishedFirst, finishedNext, failedFirst = 0, failedNext = 0 } = row;
+  if (finishedFirst < finishedNext) {
+    const listed = historyEntry(state, uid, finishedFirst);
+    return dropPart(
+      listed?.run,
+      { ...row, finishedFirst: finishedFirst + 1 },
+      () => listed && unlistRun(state, uid, listed),
+    );
   }
-  const { delayedHead, ...others } = row;
-  if (delayedHead !== undefined) {
-    if (linkedRun(state, uid, delayedHead) === null) return { rest: others, removed: 1 };
-    const run = state.get<RunRow>(keys.run(uid, delayedHead)) as RunRow;
-    releaseKey(applying, run);
-    dropKey(applying, run);
-    countInBatch(applying, run);
-    endStepOfRun(applying, run);
-    removeRun(applying, run);
-    return { rest: run.older === null ? others : { ...others, delayedHead: run.older }, removed: ROWS_OF_DELAYED };
-  }
-  if (row.finishedFirst < row.finishedNext) {
-    const listed = keys.finished(uid, row.finishedFirst);
-    const part = shrinkLargeRun(applying, uid, state.get<FinishedRow>(listed)?.run);
-    if (part > 0) return { rest: row, removed: part };
-    const run = dropListedRun(applying, uid, listed);
-    return { rest: { ...row, finishedFirst: row.finishedFirst + 1 }, removed: 1 + (run?.targets ?? 0) };
-  }
-  const { failedFirst = 0, failedNext = 0 } = row;
   if (failedFirst < failedNext) {
-    const listed = keys.failed(uid, failedFirst);
-    const part = shrinkLargeRun(applying, uid, state.get<FinishedRow>(listed)?.run);
-    if (part > 0) return { rest: row, removed: part };
-    const run = dropListedRun(applying, uid, listed);
-    return { rest: { ...row, failedFirst: failedFirst + 1 }, removed: 1 + (run?.targets ?? 0) };
+    const key = keys.failed(uid, failedFirst);
+    return dropPart(state.get<FinishedRow>(key)?.run, { ...row, failedFirst: failedFirst + 1 }, () =>
+      state.delete(key),
+    );
   }
   const { failureHead, ...rest } = row;
   if (failureHead !== undefined) {
-    const failure = state.get<FailureRow>(keys.failure(uid, failureHead));
-    if (failure === undefined) return { rest, removed: 1 };
-    const part = shrinkLargeRun(applying, uid, failure.run);
-    if (part > 0) return { rest: row, removed: part };
-    state.delete(keys.failure(uid, failureHead));
-    const run = dropRun(applying, uid, failure.run);
-    return {
-      rest: failure.newer === null ? rest : { ...rest, failureHead: failure.newer },
-      removed: 1 + (run?.targets ?? 0),
-    };
+    const key = keys.failure(uid, failureHead);
+    const { run, newer = null } = state.get<FailureRow>(key) ?? {};
+    return dropPart(run, newer === null ? rest : { ...rest, failureHead: newer }, () => state.delete(key));
   }
   if (row.fireHead !== null) {
     const fire = state.get<FireRow>(keys.fire(uid, row.fireHead));
@@ -148,12 +138,17 @@ function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: P
   return null;
 }
 
-function dropWaits(applying: ApplyContext, run: string, targets: number): void {
-  for (const ordinal of [null, ...Array(targets).keys()]) dropWait(applying, run, ordinal);
-}
-
-function dropWait(applying: ApplyContext, run: string, ordinal: number | null): void {
-  if (applying.state.has(keys.wait(run, ordinal))) endWait(applying, run, ordinal);
+/** Returns the key of a deleted job's next active run. Delayed runs are found among its timers, so it may be none. */
+function nextActive(state: State, uid: string, row: PurgeRow): { run: string; rest: PurgeRow } | undefined {
+  const entry = firstIn(state, uid, '');
+  if (entry !== undefined) {
+    const { run } = waitIdOfEntry(uid, entry);
+    // An entry without a run must not stop the purge.
+    if (findRun(state, run) === undefined) state.index(keys.runs(uid)).delete(entry);
+    return { run: partsOfRun(run)[1], rest: row };
+  }
+  const timer = state.index(keys.timers(uid)).first('', row.timersFrom);
+  return timer === undefined ? undefined : { run: partsOfRun(timer)[1], rest: { ...row, timersFrom: `${timer}\0` } };
 }
 
 /**
@@ -161,26 +156,19 @@ function dropWait(applying: ApplyContext, run: string, ordinal: number | null): 
  * if the rest fits. An active run that holds shared-limit units is removed whole, because its attempts must be counted
  * together.
  */
-function shrinkLargeRun(applying: ApplyContext, uid: string, key: string | undefined): number {
+function shrinkLargeRun(applying: ApplyContext, run: RunRow): number {
   const { state } = applying;
-  const run = key === undefined ? undefined : state.get<RunRow>(keys.run(uid, key));
-  if (key === undefined || run === undefined || !isLarge(run)) return 0;
-  const isOpen = !isFinished(run.state);
-  if (isOpen && run.holds !== undefined) return 0;
+  if (!isLarge(run) || (!hasEnded(run) && run.holds !== undefined)) return 0;
+  const [uid, key] = partsOfRun(run.id);
   const ordinal = run.targets - 1;
+  const keyOf = (attempt: number): string => keys.execution(uid, key, ordinal, attempt);
   const attempts = attemptsOfTarget(state, run, ordinal);
   const left = Math.max(0, attempts - ATTEMPTS_PER_ENTRY_MAX);
-  if (isOpen) {
-    dropWait(applying, run.id, ordinal);
-    state.delete(keys.open(executionIdOf(run.id, ordinal, attempts)));
-  }
-  for (let attempt = attempts; attempt > left; attempt -= 1) state.delete(keys.execution(uid, key, ordinal, attempt));
-  if (left === 0) state.put(keys.run(uid, key), { ...run, targets: ordinal });
-  else
-    state.put(keys.execution(uid, key, ordinal, 1), {
-      ...(state.get<ExecutionRow>(keys.execution(uid, key, ordinal, 1)) as ExecutionRow),
-      attempts: left,
-    });
+  endTargetWait(applying, run, ordinal);
+  for (let attempt = attempts; attempt > left; attempt -= 1) state.delete(keyOf(attempt));
+  if (left === 0) patchRun(state, uid, key, { targets: ordinal });
+  else if (ordinal === 0) patchRun(state, uid, key, { attempt: state.replace(keyOf(left), null) as ExecutionRow });
+  else state.put(keyOf(1), { ...(state.get(keyOf(1)) as ExecutionRow), attempts: left });
   return attempts - left + 1;
 }
 
@@ -194,7 +182,6 @@ export function deferToPurge(
   const known = state.get<PurgeRow>(keys.purge(uid));
   const left = known ?? {
     type: 'purge',
-    openHead: null,
     finishedFirst,
     finishedNext: finishedFirst,
     failedFirst,
@@ -206,38 +193,27 @@ export function deferToPurge(
   if (known === undefined) events.push({ type: 'purge-left', uid });
 }
 
-/** Removes an ended run and its executions, given its key in the finished or failed list. */
-export function dropListedRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
-  const { state } = applying;
-  const listed = state.get<FinishedRow>(key);
-  if (listed === undefined) return undefined;
-  state.delete(key);
-  return dropRun(applying, uid, listed.run);
+export function unlistRun(state: State, uid: string, listed: HistoryEntry): void {
+  state.index(keys.history(uid)).delete(historyText(listed));
 }
 
-export function dropRun(applying: ApplyContext, uid: string, key: string): RunRow | undefined {
+/** Removes an ended run that has left its job's lists, or any run of a deleted job. */
+export function dropRun(applying: ApplyContext, run: RunRow): void {
   const { state } = applying;
-  const run = state.get<RunRow>(keys.run(uid, key));
-  if (run === undefined) return undefined;
-  const isOpen = !isFinished(run.state);
-  const mayHold = isOpen && run.holds !== undefined;
-  let attempts = 0;
-  for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
-    // A target's attempts are numbered without gaps, and the targets of a run differ widely in how many they have.
-    for (let attempt = 1; attempt <= run.attempts; attempt += 1) {
-      const execution = keys.execution(uid, key, ordinal, attempt);
-      if (!state.has(execution)) break;
-      state.delete(execution);
-      const open = keys.open(executionIdOf(run.id, ordinal, attempt));
-      if (mayHold && state.has(open)) attempts += 1;
-      else if (isOpen) state.delete(open);
-    }
+  if (!hasEnded(run)) {
+    orphanUnits(state, run, run.holds === undefined ? [] : [...assignedAttempts(state, run)]);
+    releaseKey(applying, run);
+    dropKey(applying, run);
+    countInBatch(applying, run);
+    endStepOfRun(applying, run);
+    if (run.request !== undefined) dropUnlistedResponse(applying, run.request);
   }
-  if (isOpen) orphanUnits(state, run, attempts);
-  if (isOpen) releaseKey(applying, run);
-  if (isOpen) dropKey(applying, run);
-  if (isOpen) countInBatch(applying, run);
-  if (isOpen) endStepOfRun(applying, run);
-  removeRun(applying, run);
-  return run;
+  for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
+    endTargetWait(applying, run, ordinal);
+    const rows = attemptsOfTarget(state, run, ordinal) - (ordinal === 0 ? 1 : 0);
+    for (let attempt = 1; attempt <= rows; attempt += 1)
+      state.delete(keys.execution(...partsOfRun(run.id), ordinal, attempt));
+  }
+  releasePayload(applying, run);
+  deleteRun(applying, run.id);
 }

@@ -4,19 +4,15 @@
  */
 import type { Finish, RefusalReason } from '../../../jobs/execution.ts';
 import { parseExecutionId } from '../../../jobs/ids.ts';
-import { runsOnAllNodes } from '../../../jobs/placement/placement.ts';
 import { isFreeAttempt, type RetryDecision } from '../../../jobs/runs/retry.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { fireTimeOf } from '../history/fires.ts';
-import { releaseUnits } from '../limits/shared-limits.ts';
 import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow, NodeRow, RunRow, WaitRow } from '../model/rows.ts';
-import { watchWait } from '../notifications/sla-deadlines.ts';
-import { addWait } from '../queue/job-queue.ts';
-import { waitDeadlines } from '../queue/start-deadlines.ts';
-import { markPending } from './transitions.ts';
+import type { ExecutionRow, JobRow, NodeRow } from '../model/rows.ts';
+import { findRun, type RunRow, waitOf } from '../model/run-row.ts';
+import { requeue } from '../queue/job-queue.ts';
+import { isOnAllNodes } from '../queue/start-deadlines.ts';
 
 /** Refusals by a worker that has left or is away. */
 const UNDELIVERED: ReadonlySet<string> = new Set([
@@ -48,42 +44,26 @@ export function freeAttempt({ job }: JobRow, run: RunRow, row: ExecutionRow, fin
 }
 
 /** Whether no attempt of a single-target run has started, and the last one did not reach its worker. */
-export function isUndelivered(state: State, { job }: JobRow, run: RunRow, row: ExecutionRow, finish: Finish): boolean {
+export function isUndelivered(state: State, job: JobRow, run: RunRow, row: ExecutionRow, finish: Finish): boolean {
   return (
     !run.hasStarted &&
     run.targets === 1 &&
     UNDELIVERED.has(finish.reason) &&
     isOnWorker(state, row) &&
-    !runsOnAllNodes({ ...job, ...run.change }, state.meta.settings.defaultTargets)
+    !isOnAllNodes(state, job, run)
   );
 }
 
-/** Returns an undelivered run to the front of its queue, or after several refusals to its end at `backoffMs`. */
-export function requeue(applying: ApplyContext, job: JobRow, before: RunRow, backoffMs: number, untilMs: number): void {
-  const { state, loggedMs } = applying;
-  const { holds, ...withoutUnits } = before;
-  releaseUnits(state, holds);
-  const run = markPending(state, withoutUnits, untilMs);
-  const { id, attempts, priority, createdMs, beginsMs = createdMs } = run;
-  const fromMs = attempts > PROMPT_REQUEUES ? backoffMs : Math.min(beginsMs, loggedMs);
-  const whole = { run: id, ordinal: null };
-  const wait = {
-    ...whole,
-    fromMs,
-    ...waitDeadlines(applying, whole, untilMs),
-    node: null,
-    attempt: attempts + 1,
-    tries: 0,
-  };
-  addWait(applying, { ...wait, ...(priority === undefined ? {} : { priority }) }, 'first');
-  if (fireTimeOf(run) !== null) watchWait(applying, job, loggedMs, untilMs);
+/** Returns an undelivered run to its position in the queue, or after several refusals to the end at `backoffMs`. */
+export function redeliver(applying: ApplyContext, job: JobRow, run: RunRow, backoffMs: number): void {
+  requeue(applying, job, run, run.attempts > PROMPT_REQUEUES ? backoffMs : (run.beginsMs ?? run.createdMs));
 }
 
 /** Whether a worker's lost attempt can still succeed: its retry has not been assigned yet. */
 export function acceptsLateResult(source: Pick<RowSource, 'get'>, row: ExecutionRow): boolean {
   const parts = row.state === 'lost' ? parseExecutionId(row.id) : undefined;
   if (parts === undefined || !isOnWorker(source, row)) return false;
-  return source.get<WaitRow>(keys.wait(parts.run, parts.ordinal))?.attempt === parts.attempt + 1;
+  return waitOf(source, findRun(source, parts.run), parts.ordinal)?.attempt === parts.attempt + 1;
 }
 
 function isOnWorker(source: Pick<RowSource, 'get'>, { node }: ExecutionRow): boolean {

@@ -2,7 +2,7 @@
  * Run retention. A job's history has its newest `keep_runs` runs plus as many older failures, so a burst of successes
  * cannot push out a failure. Submitted runs stay in it for `keep_results_for`, and kept failures outlive it.
  *
- *   runs end ──► finished/<uid>/<n> ──failures──► failed/<uid>/<n> ──kept failures──► only in failure/<uid>/<n>
+ *   runs end ──► history/<uid> ──failures──► failed/<uid>/<n> ──kept failures──► only in failure/<uid>/<n>
  *
  * Each ended run removes a few old ones. One timer per job removes the rest, so expiry does not depend on further runs.
  */
@@ -11,6 +11,7 @@ import type { Job } from '../../../jobs/job.ts';
 import { isProblem } from '../../../jobs/run.ts';
 import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
+import { setRetentionTimer } from '../core/retention-timer.ts';
 import type { State } from '../core/state.ts';
 import {
   addFailure,
@@ -22,11 +23,13 @@ import {
 } from '../failures/kept-failures.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge } from '../history/large-run.ts';
 import { keys } from '../model/row-keys.ts';
-import { type FinishedRow, type JobRow, NEVER_MS, type RunRow } from '../model/rows.ts';
+import { type FinishedRow, type JobRow, NEVER_MS, type PurgeRow } from '../model/rows.ts';
+import { type HistoryEntry, historyEntry, historyText, type Seal } from '../model/run-history.ts';
+import { endedEntry } from '../model/run-index.ts';
+import { type EndedRun, type RunRow, stateOf } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
-import { deferToPurge, dropListedRun, dropRun } from './purge.ts';
-import { setRetentionTimer } from '../core/retention-timer.ts';
+import { deferToPurge, dropRun, unlistRun } from './purge.ts';
 
 /** Maximum runs dropped from each list per ended run, to bound an entry's work. */
 const TRIMMED_PER_RUN = 3;
@@ -37,17 +40,21 @@ const ROWS_PER_RUN = 5;
 const SLACK_MS = 60_000;
 const SLACK_SHARE = 0.1;
 
-/** Call once the run is the last in its job's list of finished runs. */
-export function retainRun(applying: ApplyContext, row: JobRow, run: RunRow): void {
+/** Adds an ended run to its job's history. */
+export function retainRun(applying: ApplyContext, row: JobRow, run: EndedRun): void {
   const { state } = applying;
-  if (isWorthKeeping(run) && retentionPolicy(row.job).failuresForMs > 0)
-    addFailure(applying, run, statusRow(state, row.uid).finishedNext - 1);
-  trim(applying, row, TRIMMED_PER_RUN);
+  const [uid, key] = partsOfRun(run.id);
+  const { number = 0, phase, targets, attempts, change, finishedMs } = run;
+  const isPlain = phase === 'succeeded' && targets * attempts === 1 && change?.storedPayload === undefined;
+  const seal = isPlain && { finishedMs, isSubmitted: isSubmitted(run), hash: state.seal(keys.run(uid, key)) };
+  state.index(keys.history(uid)).add(historyText(seal ? { number, run: key, seal } : { number, run: key }));
+  if (isWorthKeeping(row.job, run) && retentionPolicy(row.job).failuresForMs > 0) addFailure(applying, run, number);
+  trim(applying, row, patchStatus(state, uid, { finishedNext: number + 1 }), TRIMMED_PER_RUN);
 }
 
 /** Removes up to `max` runs from each list while the entry's budget lasts, and sets the timer for the rest. */
-function trim(applying: ApplyContext, row: JobRow, max: number): void {
-  let status = statusRow(applying.state, row.uid);
+function trim(applying: ApplyContext, row: JobRow, before: StatusRow, max: number): void {
+  let status = before;
   for (const trimOne of [trimFinished, trimOlderFailures, trimKeptFailures])
     for (let count = 0; count < max && hasDropBudget(applying); count += 1) {
       const trimmed = trimOne(applying, row, status);
@@ -64,25 +71,23 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   const count = finishedNext - number;
   // The newest run stays, however old it is.
   if (count <= (job.keepRunsForMs === null ? job.keepRuns : 1)) return null;
-  const key = keys.finished(uid, number);
-  const run = listedRun(state, uid, key);
-  const isOld = isOlderThan(job.keepRunsForMs, run, loggedMs);
-  const isResult = resultUntilMs(job, status, run) > loggedMs;
+  const { listed, run, end } = oldestOf(state, uid, status);
+  const isOld = isOlderThan(job.keepRunsForMs, end, loggedMs);
+  const isResult = resultUntilMs(job, status, end) > loggedMs;
   if ((count <= job.keepRuns && !isOld) || (isResult && count <= job.keepResults)) return null;
-  const hasFailed = run !== undefined && isProblem(run.state);
+  const hasFailed = run !== undefined && isProblem(stateOf(run));
   // Runs dropped below feature level 7 may have been failures.
-  const sinceMs = status.failuresSinceMs ?? (number === 0 ? 0 : (run?.finishedMs ?? loggedMs));
+  const sinceMs = status.failuresSinceMs ?? (number === 0 ? 0 : (end?.finishedMs ?? loggedMs));
   // An old kept failure moves too, so that kept failures leave the history in order.
   if (hasFailed && (!isOld || keptFailure(state, uid, status, number) !== undefined)) {
     state.create(keys.failed(uid, failedNext), { type: 'finished', run: partsOfRun(run.id)[1], number });
-    state.delete(key);
+    unlistRun(state, uid, listed as HistoryEntry);
     spend(applying, undefined);
-    const moved = { ...status, finishedFirst: number + 1, failedNext: failedNext + 1, failuresSinceMs: sinceMs };
-    state.put(keys.status(uid), moved);
-    return moved;
+    return patchStatus(state, uid, { finishedFirst: number + 1, failedNext: failedNext + 1, failuresSinceMs: sinceMs });
   }
-  dropListed(applying, uid, { list: 'finished', position: number }, run);
-  return patchStatus(state, uid, {
+  if (listed?.seal !== undefined) dropSealed(applying, uid, listed, listed.seal);
+  else if (dropOrDefer(applying, uid, run, { finishedNext: number + 1 }) && listed) unlistRun(state, uid, listed);
+  return state.patch(keys.status(uid), status, {
     finishedFirst: number + 1,
     droppedResults: status.droppedResults + (isResult ? 1 : 0),
     failuresSinceMs: Math.max(sinceMs, hasFailed ? (run.finishedMs ?? 0) : 0),
@@ -106,7 +111,7 @@ function trimOlderFailures(applying: ApplyContext, { uid, job }: JobRow, status:
     return patchStatus(state, uid, { failedFirst: position + 1 });
   }
   if (number !== undefined) dropFailure(applying, uid, number, isOld ? 'age' : 'count');
-  dropListed(applying, uid, { list: 'failed', position }, run);
+  if (dropOrDefer(applying, uid, run, { failedNext: position + 1 })) state.delete(key);
   return patchStatus(state, uid, { failedFirst: position + 1, ...withoutRun(status, run) });
 }
 
@@ -144,7 +149,7 @@ export function releaseFailure(applying: ApplyContext, uid: string, number: numb
       state.create(keys.failure(uid, number), { ...failure, isPurged: true, older: null, newer: failureHead });
       return { failureHead: number };
     });
-  } else dropRun(applying, uid, failure.run);
+  } else dropRun(applying, run);
   return failure.atMs;
 }
 
@@ -158,16 +163,38 @@ function spend({ work }: ApplyContext, dropped: RunRow | undefined): void {
   work.retentionRows = (work.retentionRows ?? 0) + ROWS_PER_RUN + attempts;
 }
 
-function dropListed(
-  applying: ApplyContext,
-  uid: string,
-  { list, position }: { readonly list: 'finished' | 'failed'; readonly position: number },
-  run: RunRow | undefined,
-): void {
+/** Drops a run, or else extends the job's purge to `beyond` it and returns false. */
+function dropOrDefer(applying: ApplyContext, uid: string, run: RunRow | undefined, beyond: Partial<PurgeRow>): boolean {
   spend(applying, run);
   if (run !== undefined) applying.work.dropped += run.targets * run.attempts;
-  if (applying.work.dropped <= ATTEMPTS_PER_ENTRY_MAX) dropListedRun(applying, uid, keys[list](uid, position));
-  else deferToPurge(applying, uid, () => ({ [`${list}Next`]: position + 1 }));
+  const fits = applying.work.dropped <= ATTEMPTS_PER_ENTRY_MAX;
+  if (!fits) deferToPurge(applying, uid, () => beyond);
+  else if (run !== undefined) dropRun(applying, run);
+  return fits;
+}
+
+function dropSealed(applying: ApplyContext, uid: string, listed: HistoryEntry, { finishedMs, hash }: Seal): void {
+  const { state } = applying;
+  spend(applying, undefined);
+  unlistRun(state, uid, listed);
+  state.index(keys.ended).delete(endedEntry(finishedMs, `${uid}-${listed.run}`, 'succeeded'));
+  state.removeUnread(keys.run(uid, listed.run), hash);
+}
+
+type End = Omit<Seal, 'hash'>;
+
+interface Oldest {
+  readonly listed: HistoryEntry | undefined;
+  /** Read only if its entry is not sealed. */
+  readonly run: RunRow | undefined;
+  readonly end: End | undefined;
+}
+
+function oldestOf(state: State, uid: string, { finishedFirst }: StatusRow): Oldest {
+  const listed = historyEntry(state, uid, finishedFirst);
+  const run =
+    listed === undefined || listed.seal !== undefined ? undefined : state.get<RunRow>(keys.run(uid, listed.run));
+  return { listed, run, end: run ? { finishedMs: run.finishedMs ?? 0, isSubmitted: isSubmitted(run) } : listed?.seal };
 }
 
 /** Records that the job's failed runs are complete only after this one. */
@@ -180,14 +207,14 @@ function listedRun(state: State, uid: string, key: string): RunRow | undefined {
   return run === undefined ? undefined : state.get<RunRow>(keys.run(uid, run));
 }
 
-function isOlderThan(ageMs: number | null, run: RunRow | undefined, nowMs: number): boolean {
+function isOlderThan(ageMs: number | null, run: RunRow | End | undefined, nowMs: number): boolean {
   return ageMs !== null && nowMs - (run?.finishedMs ?? nowMs) > ageMs;
 }
 
 /** Until when the run stays in the history beyond `keep_runs`, along with the runs that ended after it. */
-function resultUntilMs(job: Job, { batchHolds }: StatusRow, run: RunRow | undefined): number {
-  if (run === undefined || !isSubmitted(run)) return 0;
-  const finishedMs = run.finishedMs ?? 0;
+function resultUntilMs(job: Job, { batchHolds }: StatusRow, end: End | undefined): number {
+  if (end?.isSubmitted !== true) return 0;
+  const { finishedMs } = end;
   return finishedMs >= (batchHolds?.sinceMs ?? NEVER_MS) ? NEVER_MS : finishedMs + retentionPolicy(job).resultsForMs;
 }
 
@@ -213,7 +240,7 @@ function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): nu
   const { failuresForMs, resultsForMs } = retentionPolicy(job);
   const slackMs = (forMs: number): number => Math.min(SLACK_MS, Math.floor(SLACK_SHARE * forMs));
   const failure = keptFailure(state, uid, status, oldestFailure);
-  const result = () => listedRun(state, uid, keys.finished(uid, finishedFirst));
+  const result = () => oldestOf(state, uid, status).end;
   const dueMs = Math.min(
     failure === undefined ? NEVER_MS : failure.atMs + failuresForMs + slackMs(failuresForMs),
     finished <= job.keepRuns ? NEVER_MS : resultUntilMs(job, status, result()) + slackMs(resultsForMs),
@@ -229,6 +256,6 @@ export function onRetentionTimer(applying: ApplyContext, id: string): void {
   const atMs = row === undefined ? null : statusRow(state, uid).retentionMs;
   if (row === undefined || atMs === null || atMs > loggedMs) return void events.push({ type: 'later', id, atMs });
   setRetentionTimer(applying, uid, null);
-  trim(applying, row, Number.POSITIVE_INFINITY);
+  trim(applying, row, statusRow(state, uid), Number.POSITIVE_INFINITY);
   scheduleRemoval(state, row);
 }

@@ -7,7 +7,7 @@ import { refusedByQuarantine } from '../core/quarantine.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Intent, Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
-import type { RunRow } from '../model/rows.ts';
+import type { RunRow } from '../model/run-row.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 import { resetSteps, stepsToRetry } from '../workflows/reset-steps.ts';

@@ -4,20 +4,22 @@
  */
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
+import { CAUSE } from '../../../jobs/run.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { isWorkflowFinished } from '../../../jobs/workflows/workflow.ts';
 import { type Applied, type ApplyContext, jobNamed, jobRow, refused, runRow } from '../core/apply-context.ts';
 import { contain } from '../core/quarantine.ts';
 import { countChild, mayStartChild } from '../dependencies/children.ts';
-import { decideTrigger } from '../history/fires.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow, workflowView } from '../model/workflow-views.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { leaveSlot } from '../workflows/matching.ts';
 import { stepRow, storeWorkflow, withDeadline, withoutTimer, withReview } from '../workflows/steps.ts';
-import { cancelActiveRun, recordOutcomeOfTrigger } from './apply-ends.ts';
+import { policyOf } from './admission.ts';
+import { cancelActiveRun } from './apply-ends.ts';
 import { advanceStep } from './start-children.ts';
+import { recordOutcomeOfTrigger } from './trigger-child.ts';
 
 const MISSED = { outcome: 'missed', reason: 'parents' } as const;
 
@@ -104,8 +106,8 @@ function expireStep(applying: ApplyContext, id: string, child: JobRow, step: Ste
     return endWaitingStep(applying, id, step, { state: 'skipped', reason: 'unmatched' });
   leaveSlot(applying, id, step);
   // A job that is disabled or paused would not have run anyway, so nobody is notified of a miss.
-  const { outcome, reason } = decideTrigger(applying, child, false);
-  const decision = outcome === 'skipped' ? { outcome, reason } : MISSED;
+  const excluded = policyOf(applying, child, { cause: CAUSE.parent, scheduledAtMs: null });
+  const decision = excluded?.outcome === 'skipped' ? excluded : MISSED;
   recordOutcomeOfTrigger(applying, child, decision);
   endWaitingStep(applying, id, step, { state: decision.outcome, reason: decision.reason });
 }

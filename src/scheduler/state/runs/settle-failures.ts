@@ -1,17 +1,18 @@
 /** Retries or discards finished runs. Both are recorded in the run, so repeating a request changes nothing. */
 import { noSuch } from '../../../base/errors.ts';
 import { hashKey, parseRunId, partsOfRun } from '../../../jobs/ids.ts';
-import { isFinished } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import { repeatKey, unescapeKey } from '../../../jobs/runs/repeat-key.ts';
-import { type Applied, type ApplyContext, jobNamed, patchRun, refused, statusRow } from '../core/apply-context.ts';
+import { type Applied, type ApplyContext, jobNamed, refused, statusRow } from '../core/apply-context.ts';
+import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { keptFailure, keysOfRun } from '../failures/kept-failures.ts';
 import { COMMAND_ITEMS_MAX } from '../model/command.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import { type Ending, hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 import type { Lineage } from '../workflows/membership.ts';
 import { resetSteps, stepsToRetry } from '../workflows/reset-steps.ts';
@@ -64,7 +65,7 @@ const GONE: SettleOutcome = { type: 'gone' };
 function settle(applying: ApplyContext, row: JobRow, run: RunRow, action: FailureAction): SettleOutcome {
   const { state } = applying;
   const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
-  if (action === 'replay' ? !isFinished(run.state) : !isKept) return GONE;
+  if (action === 'replay' ? !hasEnded(run) : !isKept) return GONE;
   const outcome: SettleOutcome = action === 'discard' ? { type: 'discarded' } : retry(applying, row, run);
   if (outcome.type === 'retried') markRetried(applying, run.id, outcome.run);
   else if (outcome.type === 'discarded') markSettled(applying, run.id, { isDiscarded: true });
@@ -75,7 +76,7 @@ export function markRetried(applying: ApplyContext, run: string, retriedAs: stri
   markSettled(applying, run, { retriedAs });
 }
 
-function markSettled(applying: ApplyContext, id: string, mark: Pick<RunRow, 'retriedAs' | 'isDiscarded'>): void {
+function markSettled(applying: ApplyContext, id: string, mark: Pick<Ending, 'retriedAs' | 'isDiscarded'>): void {
   const { state } = applying;
   const [uid, key] = partsOfRun(id);
   // A retry can cancel a purged run that holds its key, and retention may then drop this run or its failure.
@@ -91,7 +92,12 @@ function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome 
   const earlier = run.retriedAs ?? unpurgedRunWithKey(applying, row.uid, repeatKey(run.id))?.id;
   if (earlier !== undefined) {
     const known = state.get<RunRow>(keys.run(...partsOfRun(earlier)));
-    return { type: 'retried', run: earlier, ...(known === undefined ? {} : { state: known.state }), isRepeated: true };
+    return {
+      type: 'retried',
+      run: earlier,
+      ...(known === undefined ? {} : { state: stateOf(known) }),
+      isRepeated: true,
+    };
   }
   const { workflow: context } = run;
   if (context === undefined) return submitRetry(applying, row, run);
@@ -153,6 +159,7 @@ function retryOptions(state: State, nowMs: number, run: RunRow): EnqueueOptions 
   const keyForMs = holder?.run === runKey ? (holder.untilMs ?? 0) - nowMs : 0;
   return {
     delayMs: 0,
+    ...run.options,
     ...own,
     ...(keyForMs > 0 ? { keyForMs, onSameKey: 'replace' } : {}),
     ...(run.priority === undefined ? {} : { priority: run.priority }),

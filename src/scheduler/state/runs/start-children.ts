@@ -17,8 +17,8 @@ import { endWaitingStep } from '../workflows/end-steps.ts';
 import { afterOf, decideJoin, followsEachParent, parentRunOf } from '../workflows/join.ts';
 import { recordForSchedule } from '../workflows/matching.ts';
 import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
-import { triggerChild } from './apply-ends.ts';
 import { joinParents } from './join-parents.ts';
+import { triggerChild } from './trigger-child.ts';
 
 /** Notifies the children of ended steps, oldest first, as far as the entry's budget allows. */
 export function notifyChildren(applying: ApplyContext): void {

@@ -1,14 +1,13 @@
 /** Ends steps. Their children are notified at the end of the entry, or by later entries (`runs/start-children.ts`). */
 import type { RunOrder } from '../../../jobs/ids.ts';
-import { partsOfRun } from '../../../jobs/ids.ts';
 import { inputsOfRun } from '../../../jobs/workflows/run-inputs.ts';
 import { type LogicalTime, stepOutcomeOf } from '../../../jobs/workflows/workflow.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { childrenOf, deferChildren } from '../dependencies/children.ts';
 import { isOwnWork } from '../history/job-status.ts';
-import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import { attemptOf, type RunRow, stateOf } from '../model/run-row.ts';
 import type { Outcome } from './join.ts';
 import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow } from './steps.ts';
 
@@ -26,17 +25,15 @@ export function endStepOfRun(applying: ApplyContext, run: RunRow): void {
 function endedStepOf(state: State, run: RunRow, workflow: string, hasChildren: boolean): Step {
   const step = stepRow(state, workflow, run.job);
   if (step?.run !== run.id || step.state !== 'active') throw new Error(`run ${run.id} is no step of ${workflow}`);
-  const [uid, key] = partsOfRun(run.id);
-  const attempt = (number: number) =>
-    run.targets === 0 ? undefined : state.get<ExecutionRow>(keys.execution(uid, key, 0, number));
+  const attempt = (number: number) => attemptOf(state, run, 0, number);
   const last = run.targets === 1 ? attempt(run.attempts) : undefined;
   const startedMs = attempt(1)?.startedMs ?? last?.startedMs ?? null;
   const finishedMs = last?.finishedMs ?? state.meta.loggedMs;
   const result = hasChildren ? (last?.result ?? null) : null;
   return {
     ...step,
-    state: run.isStopped === true || !isOwnWork(run.change) ? 'cancelled' : stepOutcomeOf(run.state),
-    ...(run.state === 'missed' ? { reason: run.reason } : {}),
+    state: run.isStopped === true || !isOwnWork(run.change) ? 'cancelled' : stepOutcomeOf(stateOf(run)),
+    ...(run.phase === 'missed' ? { reason: run.reason } : {}),
     ...(startedMs === null ? {} : { durationMs: Math.max(0, finishedMs - startedMs) }),
     ...(result === null ? {} : { result }),
   };

@@ -6,8 +6,9 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { DAY_MS, logicalDayOf } from '../../../jobs/workflows/workflow.ts';
-import { type ApplyContext, addTimer, patchStatus, removeTimer, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
 import { isNeeded } from '../dependencies/parent-runs.ts';
 import { newestFire } from '../history/fires.ts';
 import { keys } from '../model/row-keys.ts';
@@ -124,10 +125,6 @@ export function recordForSchedule(applying: ApplyContext, row: JobRow, workflow:
   const failed = required === 'succeeded' ? dated(parentRunOf(workflow.id, parent, 'failed')) : [];
   const arrived = withParentRuns(row.job, runsInSlot(state, row.uid, 'newest'), { parents, failed });
   storeSlot(applying, row, 'newest', arrived);
-}
-
-export function isJoinTimer(id: string): boolean {
-  return partsOfRun(id)[1].startsWith(TIMER_PREFIX);
 }
 
 /** Deletes the parent runs of a slot that has found no match. Their steps have their own deadlines. */

@@ -2,10 +2,12 @@
 import { partsOfRun, type RunOrder } from '../../../jobs/ids.ts';
 import { inputsOfRun } from '../../../jobs/workflows/run-inputs.ts';
 import type { LogicalTime, WorkflowContext } from '../../../jobs/workflows/workflow.ts';
-import { type ApplyContext, patchRun, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, statusRow } from '../core/apply-context.ts';
+import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { isOwnWork } from '../history/job-status.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { RunRow } from '../model/run-row.ts';
 import { contextOf } from '../model/workflow-views.ts';
 import { afterOf } from './join.ts';
 import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow } from './steps.ts';

@@ -9,8 +9,9 @@
 
 import { type RunOrder, workflowIdOf } from '../../../jobs/ids.ts';
 import { NO_STEPS, stepKindOf, type WorkflowContext } from '../../../jobs/workflows/workflow.ts';
-import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';

@@ -5,8 +5,9 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../../../jobs/job-fields.ts';
 import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
-import { type ApplyContext, addTimer, jobRow, removeTimer } from '../core/apply-context.ts';
+import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
 import { keys } from '../model/row-keys.ts';
 import {
   type EndedWorkflowRow,
@@ -104,10 +105,6 @@ function storeLists(applying: ApplyContext, uid: string, lists: WorkflowListsRow
   if (isNeeded) addTimer(applying, `${uid}-${TIMER_SUFFIX}`, atMs);
   if (WORKFLOW_LISTS.every((list) => row[list].first === row[list].next)) state.delete(keys.workflows(uid));
   else state.put(keys.workflows(uid), isNeeded ? { ...row, timerMs: atMs } : row);
-}
-
-export function isWorkflowRetentionTimer(id: string): boolean {
-  return partsOfRun(id)[1] === TIMER_SUFFIX;
 }
 
 /** Drops what has expired. If the entry's budget runs out first, the timer fires again at once. */

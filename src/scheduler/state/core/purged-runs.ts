@@ -1,14 +1,13 @@
 /** Decides which runs a purge has selected. `runs/apply-queue-purge.ts` cancels them. */
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { isFinished } from '../../../jobs/run.ts';
-import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
-import { patchRun, runRow } from '../core/apply-context.ts';
-import type { State } from '../core/state.ts';
+import type { RunPhase } from '../../../jobs/run.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { RunRow, WaitRow } from '../model/rows.ts';
+import { listingsOfRun } from '../model/run-index.ts';
+import { hasEnded, type Phase, type Run, type RunRow } from '../model/run-row.ts';
 import type { QueuePurge, StatusRow } from '../model/status-row.ts';
-import { isBehindKey } from './serial-queues.ts';
+import { findStatus, patchStatus } from './apply-context.ts';
+import type { State } from './state.ts';
 
 /** The jobs are listed in the meta row, which every entry rewrites. */
 export const PURGES_MAX = 100;
@@ -18,7 +17,7 @@ type Source = Pick<StateSource, 'get' | 'meta'>;
 /** Returns the purge of the run's job, if one is in progress. */
 export function activePurge(source: Source, run: string): QueuePurge | undefined {
   if (source.meta.purging === undefined) return undefined;
-  const purge = source.get<StatusRow>(keys.status(partsOfRun(run)[0]))?.purge;
+  const purge = findStatus(source, partsOfRun(run)[0])?.purge;
   return purge?.cursor ? purge : undefined;
 }
 
@@ -26,37 +25,34 @@ export function activePurge(source: Source, run: string): QueuePurge | undefined
 export function isPurged(source: Source, run: RunRow): boolean {
   const purge = activePurge(source, run.id);
   if (purge === undefined || !mayBePurged(purge, run)) return false;
-  const kind = kindOfRun(source, run);
-  return kind !== null && (purge.only ?? kind) === kind;
+  return purge.only === null ? run.phase !== 'running' && !hasEnded(run) : purge.only === run.phase;
 }
 
-/** Marks a run that is about to change its kind, so that a purge in progress does not select it for the new one. */
-export function spareFromPurge(state: State, run: string): void {
-  const purge = activePurge(state, run);
-  if (purge !== undefined && mayBePurged(purge, runRow(state, run)))
-    patchRun(state, ...partsOfRun(run), { sparedBy: purge.index });
+/**
+ * Returns the row to store for a changed run. A purge in progress does not select a run for its new phase, and goes back
+ * for a selected one that moves within its phase.
+ */
+export function trackForPurge(state: State, run: RunRow, before: RunPhase | undefined): RunRow {
+  const purge = activePurge(state, run.id);
+  if (purge === undefined || hasEnded(run) || !mayBePurged(purge, run)) return run;
+  if (run.phase !== before) return { ...run, sparedBy: purge.index };
+  const listed = isPurged(state, run) ? listingsOfRun(run).at(-1) : undefined;
+  const cursor = listed && `${listed.index === 'timers' ? 'timers' : 'runs'} ${listed.entry}`;
+  if (cursor !== undefined && cursor < (purge.cursor as string))
+    patchStatus(state, partsOfRun(run.id)[0], { purge: { ...purge, cursor } });
+  return run;
 }
 
 /** Returns a value that keeps the run out of the lanes that a purge in progress has blocked, or undefined. */
-export function purgeTrait(source: Source, run: RunRow): number | undefined {
+export function purgeTrait(source: Source, run: Run & Partial<Phase>): number | undefined {
   const purge = activePurge(source, run.id);
   const blocksLanes = purge !== undefined && (purge.only ?? 'waiting') === 'waiting';
-  return blocksLanes && !mayBePurged(purge, run) ? purge.index : undefined;
+  return blocksLanes && !(run.phase === 'waiting' && mayBePurged(purge, run)) ? purge.index : undefined;
 }
 
-/** Whether the run is older than the purge, and has not changed its kind since. */
-function mayBePurged({ index, lastGroup }: QueuePurge, { group, sparedBy }: RunRow): boolean {
+/** Whether the run is older than the purge, and has not changed its phase since. */
+function mayBePurged({ index, lastGroup }: QueuePurge, { group, sparedBy }: Run): boolean {
   return sparedBy !== index && BigInt(group) <= BigInt(lastGroup);
-}
-
-/** Classifies a run as `runCounts` does. Returns null if it is running or has ended. */
-function kindOfRun(source: Source, run: RunRow): PurgedKind | null {
-  if (isFinished(run.state) || run.targets > 1) return null;
-  if (run.state === 'delayed') return isBehindKey(run) ? 'waiting' : 'delayed';
-  const isPending = run.state === 'pending';
-  const wait = source.get<WaitRow>(keys.wait(run.id, isPending ? null : 0));
-  if (wait === undefined && !isPending) return null;
-  return wait?.phase === 'backoff' ? 'retrying' : 'waiting';
 }
 
 /** Makes the leader propose `continue-purge` for the job. Returns false if the list is full. */

@@ -1,0 +1,8 @@
+type Defined<Fields> = { readonly [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
+
+/** Omits the undefined fields, since an optional property is absent when it has no value. */
+export function definedFields<Fields extends object>(fields: Fields): Defined<Fields> {
+  const defined: Partial<Fields> = {};
+  for (const name in fields) if (fields[name] !== undefined) defined[name] = fields[name];
+  return defined as Defined<Fields>;
+}

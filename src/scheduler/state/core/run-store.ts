@@ -1,0 +1,120 @@
+/**
+ * Stores runs and waits. The indexes, timers, counters and the leader's events all follow from the difference between
+ * the old row and the new one, so they cannot disagree with the rows.
+ */
+
+import { type ExecutionIdParts, isOrderedRunId, parseExecutionId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
+import { keys } from '../model/row-keys.ts';
+import type { ExecutionRow } from '../model/rows.ts';
+import { countersOf, type RunCounter } from '../model/run-counts.ts';
+import { historyEntry, historyText } from '../model/run-history.ts';
+import { type Listing, lanePrefix, listingsOfRun, listingsOfWait } from '../model/run-index.ts';
+import type { Ending, Run, RunNotes, RunRow, Wait, WaitRow } from '../model/run-row.ts';
+import type { StatusRow } from '../model/status-row.ts';
+import { countInMeta, findStatus, type Writing } from './apply-context.ts';
+import type { State } from './state.ts';
+import { changeTimer } from './timers.ts';
+
+/** For `transitions.ts`, and for the conversion of older data. With `isNew`, throws if the run exists. */
+export function storeRun(applying: Writing, run: RunRow, isNew = false): void {
+  const { state } = applying;
+  const key = keys.run(...partsOfRun(run.id));
+  if (isNew) state.create(key, run, hasUniqueId(run));
+  reindex(applying, isNew ? undefined : state.replace(key, run), run);
+}
+
+/** The caller removes the run's further rows, and its entry in the job's history. */
+export function deleteRun(applying: Writing, id: string): void {
+  const before = applying.state.replace<RunRow>(keys.run(...partsOfRun(id)), null);
+  if (before !== undefined) reindex(applying, before, undefined);
+}
+
+/** Sets or removes the wait of one target of a run on several nodes. */
+export function storeTargetWait(applying: Writing, run: Run, ordinal: number, wait: Wait | undefined): void {
+  const row: WaitRow | null = wait === undefined ? null : { type: 'wait', ...wait };
+  const before = applying.state.replace(keys.wait(run.id, ordinal), row);
+  const listings = (one: Wait | undefined): readonly Listing[] => (one === undefined ? [] : listingsOfWait(run, one));
+  relist(applying, partsOfRun(run.id)[0], listings(before), listings(wait));
+  announce(applying, before, wait);
+}
+
+type Patch = RunNotes &
+  Partial<Pick<Run, 'targets' | 'attempts' | 'attempt'> & Pick<Ending, 'failure' | 'retriedAs' | 'isDiscarded'>>;
+
+/** Changes fields that no index depends on. */
+export function patchRun(state: State, uid: string, key: string, change: Patch): RunRow {
+  const row = state.get<RunRow>(keys.run(uid, key));
+  if (row === undefined) throw new Error(`job ${uidKey(uid)} has no run ${key}`);
+  const listed = row.number === undefined ? undefined : historyEntry(state, uid, row.number);
+  if (listed?.seal !== undefined) {
+    state.index(keys.history(uid)).delete(historyText(listed));
+    state.index(keys.history(uid)).add(historyText({ number: listed.number, run: key }));
+  }
+  const changed = { ...row, ...change } as RunRow;
+  state.put(keys.run(uid, key), changed);
+  return changed;
+}
+
+/** Stores a new or ended attempt. Returns the run's fields that have changed with it, which the caller must store. */
+export function storeAttempt(state: State, run: Run, row: ExecutionRow): Pick<Run, 'attempts' | 'attempt'> {
+  const { ordinal, attempt } = parseExecutionId(row.id) as ExecutionIdParts;
+  const keyOf = (number: number): string => keys.execution(...partsOfRun(run.id), ordinal, number);
+  const attempts = Math.max(run.attempts, attempt);
+  const isNew = row.state === 'assigned';
+  if (ordinal === 0) {
+    if (isNew && run.attempt !== undefined) state.create(keyOf(attempt - 1), run.attempt, hasUniqueId(run));
+    return { attempts, attempt: row };
+  }
+  if (isNew) state.create(keyOf(attempt), row, hasUniqueId(run));
+  else state.put(keyOf(attempt), row);
+  if (isNew && attempt > 1) state.put(keyOf(1), { ...(state.get(keyOf(1)) as ExecutionRow), attempts: attempt });
+  return { attempts };
+}
+
+/** Whether the run's ID is unique by construction, so that no stored key can contain it yet. */
+function hasUniqueId({ id, createdMs }: Run): boolean {
+  return isOrderedRunId(id, createdMs);
+}
+
+function reindex(applying: Writing, before: RunRow | undefined, after: RunRow | undefined): void {
+  const { state } = applying;
+  const [uid, key] = partsOfRun(((after ?? before) as RunRow).id);
+  relist(applying, uid, before ? listingsOfRun(before) : [], after ? listingsOfRun(after) : []);
+  announce(applying, before?.wait, after?.wait);
+  const status = findStatus(state, uid);
+  // A deleted job has no counters.
+  if (status === undefined) return;
+  const change: Partial<Record<RunCounter, number>> & { queued?: string | null } = {};
+  const [old, now] = [countersOf(before), countersOf(after)];
+  for (const name of old) if (!now.includes(name)) change[name] = status[name] - 1;
+  for (const name of now) if (!old.includes(name)) change[name] = status[name] + 1;
+  if (after?.on === 'overlap') change.queued = key;
+  else if (status.queued === key) change.queued = null;
+  if (old.length + now.length > 0) state.patch<StatusRow>(keys.status(uid), status, change);
+}
+
+function relist(applying: Writing, uid: string, before: readonly Listing[], after: readonly Listing[]): void {
+  for (const one of after) if (!before.some(({ entry }) => entry === one.entry)) list(applying, uid, one, 1);
+  for (const one of before) if (!after.some(({ entry }) => entry === one.entry)) list(applying, uid, one, -1);
+}
+
+function list(applying: Writing, uid: string, listing: Listing, sign: 1 | -1): void {
+  const { state, events } = applying;
+  const { entry } = listing;
+  if (listing.index === 'timers') return changeTimer(applying, entry, sign);
+  if (listing.index === 'deadline') return sign === 1 ? state.put(entry, { type: 'deadline' }) : state.delete(entry);
+  const index = state.index(listing.index === 'ended' ? keys.ended : keys.runs(uid));
+  if (sign === -1) index.delete(entry);
+  if (listing.index === 'lane' && index.first(lanePrefix(listing.lane)) === undefined) {
+    countInMeta(state, 'lanes', sign);
+    if (sign === -1) events.push({ type: 'lane-closed', uid, lane: listing.lane });
+  }
+  if (sign === 1) index.add(entry);
+}
+
+function announce({ state, events }: Writing, before: Wait | undefined, wait: Wait | undefined): void {
+  if (before !== undefined && before.ordinal !== wait?.ordinal)
+    events.push({ type: 'wait-ended', run: before.run, ordinal: before.ordinal });
+  if (wait !== undefined) events.push({ type: 'waiting', wait });
+  if ((before === undefined) !== (wait === undefined)) countInMeta(state, 'waits', wait === undefined ? -1 : 1);
+}

@@ -1,0 +1,84 @@
+/**
+ * The phases of a run. Only this module gives a run a phase. A new run starts in one of the first three.
+ *
+ *   delayed ◄──► waiting ◄──► running ──► succeeded · partially-failed · failed
+ *                   ▲            │
+ *                   └─ retrying ◄┘        any of the four ──► cancelled · missed
+ *
+ * Each function stores `run` in its new phase, together with any other fields that the caller has changed.
+ */
+import type { FireReason } from '../../../jobs/fire.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { RUN_PHASES, type RunEnd, type RunPhase } from '../../../jobs/run.ts';
+import {
+  type EndedRun,
+  isBackoff,
+  type Phase,
+  type Run,
+  type RunRow,
+  type Tally,
+  type Wait,
+} from '../model/run-row.ts';
+import { type ApplyContext, statusRow } from './apply-context.ts';
+import { trackForPurge } from './purged-runs.ts';
+import { storeRun, storeTargetWait } from './run-store.ts';
+
+const SUCCESSORS: Readonly<Partial<Record<RunPhase, readonly RunPhase[]>>> = {
+  delayed: ['delayed', 'waiting', 'cancelled', 'missed'],
+  // A run between attempts also ends when its retry expires, or when a lost attempt's result arrives late.
+  waiting: RUN_PHASES,
+  retrying: RUN_PHASES.filter((phase) => phase !== 'delayed'),
+  running: RUN_PHASES.filter((phase) => phase !== 'delayed'),
+};
+
+export function markDelayed(applying: ApplyContext, run: Run, untilMs: number): RunRow {
+  return move(applying, { ...run, beginsMs: untilMs }, { phase: 'delayed' });
+}
+
+/** The run waits for a turn of its concurrency key, and so has no start time of its own. */
+export function markBehindKey(applying: ApplyContext, { beginsMs: _beginsMs, ...run }: Run): RunRow {
+  return move(applying, run, { phase: 'waiting', on: 'key' });
+}
+
+/** The run waits for the job's other runs to end. */
+export function markQueued(applying: ApplyContext, run: Run): RunRow {
+  return move(applying, run, { phase: 'waiting', on: 'overlap' });
+}
+
+/** Gives a run, or one of its targets, a new or changed wait. */
+export function markWaiting(applying: ApplyContext, run: Run | RunRow, wait: Wait): RunRow {
+  if (wait.ordinal !== null && 'tally' in run) {
+    storeTargetWait(applying, run, wait.ordinal, wait);
+    return markRunning(applying, run, run.tally);
+  }
+  if (isBackoff(wait)) return move(applying, run, { phase: 'retrying', wait });
+  return move(applying, run, { phase: 'waiting', on: wait.isBehind === true ? 'key' : 'slot', wait });
+}
+
+/** `tally` is required for a run on several nodes, and ignored otherwise. */
+export function markRunning(applying: ApplyContext, run: Run, tally: Tally | undefined): RunRow {
+  return move(
+    applying,
+    run,
+    tally === undefined || run.targets === 1 ? { phase: 'running' } : { phase: 'running', tally },
+  );
+}
+
+/** The caller must add the run to its job's history. */
+export function markEnded(applying: ApplyContext, run: RunRow, phase: RunEnd, reason: FireReason): EndedRun {
+  const number = statusRow(applying.state, partsOfRun(run.id)[0]).finishedNext;
+  return move(applying, run, { phase, reason, finishedMs: applying.loggedMs, number }) as EndedRun;
+}
+
+export function keepPhase(applying: ApplyContext, run: RunRow): void {
+  storeRun(applying, run);
+}
+
+function move(applying: ApplyContext, before: Run & Partial<Phase>, next: Phase): RunRow {
+  const { phase, on: _on, wait: _wait, tally: _tally, ...fields } = before;
+  if (phase !== undefined && SUCCESSORS[phase]?.includes(next.phase) !== true)
+    throw new Error(`run ${before.id} is ${phase}, and cannot become ${next.phase}`);
+  const run = trackForPurge(applying.state, Object.assign(fields as Run, next), phase);
+  storeRun(applying, run, phase === undefined);
+  return run;
+}

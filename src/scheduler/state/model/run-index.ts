@@ -1,0 +1,166 @@
+/**
+ * The entries by which runs are found in order. They follow from the run's row alone, and `core/run-store.ts` keeps them
+ * in step with it. An entry of `runs/<uid>` is `<section>/<order>/<run's key>`, with `.<ordinal>` for a target's wait.
+ */
+
+import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
+import { isRequestedCause, type RunEnd } from '../../../jobs/run.ts';
+import { keys, padded } from './row-keys.ts';
+import { deadlineOf, hasEnded, isBackoff, type Run, type RunRow, stateOf, type Wait, type WaitId } from './run-row.ts';
+import { entriesOf, type IndexRange, type IndexSource, LAST, readIndex } from './sorted-index.ts';
+
+export const SECTION = {
+  /** Behind a concurrency key: `k/<hash of the key>/`, in the order of their turns. */
+  behind: 'k/',
+  /** The same runs across all keys, by age, unless they have had a turn. */
+  keyed: 'l/',
+  /** Pending in no lane: in a backoff before the first attempt, after a lost turn, or for the job's other runs. */
+  pending: 'p/',
+  running: 'r/',
+  /** Between attempts. */
+  started: 's/',
+  /** The scheduled and child runs among those behind the job-wide queue. */
+  due: 'u/',
+  /** Waits for a slot: `w/<lane>/`, oldest first. */
+  lanes: 'w/',
+} as const;
+
+/** Each run in state `running` or `pending` is in exactly one of these, apart from the waits of its targets. */
+export const OPEN_SECTIONS = [SECTION.running, SECTION.started, SECTION.pending, SECTION.lanes];
+
+export type Listing =
+  | { readonly index: 'runs' | 'timers' | 'ended' | 'deadline'; readonly entry: string }
+  | { readonly index: 'lane'; readonly entry: string; readonly lane: string };
+
+export function listingsOfRun(run: RunRow): readonly Listing[] {
+  const { id, phase, on, wait, group } = run;
+  if (hasEnded(run)) return [{ index: 'ended', entry: endedEntry(run.finishedMs, id, run.phase) }];
+  if (phase === 'delayed') return [{ index: 'timers', entry: timerEntry(id, run.beginsMs as number) }];
+  const listings = wait === undefined ? [] : listingsOfWait(run, wait);
+  const list = (section: string): number =>
+    listings.push({ index: 'runs', entry: `${section}${group}/${partsOfRun(id)[1]}` });
+  const state = stateOf(run);
+  if (phase === 'running') list(SECTION.running);
+  else if (state === 'running') list(SECTION.started);
+  else if (state === 'pending' && on !== 'slot') list(SECTION.pending);
+  else if (state === 'delayed') list(SECTION.keyed);
+  if (on === 'key') listings.push({ index: 'runs', entry: behindEntry(run) });
+  if (on === 'key' && wait === undefined && !isRequestedCause(run.cause)) list(SECTION.due);
+  return listings;
+}
+
+export function listingsOfWait(run: Run, wait: Wait): Listing[] {
+  const { id, group, createdMs, beginsMs = createdMs } = run;
+  const { ordinal, lane, fromMs } = wait;
+  if (isBackoff(wait)) return [{ index: 'timers', entry: timerEntry(`${id}.${ordinal ?? ''}`, fromMs) }];
+  const atMs = deadlineOf(wait);
+  const listings: Listing[] = atMs === null ? [] : [{ index: 'deadline', entry: keys.deadline(atMs, id, ordinal) }];
+  if (lane === undefined) return listings;
+  const order = `${timeText(fromMs)}${timeText(beginsMs)}${group}`;
+  const entry = `${lanePrefix(lane)}${order}/${partsOfRun(id)[1]}${ordinal === null ? '' : `.${ordinal}`}`;
+  return [...listings, { index: 'lane', entry, lane }];
+}
+
+export function lanePrefix(lane: string): string {
+  return `${SECTION.lanes}${lane}/`;
+}
+
+export function behindPrefix(hash: string): string {
+  return `${SECTION.behind}${hash}/`;
+}
+
+export function behindEntry({ id, line = '', group, createdMs, linedUpMs = createdMs }: Run): string {
+  return `${behindPrefix(hashKey(line))}${timeText(linedUpMs)}${group}/${partsOfRun(id)[1]}`;
+}
+
+/** An entry of `ended`, the ended runs of all jobs. */
+export function endedEntry(finishedMs: number, run: string, end: RunEnd): string {
+  return `${padded(finishedMs, 15)}/${run}/${end}`;
+}
+
+/** Returns the run, or its target, that an entry of `runs/<uid>` stands for. */
+export function waitIdOfEntry(uid: string, entry: string): WaitId {
+  return parseWaitId(`${uid}-${entry.slice(entry.lastIndexOf('/') + 1)}`);
+}
+
+/** Returns the number of an entry's run. */
+export function groupOfEntry(entry: string): string {
+  const order = entry.split('/').at(-2) as string;
+  return entry.startsWith(SECTION.lanes) ? order.slice(2 * TIME_LENGTH) : order;
+}
+
+/** Parses `<run>`, `<run>.` and `<run>.<ordinal>`. The last two are the ids of backoff timers. */
+export function parseWaitId(text: string): WaitId {
+  const cut = text.indexOf('.');
+  if (cut === -1) return { run: text, ordinal: null };
+  return { run: text.slice(0, cut), ordinal: cut === text.length - 1 ? null : Number(text.slice(cut + 1)) };
+}
+
+/** Yields the runs and targets of a section, or of one of its lanes or keys. */
+export function* idsIn(source: IndexSource, uid: string, range: IndexRange): Generator<WaitId, undefined> {
+  for (const entry of entriesOf(source, keys.runs(uid), range)) yield waitIdOfEntry(uid, entry);
+}
+
+export function firstIn(source: IndexSource, uid: string, prefix: string, from = prefix): string | undefined {
+  return readIndex(source, keys.runs(uid), (index) => index.first(prefix, from));
+}
+
+/** The first wait of a lane, or the first run behind a key. */
+export interface QueueHead extends WaitId {
+  /** The lane, or the key's hash. */
+  readonly queue: string;
+  readonly fromMs: number;
+}
+
+/** Yields the head of each of the job's lanes or keys, starting at `from`. */
+export function* headsOf(
+  source: IndexSource,
+  uid: string,
+  section: 'lanes' | 'behind',
+  from = '',
+): Iterable<QueueHead> {
+  const prefix = SECTION[section];
+  for (let entry = firstIn(source, uid, prefix, `${prefix}${from}`); entry !== undefined; ) {
+    const [, queue = '', order = ''] = entry.split('/');
+    yield { queue, fromMs: timeOfText(order), ...waitIdOfEntry(uid, entry) };
+    entry = firstIn(source, uid, prefix, `${prefix}${queue}/${LAST}`);
+  }
+}
+
+/** Yields the IDs of the runs in state `running`, and then of the `pending` ones. Each section has its newest first. */
+export function* openRunIds(
+  source: IndexSource,
+  uid: string,
+  sections: readonly string[] = OPEN_SECTIONS,
+): Iterable<string> {
+  for (const prefix of sections)
+    for (const { run, ordinal } of idsIn(source, uid, { prefix, isReversed: true })) if (ordinal === null) yield run;
+}
+
+/** An entry of `timers/<owner>`. */
+export function timerEntry(id: string, atMs: number): string {
+  return `${timeText(atMs)}/${id}`;
+}
+
+export function partsOfTimer(entry: string): readonly [id: string, atMs: number] {
+  return [entry.slice(TIME_LENGTH + 1), timeOfText(entry)];
+}
+
+/** A timer belongs to the job whose uid starts its id. Those of batches share an owner. */
+export function ownerOfTimer(id: string): string {
+  return id.includes('-') ? partsOfRun(id)[0] : 'batches';
+}
+
+const TIME_LENGTH = 10;
+const HALF = 36 ** (TIME_LENGTH / 2);
+
+/** Converts two halves, because `toString` is slow beyond 32 bits. */
+function timeText(ms: number): string {
+  const half = (value: number): string => value.toString(36).padStart(TIME_LENGTH / 2, '0');
+  const whole = Math.max(0, Math.ceil(ms));
+  return `${half((whole / HALF) | 0)}${half((whole % HALF) | 0)}`;
+}
+
+function timeOfText(text: string): number {
+  return Number.parseInt(text.slice(0, TIME_LENGTH), 36);
+}

@@ -1,0 +1,236 @@
+/**
+ * A run's one row, `run/<uid>/<cause><key>`: what was requested, its progress, and its phase. Only earlier attempts and
+ * the targets of a run on several nodes have further rows. `core/transitions.ts` has the diagram of the phases.
+ */
+
+import type { Attributed, Caller } from '../../../jobs/caller.ts';
+import type { FireReason } from '../../../jobs/fire.ts';
+import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import type { Units } from '../../../jobs/placement/concurrency-limit.ts';
+import type { Cause, NodeShortage, RunEnd, RunOverrides, RunState, SkippedNodes } from '../../../jobs/run.ts';
+import type { EndedBatch } from '../../../jobs/runs/ended-batch.ts';
+import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
+import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
+import { keys } from './row-keys.ts';
+import { type ExecutionRow, NEVER_MS, type StateRow } from './rows.ts';
+import type { ParentRunEnd } from './status-row.ts';
+
+export type RunRow = Run & Phase;
+export type EndedRun = Extract<RunRow, { readonly phase: RunEnd }>;
+
+/** What a source asks for. `by`: who requested the run. */
+export interface RunRequest extends Attributed {
+  readonly cause: Cause;
+  readonly createdMs: number;
+  readonly scheduledAtMs: number | null;
+  /** When its delay, or its wait behind a concurrency key, ends or ended. */
+  readonly beginsMs?: number;
+  /** The payload, and overrides of the job's fields. */
+  readonly change?: RunOverrides;
+  /** Secret references in `change` are resolved. */
+  readonly readsSecrets?: true;
+  readonly options?: RunOptions;
+  /** Priority among the job's waiting runs. */
+  readonly priority?: number;
+  /** Deduplication key, unique among the job's active runs. Empty for gathered events. */
+  readonly key?: string;
+  /** Concurrency key. Empty in the job-wide queue of `queue-all`. */
+  readonly line?: string;
+  readonly batch?: string;
+  /** The batch whose end started it. */
+  readonly afterBatch?: EndedBatch;
+  /** The parent runs that triggered it or that it waited for. */
+  readonly parents?: readonly ParentRunEnd[];
+  /** The run needs parent runs that end at or after this time. */
+  readonly needsSinceMs?: number;
+  /** For a run triggered by a parent: the `firstMs` of its `FireRow`. */
+  readonly triggeredMs?: number;
+  /** The run is a backfill counted in its fire's `fills`. */
+  readonly isFilling?: true;
+  /** Nodes skipped because an earlier run was still using them (`busy-nodes.ts`). */
+  readonly leftOut?: SkippedNodes;
+}
+
+/** The fields that neither an index nor a counter depends on, so that any module may change them with `patchRun`. */
+export interface RunNotes {
+  readonly workflow?: WorkflowContext;
+  /** The idempotency key of its request, if the response may be out of the expiry list. */
+  readonly request?: string;
+  /** The id of its newest `member/` row, if other batches count it too. */
+  readonly member?: string;
+  /** Why no node was available, if the run had to wait or was missed. */
+  readonly lack?: NodeShortage;
+  /** A `slow` notification has been sent. */
+  readonly isSlow?: true;
+  /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
+  readonly isStopped?: true;
+  /** Absent if another run replaced it. */
+  readonly stoppedBy?: Caller;
+  /** The last caller who updated or postponed the run by its key. */
+  readonly updatedBy?: Caller;
+}
+
+/** The fields of all phases. */
+export interface Run extends RunRequest, RunNotes {
+  readonly type: 'run';
+  readonly id: string;
+  readonly job: string;
+  /** Its number within the job, which grows with each run: creation time in ms × 10⁶ + a tie-breaker, as in Dkron. */
+  readonly group: string;
+  /** Start deadline, if it has one. */
+  readonly startByMs?: number;
+  /** Its position among the runs of its concurrency key: when it fell due. Defaults to `createdMs`. */
+  readonly linedUpMs?: number;
+  /** The `index` of the last purge that began before the run changed its phase. */
+  readonly sparedBy?: number;
+  /** The number of nodes that it was assigned to. */
+  readonly targets: number;
+  /** The highest attempt number of any target. */
+  readonly attempts: number;
+  /** The latest attempt of the first target. */
+  readonly attempt?: ExecutionRow;
+  /** An attempt may have started. */
+  readonly hasStarted?: true;
+  /** How often an attempt was lost together with others, and used up no retry. */
+  readonly sharedLosses?: number;
+  /** Shared-limit units held until the run ends. */
+  readonly holds?: Units;
+  /** For a run on several nodes: the final attempt of the target that failed last. */
+  readonly judgedBy?: readonly [ordinal: number, attempt: number];
+}
+
+export type Phase = Exclusive<
+  | { readonly phase: 'delayed' }
+  | { readonly phase: 'waiting'; readonly on: 'slot'; readonly wait: Wait }
+  /** With a `wait`, it has had a turn of its key and lost it. */
+  | { readonly phase: 'waiting'; readonly on: 'key'; readonly wait?: Wait }
+  /** For the job's other runs to end. At most one run per job does. */
+  | { readonly phase: 'waiting'; readonly on: 'overlap' }
+  /** A run on several nodes stays in this phase until its last target has ended. */
+  | { readonly phase: 'running'; readonly tally?: Tally }
+  | { readonly phase: 'retrying'; readonly wait: Wait }
+  | ({ readonly phase: RunEnd } & Ending)
+>;
+
+export interface Ending {
+  readonly reason: FireReason;
+  readonly finishedMs: number;
+  /** Its position in the job's history. Absent if it ended in data format 1. */
+  readonly number?: number;
+  /** Its number in `failure/…`, if it is or was a kept failure. */
+  readonly failure?: number;
+  /** The run that retries it. */
+  readonly retriedAs?: string;
+  readonly isDiscarded?: true;
+}
+
+/** Lets code read any phase's field without narrowing first: it is undefined in the other phases. */
+type Exclusive<Union, All = Union> = Union extends unknown
+  ? Union & { readonly [Field in Exclude<All extends unknown ? keyof All : never, keyof Union>]?: never }
+  : never;
+
+/** The targets of a run on several nodes, by outcome. */
+export type Tally = Readonly<Record<'open' | 'succeeded' | 'failed' | 'cancelled', number>>;
+
+export const ONE_TARGET: Tally = { open: 1, succeeded: 0, failed: 0, cancelled: 0 };
+
+/** A wait for a slot: of a whole run, or of one target (one node's share of the run) for its next attempt. */
+export interface Wait {
+  readonly run: string;
+  /** The target, or null for a whole run. */
+  readonly ordinal: number | null;
+  /** Start of the wait; for a retry, the end of its backoff. */
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** The deadline, if `untilMs` is only the time of a recheck (`start-deadlines.ts`). */
+  readonly endMs?: number;
+  /** A pause outlasted the deadline, so the run gets a new one after the pause. */
+  readonly wasHeld?: true;
+  /** The run has lost the turn of its concurrency key. */
+  readonly isBehind?: true;
+  /** The node that the target is pinned to, or null for any matching node. */
+  readonly node: string | null;
+  /** The node on which it failed, if the retry should use another. */
+  readonly avoid?: string;
+  readonly attempt: number;
+  readonly tries: number;
+  /** The run has released its shared-limit units until this retry. */
+  readonly needsUnits?: true;
+  /** A shared limit had no free units when the wait began. */
+  readonly lacksUnits?: true;
+  /** See `lanes.ts`. Absent during a backoff, and behind a key. */
+  readonly lane?: string;
+}
+
+export type WaitId = Pick<Wait, 'run' | 'ordinal'>;
+
+/** `wait/<run>/<ordinal>`: the wait of one target of a run on several nodes. */
+export interface WaitRow extends Wait {
+  readonly type: 'wait';
+}
+
+type Source = { get<Row extends StateRow>(key: string): Row | undefined };
+
+/** `id` must be a valid run ID. */
+export function findRun(source: Source, id: string): RunRow | undefined {
+  const [uid, key] = partsOfRun(id);
+  return source.get<RunRow>(keys.run(uid, key));
+}
+
+export function hasEnded(run: RunRow): run is EndedRun {
+  return run.finishedMs !== undefined;
+}
+
+/** The `state` of the API: a run is `running` between attempts, and `delayed` until the first turn of its key. */
+export function stateOf({ phase, on, wait }: RunRow): RunState {
+  if (phase !== 'waiting' && phase !== 'retrying') return phase;
+  if (wait === undefined) return on === 'key' ? 'delayed' : 'pending';
+  return wait.ordinal === null ? 'pending' : 'running';
+}
+
+export function stateOfRun(source: Source, id: string): RunState | undefined {
+  const run = findRun(source, id);
+  return run && stateOf(run);
+}
+
+/** The `reason` of the API. */
+export function reasonOf({ reason, on, wait }: RunRow): FireReason {
+  if (on === 'key' || on === 'overlap') return 'overlap';
+  return reason ?? (wait?.lacksUnits === true ? 'limit' : '');
+}
+
+export function waitOf(source: Source, run: RunRow | undefined, ordinal: number | null): Wait | undefined {
+  if (run?.tally !== undefined && ordinal !== null) return source.get<WaitRow>(keys.wait(run.id, ordinal));
+  return run?.wait?.ordinal === ordinal ? run.wait : undefined;
+}
+
+export function isBackoff({ lane, isBehind }: Wait): boolean {
+  return lane === undefined && isBehind === undefined;
+}
+
+/** Returns the time of a wait's row in `deadline/`, or null if it has none. */
+export function deadlineOf(wait: Wait): number | null {
+  return isBackoff(wait) || wait.untilMs >= NEVER_MS ? null : wait.untilMs;
+}
+
+export function numberOfAttempt({ id }: Pick<ExecutionRow, 'id'>): number {
+  return Number(id.slice(id.lastIndexOf('-') + 1));
+}
+
+/** A target's attempts are numbered from 1, without gaps. */
+export function attemptOf(source: Source, run: Run, ordinal: number, attempt: number): ExecutionRow | undefined {
+  if (run.attempt === undefined || ordinal >= run.targets) return undefined;
+  if (ordinal === 0 && numberOfAttempt(run.attempt) === attempt) return run.attempt;
+  return source.get<ExecutionRow>(keys.execution(...partsOfRun(run.id), ordinal, attempt));
+}
+
+/** Returns undefined if `id` is not that of a retained attempt. */
+export function findAttempt(
+  source: Source,
+  id: string,
+): { readonly run: RunRow; readonly row: ExecutionRow } | undefined {
+  const parts = parseExecutionId(id);
+  const run = parts && findRun(source, parts.run);
+  const row = parts && run && attemptOf(source, run, parts.ordinal, parts.attempt);
+  return run && row && { run, row };
+}

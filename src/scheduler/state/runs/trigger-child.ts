@@ -1,0 +1,44 @@
+/** Starts a job for its parents' runs. Like a scheduled time, each trigger has one outcome in the job's history. */
+
+import { CAUSE } from '../../../jobs/run.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import { type Decision, OPEN_FIRE, recordTrigger } from '../history/fires.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { ParentRunEnd } from '../model/status-row.ts';
+import { notifyMiss } from '../notifications/run-notifications.ts';
+import { addDeadlines } from '../notifications/sla-deadlines.ts';
+import type { Lineage } from '../workflows/membership.ts';
+import { admit, MISSED_BY_RESTORE, type NotRun } from './admission.ts';
+import { createRun, requestOf } from './apply-runs.ts';
+
+export interface Trigger {
+  /** The last one has completed the join. */
+  readonly parents: readonly ParentRunEnd[];
+  /** The parents ended before a restore, so the job may have run already. */
+  readonly isRestored: boolean;
+  readonly lineage?: Lineage;
+}
+
+/** Returns the id of the new run, or why there is none. */
+export function triggerChild(applying: ApplyContext, child: JobRow, trigger: Trigger): string | NotRun {
+  const { parents, isRestored, lineage } = trigger;
+  const run = { ...requestOf(applying, child, CAUSE.parent), parents };
+  // A disabled job has missed nothing.
+  const admission = isRestored && !child.job.disabled ? MISSED_BY_RESTORE : admit(applying, child, run, {});
+  const triggeredMs = recordOutcomeOfTrigger(
+    applying,
+    child,
+    admission.type === 'reject' ? admission.decision : OPEN_FIRE,
+  );
+  if (admission.type === 'reject') return admission.decision;
+  return createRun(applying, child, { ...run, triggeredMs }, admission, lineage).id;
+}
+
+/** Adds a trigger to the job's history, with its deadlines and notifications. Returns its time there. */
+export function recordOutcomeOfTrigger(applying: ApplyContext, child: JobRow, decision: Decision): number {
+  const triggeredMs = recordTrigger(applying, child, decision);
+  const fire = { ...decision, lastMs: triggeredMs, count: 1 };
+  addDeadlines(applying, child, fire);
+  if (decision.outcome === 'missed') notifyMiss(applying, child, fire);
+  return triggeredMs;
+}
