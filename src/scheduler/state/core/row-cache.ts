@@ -10,6 +10,8 @@ export interface Cell {
   hash: number;
   /** The stored or last encoded bytes; undefined once the row is changed or decoded. */
   bytes: Uint8Array | null | undefined;
+  /** The changed row's encoding, if `State.seal` has computed it. */
+  sealed: { readonly bytes: Uint8Array; readonly hash: number } | undefined;
   isDirty: boolean;
   /** The current flush has not encoded this cell yet. */
   isAwaited: boolean;
@@ -89,12 +91,10 @@ function isLive(row: StateRow | null | undefined): boolean {
     case 'job':
     case 'status':
     case 'fire':
-    case 'open':
-    case 'lane':
       return true;
     // A queue can be far longer than the cache.
     case 'run':
-      return row.state === 'running';
+      return row.phase === 'running';
     case 'execution':
       return row.finishedMs === null;
     default:
