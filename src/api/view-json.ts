@@ -61,6 +61,7 @@ export function writeRun(view: RunView) {
     job: view.job,
     cause: nameOfCause(view.cause),
     state: view.state,
+    phase: view.phase,
     reason: view.reason,
     scheduled_at: writeInstantOrNull(view.scheduledAtMs),
     created_at: writeInstant(view.createdMs),

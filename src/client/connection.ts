@@ -263,7 +263,8 @@ export function emitWarning(text: string): void {
 
 export type BatchRun = Pick<BodyOf<'run'>, keyof typeof BATCH_RUN_PARAMS>;
 
-export type EndedRun = Required<Omit<StartedRun, 'begins_at' | 'workflow'>> & Pick<StartedRun, 'workflow'>;
+export type EndedRun = Required<Omit<StartedRun, 'begins_at' | 'workflow' | 'phase'>> &
+  Pick<StartedRun, 'workflow' | 'phase'>;
 
 /** Whether `enqueue` accepts all of these options. */
 function isBatchRun(given: Readonly<Record<string, unknown>>): boolean {

@@ -23,8 +23,8 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
 }
 
 export function executeBatches(items: readonly ExecuteItem[]): readonly (readonly ExecuteItem[])[] {
-  const size = ({ config, secrets, parents, workflow, batch }: ExecuteItem) =>
-    600 + Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch]));
+  const size = ({ config, secrets, parents, workflow, batch, headers }: ExecuteItem) =>
+    600 + Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers]));
   return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }
 

@@ -10,6 +10,7 @@ import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/run.ts';
 import { withLiteralKeys } from '../jobs/runs/literal-overrides.ts';
 import { isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
+import { withRunOptions } from '../jobs/runs/run-options.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { mentionsSecrets, resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
@@ -144,10 +145,9 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const found = rowsOf(state, execution);
   if (found === undefined || found.run.isStopped === true) return undefined;
   const { row, run, job, attempt } = found;
-  const { retries, onLost, retry } = job.job;
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
   const change = run.change && currentOverrides(job.job, run.change);
-  const wanted = change === undefined ? job.job : withRunOverrides(job.job, change);
+  const wanted = withRunOptions(change === undefined ? job.job : withRunOverrides(job.job, change), run.options);
   const stored = change && orderedPayload(wanted, change);
   const config = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
   const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
@@ -178,12 +178,11 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(run.parents === undefined ? {} : { parents: parentRuns(state, run.parents) }),
     ...(run.workflow === undefined ? {} : { workflow: taskWorkflow(run.workflow) }),
     ...(run.afterBatch === undefined ? {} : { batch: run.afterBatch }),
+    ...(run.options?.headers === undefined ? {} : { headers: run.options.headers }),
     ...(row.isTriedAgain === true ? { isTriedAgain: true } : {}),
     ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
     ...(isSuspect(run) ? { isSuspect: true } : {}),
-    ...(row.tries < retries && isRetriedAfterStop({ retries, onLost, retry }, row.tries + 1)
-      ? { isRetried: true }
-      : {}),
+    ...(row.tries < wanted.retries && isRetriedAfterStop(wanted, row.tries + 1) ? { isRetried: true } : {}),
     ...(job.job.keepOutputBytes === JOB_DEFAULTS.keepOutputBytes ? {} : { keepOutputBytes: job.job.keepOutputBytes }),
     ...(job.job.streams === 'split' ? { isSplit: true } : {}),
     ...(job.job.background === 'end' ? { endsBackground: true } : {}),

@@ -31,11 +31,11 @@ import { secretsOfRun } from '../api/reads/run-secrets.ts';
 import { CodedError } from '../base/errors.ts';
 import { readOutput } from '../executors/results/output-store.ts';
 import { OUTPUT_BYTES_MAX } from '../executors/task-of-item.ts';
+import { timeLimitMs } from '../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import { fullJob } from '../jobs/job.ts';
-import { readWorkerOptions } from '../jobs/options/function-options.ts';
-import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
 import { isSuspect } from '../jobs/runs/retry.ts';
+import { withRunOptions } from '../jobs/runs/run-options.ts';
 import { serversOf } from '../raft/model/membership.ts';
 import { Schedules } from '../scheduler/leader/planning/schedules.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
@@ -55,11 +55,6 @@ export interface ServerSideOptions {
   readonly self: Self;
   readonly system: ActorSystem;
   readonly diskSpace: DiskSpaceMonitor;
-}
-
-function timeoutOf(config: ExecutorConfig): number | null {
-  const read = readWorkerOptions(config);
-  return read.type === 'options' ? read.options.timeoutMs : null;
 }
 
 export class ServerSide {
@@ -138,15 +133,15 @@ export class ServerSide {
       if (row?.node !== node || run === undefined || job === undefined) return [];
       const isLate = acceptsLateResult(reader, row);
       if (row.state !== 'assigned' && !isLate) return [];
-      const { graceMs, executorConfig } = fullJob(job.job);
+      const own = withRunOptions(fullJob(job.job), run.options);
       return [
         {
-          ...{ execution: id, run: run.id, job: run.job, graceMs, startedAtMs: row.assignedMs },
+          ...{ execution: id, run: run.id, job: run.job, graceMs: own.graceMs, startedAtMs: row.assignedMs },
           ...(isLate ? { isLate } : {}),
           ...(isSuspect(run) ? { isSuspect: true as const } : {}),
           ...(row.leaseMs === undefined ? {} : { leaseMs: row.leaseMs }),
           outputBytesMax: OUTPUT_BYTES_MAX,
-          timeoutMs: timeoutOf(executorConfig ?? {}),
+          timeoutMs: timeLimitMs(own) || null,
           masked: secretsOfRun(reader, run.id, this.#options.platform.secretBox),
         },
       ];

@@ -48,6 +48,14 @@ test("a run's timeout and retries apply, and a replay keeps its options", async 
   }
 });
 
+test('a backfill can have headers', async () => {
+  await put('past', { command: 'printenv CARILLON_HEADERS' });
+
+  const { executions } = await carillon.run('past', { scheduled_at: '2020-01-01T00:00:00Z', headers });
+
+  assert.deepEqual(JSON.parse(executions[0]?.output ?? ''), headers);
+});
+
 test('an update by key replaces only the options that it supplies', async () => {
   await put('later', { command: 'true', delay: '1h', key: 'k' });
   const id = await carillon.start('later', { retries: 3, attempt_timeout: '5s', headers });

@@ -128,8 +128,8 @@ async function listBusy(context: ApiContext, _request: ApiRequest): Promise<ApiR
 
 export async function writeFinishedRun(context: ApiContext, ended: FinishedRun): Promise<JsonOut> {
   const executions = await writeExecutions(context, ended.executions, null, ARRIVAL_MS);
-  const { id, state, reason, workflow } = ended.run;
-  return { id, state, reason, workflow: workflow?.id, executions };
+  const { id, state, phase, reason, workflow } = ended.run;
+  return { id, state, phase, reason, workflow: workflow?.id, executions };
 }
 
 async function writeExecutions(

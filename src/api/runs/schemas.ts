@@ -15,7 +15,7 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
-import { CAUSE_NAMES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
+import { CAUSE_NAMES, RUN_PHASES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
@@ -32,11 +32,14 @@ export const ARRIVAL = object(
   'ParentRun',
 );
 
+const PHASE = optional(word(RUN_PHASES, 'what the run is doing, or its final state. Servers in data format 1 omit it'));
+
 const RUN_FIELDS = {
   id: text('the run ID'),
   job: text('the name of its job'),
   cause: word(CAUSE_NAMES, 'what triggered the run'),
   state: word(RUN_STATES, 'the state of the run'),
+  phase: PHASE,
   reason: text('why the run is waiting or how it ended; may be empty'),
   scheduled_at: orNull(time('the scheduled time of the run')),
   created_at: time('when the run was created'),
@@ -163,6 +166,7 @@ export type ListedRun = ValueOf<typeof LISTED_RUN>;
 export const STARTED_RUN = object({
   id: text('the run ID'),
   state: word(RUN_STATES, 'its current status'),
+  phase: PHASE,
   workflow: optional(text('the workflow run that it belongs to')),
   begins_at: optional(time('the start time, if the run is delayed')),
   reason: optional(text('the reason for the outcome; may be empty')),

@@ -5,6 +5,7 @@ import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { type RunOverrides, withoutSupplied } from '../../jobs/run.ts';
+import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
 import type { JobToRun, Submitted } from '../backend/backend.ts';
@@ -55,7 +56,8 @@ async function runWithOverrides(
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
   const written = rawEnqueueOptions(wanted);
   const hasTerms = Object.keys(written).length > 0;
-  if (hasTerms && scheduledAt !== undefined)
+  const isKept = (field: string): boolean => KEPT_OPTIONS.some(([, { json }]) => json === field);
+  if (scheduledAt !== undefined && !Object.keys(written).every(isKept))
     throw invalidField(
       'scheduled_at',
       scheduledAt,
@@ -142,7 +144,7 @@ async function runResponse(
   accepted: Extract<Submitted, { readonly type: 'run' }>,
 ): Promise<ApiResponse> {
   const { finished, isRepeated } = accepted;
-  const { id, state, job: name, beginsMs, workflow } = accepted.run;
+  const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
   // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, context.clock.now()),
@@ -152,7 +154,7 @@ async function runResponse(
   if (finished === undefined) {
     const headers = { Location: `${jobPath(name)}/runs/${id}` };
     const begins = state === 'delayed' && beginsMs !== undefined ? { begins_at: writeInstant(beginsMs) } : {};
-    return { status: 202, headers, body: { ...job, run: { id, state, workflow: workflow?.id, ...begins } } };
+    return { status: 202, headers, body: { ...job, run: { id, state, phase, workflow: workflow?.id, ...begins } } };
   }
   const run = await readAfterWrite(writeFinishedRun(context, finished));
   return { status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } };

@@ -107,17 +107,6 @@ type ValueOf<Kind> = Kind extends { readonly words: readonly (infer Word)[] }
       : number;
 
 export type EnqueueOptions = { readonly [Name in keyof Table]?: ValueOf<Table[Name]['kind']> };
-/** The options that a run keeps as they are, for its attempts. The others decide when it starts. */
-export type RunOptions = Omit<
-  EnqueueOptions,
-  'atMs' | 'delayMs' | 'key' | 'concurrencyKey' | 'priority' | 'onSameKey' | 'keyForMs'
->;
-
-/** Returns a run's `options` field, with those of a request added to any that it has. */
-export function runOptionsOf(requested: EnqueueOptions = {}, before?: RunOptions): { readonly options?: RunOptions } {
-  const { atMs, delayMs, key, concurrencyKey, priority, onSameKey, keyForMs, ...options } = requested;
-  return Object.keys(options).length === 0 ? {} : { options: { ...before, ...options } };
-}
 
 /** The name of an option in a request. */
 export type EnqueueField<Type = string> = Extract<
@@ -126,6 +115,7 @@ export type EnqueueField<Type = string> = Extract<
 >['json'];
 
 export type KeptOption = Extract<Table[keyof Table], { readonly isKept: true }>;
+/** The options that a run keeps as they are, for its attempts. The others decide when it starts. */
 export type RunOptions = {
   readonly [Name in keyof Table as Table[Name] extends KeptOption ? Name : never]?: ValueOf<Table[Name]['kind']>;
 };
@@ -133,6 +123,12 @@ export const KEPT_OPTIONS = Object.entries<EnqueueOption>(ENQUEUE_OPTIONS).filte
   keyof RunOptions,
   KeptOption,
 ][];
+
+/** Returns a run's `options` field, with those of a request added to any that it has. */
+export function runOptionsOf(requested: EnqueueOptions = {}, before?: RunOptions): { readonly options?: RunOptions } {
+  const given = KEPT_OPTIONS.filter(([name]) => requested[name] !== undefined).map(([name]) => [name, requested[name]]);
+  return given.length === 0 ? {} : { options: { ...before, ...Object.fromEntries(given) } };
+}
 
 export function startsLater({ atMs = 0, delayMs = 0 }: EnqueueOptions, nowMs: number): boolean {
   return atMs > nowMs || delayMs > 0;

@@ -5,6 +5,7 @@ import { hasPauseEnded, type Pause } from '../../jobs/pause.ts';
 import { describeEnding } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeNodeShortage, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
 import { type JobNotification, runDurationMs } from '../../messages/notification.ts';
 import type { NotifierMessage } from '../../messages/notifier-actor.ts';
@@ -12,7 +13,7 @@ import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
-import { stateOfRun } from '../state/model/run-row.ts';
+import { findRun, stateOfRun } from '../state/model/run-row.ts';
 import type { StatusRow } from '../state/model/status-row.ts';
 import type { Roster } from './cache/roster.ts';
 import type { Leader } from './leader.ts';
@@ -84,8 +85,9 @@ function reasonOf(state: State, event: NotifiedEvent, roster: Roster): string {
 
 function describeFailure(state: State, uid: string, run: RunSummary): string {
   const job = jobRow(state, uid)?.job;
-  const why = job === undefined ? '' : describeLostRetry(job, { outcome: run.outcome, attempt: run.attempts });
-  return `${describeEnding({ ...run, exit_code: run.exitCode })}${why}`;
+  const own = job && withRunOptions(job, findRun(state, run.id)?.options);
+  const why = own === undefined ? '' : describeLostRetry(own, { outcome: run.outcome, attempt: run.attempts });
+  return `${describeEnding({ ...run, exit_code: run.exitCode, reason_code: run.reasonCode })}${why}`;
 }
 
 /** Describes the nodes as they are now, since the run is still waiting. */

@@ -98,7 +98,7 @@ export class RestoreFinisher {
   }
 }
 
-const LOST = { ...UNKNOWN_FINISH, outcome: 'lost', reason: RESTORED } as const;
+const LOST = { ...UNKNOWN_FINISH, outcome: 'lost', reason: RESTORED, reasonCode: RESTORED } as const;
 
 /** Yields a key's runs in their order, which a retry of the kept failures then repeats. */
 function* waitsOfJob(state: State, uid: string): Iterable<WaitId> {

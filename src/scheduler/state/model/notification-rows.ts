@@ -1,5 +1,5 @@
 /** Rows for notifications and output processing. They are self-contained, since the run or job may be deleted. */
-import type { ExecutionOutcome } from '../../../jobs/execution.ts';
+import type { ExecutionOutcome, ReasonCode } from '../../../jobs/execution.ts';
 import type { Happening } from '../../../jobs/happening.ts';
 import type { Tags } from '../../../jobs/placement/placement.ts';
 import type { NodeShortage } from '../../../jobs/run.ts';
@@ -36,6 +36,7 @@ export interface RunSummary extends NotificationRun {
   readonly outcome: ExecutionOutcome | null;
   readonly signal: string | null;
   readonly reason: string;
+  readonly reasonCode?: ReasonCode;
 }
 
 /** An execution whose output goes to the processors of its job. */

@@ -149,6 +149,7 @@ export function executionView(run: RunRow, row: ExecutionRow): ExecutionView {
     nodeName: row.nodeName,
     state: row.state,
     reason: row.reason,
+    ...(row.reasonCode && { reasonCode: row.reasonCode }),
     scheduledAtMs: run.scheduledAtMs,
     assignedMs: row.assignedMs,
     startedMs: row.startedMs,

@@ -5,7 +5,7 @@
  */
 
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import type { ExecutionState } from '../../../jobs/execution.ts';
+import type { ExecutionState, ReasonCode } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { Job } from '../../../jobs/job.ts';
 import type { MachineStart } from '../../../jobs/machine-boot.ts';
@@ -163,6 +163,7 @@ export interface ExecutionRow {
   readonly attempts?: number;
   readonly state: ExecutionState;
   readonly reason: string;
+  readonly reasonCode?: ReasonCode;
   readonly startedMs: number | null;
   readonly finishedMs: number | null;
   readonly exitCode: number | null;

@@ -33,6 +33,7 @@ export function summarizeRun(state: State, run: RunRow): RunSummary {
     outcome: decided === undefined || decided.finishedMs === null ? null : (decided.state as RunSummary['outcome']),
     signal: decided?.signal ?? null,
     reason: decided?.reason ?? '',
+    ...(decided?.reasonCode && { reasonCode: decided.reasonCode }),
   };
 }
 

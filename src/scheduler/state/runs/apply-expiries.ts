@@ -144,5 +144,5 @@ function isSkippedTarget({ state, loggedMs }: ApplyContext, { row, run, wait }: 
 function isIneligible(state: State, { run }: Wait, last: ExecutionRow, node: NodeRow): boolean {
   const job = jobOfRun(state, run);
   if (!node.isOpen || node.isDrained === true || job === undefined) return true;
-  return !isCandidate(node, job) || (node.session === last.session && DEPARTURE_REASONS.has(last.reason));
+  return !isCandidate(node, job) || (node.session === last.session && DEPARTURE_REASONS.has(last.reasonCode ?? ''));
 }

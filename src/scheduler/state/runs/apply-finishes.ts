@@ -4,6 +4,7 @@ import { type Finish, mayHaveStarted, NODE_STOPPED } from '../../../jobs/executi
 import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { decideRetry, RETRIES_MADE_MAX } from '../../../jobs/runs/retry.ts';
+import { withRunOptions } from '../../../jobs/runs/run-options.ts';
 import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
 import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
 import { storeAttempt } from '../core/run-store.ts';
@@ -61,9 +62,9 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
 
   const target = [parts.ordinal, parts.attempt] as const;
   if (run.isStopped === true) return settleTarget(applying, run, hasStarted ? finish.outcome : 'cancelled', target);
-  if (finish.reason === RESTORED) return settleTarget(applying, run, finish.outcome, target);
+  if (finish.reasonCode === RESTORED) return settleTarget(applying, run, finish.outcome, target);
   const tries = row.tries + (hasStarted && free === null ? 1 : 0);
-  const retry = free?.retry ?? retryAfter(job, finish, reported, Math.max(1, tries));
+  const retry = free?.retry ?? retryAfter(withRunOptions(job.job, run.options), finish, reported, Math.max(1, tries));
   if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target);
   const isRetry = retry.type === 'retry';
   const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
@@ -92,11 +93,12 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   if (isRetry) watchWait(applying, job, fromMs, untilMs);
 }
 
-function finishedRow(row: ExecutionRow, finish: Finish): ExecutionRow {
+function finishedRow({ reasonCode: _ofLoss, ...row }: ExecutionRow, finish: Finish): ExecutionRow {
   return {
     ...row,
     state: finish.outcome,
     reason: finish.reason,
+    ...(finish.reasonCode && { reasonCode: finish.reasonCode }),
     startedMs: finish.startedAtMs,
     finishedMs: finish.finishedAtMs,
     exitCode: finish.exitCode,
@@ -113,11 +115,11 @@ function finishedRow(row: ExecutionRow, finish: Finish): ExecutionRow {
  * as cancelled if the run was being cancelled.
  */
 function reclassifyFinish({ isStopped }: RunRow, reported: Finish): Finish {
-  if (reported.outcome !== 'lost' || reported.reason !== NODE_STOPPED) return reported;
+  if (reported.outcome !== 'lost' || reported.reasonCode !== NODE_STOPPED) return reported;
   return { ...reported, outcome: isStopped === true ? 'cancelled' : 'failed' };
 }
 
-function retryAfter({ job }: JobRow, finish: Finish, reported: Finish, attempt: number) {
+function retryAfter(job: JobRow['job'], finish: Finish, reported: Finish, attempt: number) {
   if (finish.outcome === 'succeeded') return { type: 'none' } as const;
   const { onLost, retry } = job;
   const retries = Math.min(job.retries, RETRIES_MADE_MAX);

@@ -2,6 +2,7 @@
 import { executionIdOf, orderedRunIdOf, runIdOf } from '../../../jobs/ids.ts';
 import { CAUSE, type Cause, isRequestedCause } from '../../../jobs/run.ts';
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
+import { withRunOptions } from '../../../jobs/runs/run-options.ts';
 import { type ApplyContext, groupOf, nextRunOrder } from '../core/apply-context.ts';
 import { storeAttempt } from '../core/run-store.ts';
 import { markBehindKey, markDelayed, markQueued, markRunning } from '../core/transitions.ts';
@@ -143,7 +144,7 @@ function assignTarget(
     outputTail: '',
     outputBytes: 0,
     storedBytes: 0,
-    ...(tries < job.retries && isRetriedWhenLost(job, tries + 1) ? { isTriedAgain: true } : {}),
+    ...(isRetriedWhenLost(withRunOptions(job, run.options), tries + 1) ? { isTriedAgain: true } : {}),
     ...(job.executor === 'worker' && job.leaseMs !== null ? { leaseMs: job.leaseMs } : {}),
   });
 }

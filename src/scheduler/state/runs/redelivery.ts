@@ -5,6 +5,7 @@
 import type { Finish, RefusalReason } from '../../../jobs/execution.ts';
 import { parseExecutionId } from '../../../jobs/ids.ts';
 import { isFreeAttempt, type RetryDecision } from '../../../jobs/runs/retry.ts';
+import { withRunOptions } from '../../../jobs/runs/run-options.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { RowSource } from '../model/reader.ts';
@@ -37,7 +38,8 @@ export function freeAttempt({ job }: JobRow, run: RunRow, row: ExecutionRow, fin
   if (excuse === undefined) return null;
   const { sharedLosses = 0 } = run;
   const freeAttempts = (parseExecutionId(row.id)?.attempt ?? 1) - 1 - row.tries;
-  if (!isFreeAttempt(job, { excuse, freeAttempts, sharedLosses, isTriedAgain: row.isTriedAgain === true })) return null;
+  const excused = { excuse, freeAttempts, sharedLosses, isTriedAgain: row.isTriedAgain === true };
+  if (!isFreeAttempt(withRunOptions(job, run.options), excused)) return null;
   const retry = { type: 'retry', delayMs: finish.retryInMs ?? 0, node: 'any' } as const;
   if (excuse === 'shared-loss') return { finish, run: { ...run, sharedLosses: sharedLosses + 1 }, retry };
   return { finish: { ...finish, outcome: 'cancelled' }, run, retry };
@@ -48,7 +50,7 @@ export function isUndelivered(state: State, job: JobRow, run: RunRow, row: Execu
   return (
     !run.hasStarted &&
     run.targets === 1 &&
-    UNDELIVERED.has(finish.reason) &&
+    UNDELIVERED.has(finish.reasonCode ?? '') &&
     isOnWorker(state, row) &&
     !isOnAllNodes(state, job, run)
   );
