@@ -1,11 +1,12 @@
 /** Reads cost the same whatever the size of a job's backlog, and still find the runs in and around it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runCursor } from '../../src/api/query-parsers.ts';
 import { DiskReader } from '../../src/api/reads/disk-reader.ts';
 import { JobEntries } from '../../src/api/reads/job-entry.ts';
 import { listJobExecutions, listJobRuns } from '../../src/api/reads/job-runs.ts';
 import { QueueReader } from '../../src/api/reads/list-queues.ts';
-import { listNewestRuns, listRuns, type RunFilter } from '../../src/api/reads/list-runs.ts';
+import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from '../../src/api/reads/list-runs.ts';
 import { oldestWaitMs, WaitingRuns } from '../../src/api/reads/waiting-runs.ts';
 import { readRunsQuery } from '../../src/api/runs/read-handlers.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
@@ -15,7 +16,7 @@ import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import type { Storage } from '../../src/store/storage.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from '../scheduler/machine.ts';
-import { storageOf } from './machine-disk.ts';
+import { diskOf, storageOf } from './machine-disk.ts';
 
 /**
  * Job `mail` has, oldest first: `running`, `ready` (a retry whose backoff has ended), `retries` more in their backoff,
@@ -48,7 +49,7 @@ function world(waiting: number, retries = 1) {
     if (run !== running) machine.finish(executionIdOf(run, 0, 1), 'failed');
   }
   machine.nowMs += MINUTE_MS;
-  machine.apply({ type: 'end-backoffs', nowMs: machine.nowMs, waits: [{ run: ready, ordinal: 0 }] });
+  machine.endBackoffs([{ run: ready, ordinal: 0 }]);
   const storage = storageOf(machine);
   const meter = { rows: 0 };
   const counting: Pick<Storage, 'get' | 'scan'> = {
@@ -66,17 +67,9 @@ function world(waiting: number, retries = 1) {
   const jobs = new JobEntries(reader);
   for (const name of ['first', 'mail', 'last']) jobs.read(machine.uid(name) as string);
   const filterOf = (query: Record<string, string>) => readRunsQuery(query, { nowMs: machine.nowMs, zone: UTC });
-  const allIds = async (query: Record<string, string>): Promise<string[]> => {
-    const ids: string[] = [];
-    for (let cursor: RunFilter['cursor'] = null; ; ) {
-      const page = await listRuns(reader, { ...filterOf(query), cursor });
-      ids.push(...(page?.items ?? []).map(({ run }) => run.id));
-      cursor = page?.next ?? null;
-      if (cursor === null) return ids;
-    }
-  };
+  const allIds = (query: Record<string, string>) => idsOfAllPages(reader, filterOf(query));
   const runs = { running, ready, backoff, keyed, backlog, others };
-  return { machine, uid, reader, meter, jobs, filterOf, allIds, clock: new VirtualClock(machine.nowMs), ...runs };
+  return { machine, uid, enqueue, reader, meter, jobs, filterOf, allIds, clock: new VirtualClock(machine.nowMs), ...runs };
 }
 
 type World = ReturnType<typeof world>;
@@ -196,3 +189,53 @@ test('runs behind a concurrency key count in the age of a queue, but a run in a 
   );
   assert.deepEqual(ages, ['z delayed 1000', 'a pending 3000']);
 });
+
+test('a backlog with several priorities is listed newest first', async () => {
+  const { machine, uid, enqueue, filterOf } = world(0);
+  const newest = [9, 0, 5, 0].flatMap((priority) => enqueue('mail', 300, { priority })).reverse();
+  const reader = diskOf(machine);
+
+  const listed = await idsOfAllPages(reader, filterOf({ job: 'mail', state: 'pending', limit: '70' }));
+  const sample = await listJobRuns(reader, uid, { end: 500, isSample: true });
+
+  assert.deepEqual(listed.slice(0, -1), newest);
+  assert.deepEqual(sample.items.map(({ id }) => id), newest.slice(0, 500));
+});
+
+test('delayed runs of several jobs are listed soonest first and each once, and then the runs behind keys', async () => {
+  const { machine, enqueue, filterOf } = world(0, 5);
+  const names = ['mail', 'last', 'first', 'mail', 'first'];
+  const delayed = names.map((name, turn) => enqueue(name, 140, { delayMs: (9 - turn) * MINUTE_MS }));
+  const behind = ['first', 'last'].flatMap((name) => enqueue(name, 140, { concurrencyKey: 'a' }).slice(1));
+  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: machine.timers().flatMap(({ id, atMs }) => atMs <= machine.nowMs && !id.includes('.') ? [id] : []) });
+
+  const listed = await idsOfAllPages(diskOf(machine), filterOf({ state: 'delayed', limit: '33' }));
+
+  assert.deepEqual(listed, [...delayed.reverse().flat(), ...behind]);
+});
+
+test('a list yields to the event loop while it passes over runs that do not match', async () => {
+  const { machine, enqueue, filterOf } = world(0);
+  enqueue('mail', 2_000, { delayMs: MINUTE_MS });
+  let turns = 0;
+  let next = setImmediate(function count() {
+    turns += 1;
+    next = setImmediate(count);
+  });
+
+  const page = await listRuns(diskOf(machine), filterOf({ state: 'delayed', q: 'last' }));
+  clearImmediate(next);
+
+  assert.deepEqual(page?.items, []);
+  assert.ok(turns >= 9, `${turns} turns`);
+});
+
+async function idsOfAllPages(reader: DiskReader, filter: RunFilter): Promise<string[]> {
+  const ids: string[] = [];
+  for (let cursor: RunFilter['cursor'] = null; ; ) {
+    const page: RunsPage = (await listRuns(reader, { ...filter, cursor })) ?? assert.fail();
+    ids.push(...page.items.map(({ run }) => run.id));
+    if (page.next === null) return ids;
+    cursor = runCursor.read([page.next.list, page.next.at, page.next.run].join('.')) ?? assert.fail('invalid cursor');
+  }
+}

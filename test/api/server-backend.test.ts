@@ -17,6 +17,7 @@ import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { NEW_STATUS } from '../../src/scheduler/state/model/status-row.ts';
+import { historyText } from '../../src/scheduler/state/model/run-history.ts';
 import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import type { StoredAnswer } from '../../src/scheduler/storage/flusher.ts';
 import type { StateMessage } from '../../src/scheduler/storage/state-actor.ts';
@@ -116,20 +117,20 @@ test('lists of runs and executions end at their bound, newest first, and let oth
 
 test('of a list of executions only the rows of the page are read', async () => {
   const reads: string[] = [];
-  const backend = backendOver(rowsOf(500), STORED, { reads });
+  const backend = backendOver(rowsOf(250, 2), STORED, { reads });
   const isExecution = (key: string): boolean => key.startsWith('execution/');
 
   const page = await backend.executions('a', { ...BY_ID, start: 10, end: 30 });
   const read = reads.splice(0).filter(isExecution);
   const byAttempt = await backend.executions('a', { ...BY_ID, sort: 'attempt', isDescending: false, end: 1 });
 
-  assert.deepEqual([page?.total, page?.items.length, page?.items[0]?.id, read.length], [500, 20, '0-1-s489-0-1', 20]);
+  assert.deepEqual([page?.total, page?.items.length, page?.items[0]?.id, read.length], [500, 20, '0-1-s244-0-2', 10]);
   assert.deepEqual([byAttempt?.total, reads.filter(isExecution).length], [500, 1]);
 });
 
 test('executions by their times, and those of several targets, are all found', async () => {
   const rows = rowsOf(3);
-  rows.set(keys.run('0-1', 's1'), { ...runView('0-1-s1'), attempts: 2, targets: 2 });
+  rows.set(keys.run('0-1', 's1'), { ...(rows.get(keys.run('0-1', 's1')) as object), attempts: 2, targets: 2 });
   rows.set(keys.execution('0-1', 's1', 1, 1), { id: '0-1-s1-1-1', startedMs: 90 });
   rows.set(keys.execution('0-1', 's1', 1, 2), { id: '0-1-s1-1-2', startedMs: 5 });
   const backend = backendOver(rows);
@@ -339,18 +340,20 @@ test('a server that had a leader since its start answers its first read at once 
   backend.close();
 });
 
-/** A job with so many finished runs of one execution each. */
-function rowsOf(count: number): Map<string, unknown> {
+/** A job with `count` finished runs. */
+function rowsOf(count: number, attempts = 1): Map<string, unknown> {
   const rows = new Map<string, unknown>([
     [keys.name('a'), { uid: '0-1' }],
     [keys.job('0-1'), { uid: '0-1' }],
-    [keys.status('0-1'), { openHead: null, finishedFirst: 0, finishedNext: count }],
+    [keys.status('0-1'), { finishedFirst: 0, finishedNext: count }],
   ]);
+  const history = Array.from({ length: count }, (_, number) => historyText({ number, run: `s${number}` }));
+  rows.set(keys.history('0-1'), { lists: [history] });
   for (let number = 0; number < count; number += 1) {
     const run = `s${number}`;
-    rows.set(keys.finished('0-1', number), { run });
-    rows.set(keys.run('0-1', run), { ...runView(`0-1-${run}`), attempts: 1 });
-    rows.set(keys.execution('0-1', run, 0, 1), { id: `0-1-${run}-0-1`, state: 'succeeded', startedMs: 10 + number });
+    const attemptOf = (nth: number) => ({ id: `0-1-${run}-0-${nth}`, state: 'succeeded', startedMs: 10 + number });
+    rows.set(keys.run('0-1', run), { ...runView(`0-1-${run}`), attempts, attempt: attemptOf(attempts) });
+    for (let nth = 1; nth < attempts; nth += 1) rows.set(keys.execution('0-1', run, 0, nth), attemptOf(nth));
   }
   return rows;
 }

@@ -56,7 +56,7 @@ test('a retry waits for its node from the end of its delay on', async () => {
   assert.deepEqual(await waitingSince(), [null, null]);
 
   machine.nowMs += 30 * SECOND_MS;
-  machine.apply({ type: 'end-backoffs', nowMs: machine.nowMs, waits: [{ run, ordinal: 0 }] });
+  machine.endBackoffs([{ run, ordinal: 0 }]);
 
   assert.deepEqual(await waitingSince(), ['12:01:01', '12:01:01']);
 });

@@ -2,17 +2,19 @@
  * Lists active runs without reading a whole backlog. They form two sections of the run list:
  *
  *   open      runs with an attempt in progress, and the waiting runs of jobs that have few; sorted in memory
- *   backlog   the waiting runs of the other jobs, job by job in the order of their index, a page at a time
+ *   backlog   the waiting runs of the other jobs, job by job, a page at a time
  */
 import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
+import { padded } from '../../scheduler/state/model/row-keys.ts';
 import { openRunIds, SECTION, waitIdOfEntry } from '../../scheduler/state/model/run-index.ts';
 import { findRun, hasEnded, stateOf } from '../../scheduler/state/model/run-row.ts';
-import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
+import { LAST } from '../../scheduler/state/model/sorted-index.ts';
 import { type FoundRunId, hashesOf, runsWithKey } from './delayed-runs.ts';
 import type { DiskReader } from './disk-reader.ts';
+import { runCounts } from '../../scheduler/state/model/run-counts.ts';
+import { newestEntries } from './merged-indexes.ts';
 import { cursorAtEntry, entryOfCursor, type RunCursor } from './run-cursor.ts';
 
 export interface ActiveFilter {
@@ -27,8 +29,8 @@ export interface ActiveFilter {
 interface Survey {
   /** The runs of the `open` section, with the time at which each was last queued or assigned. */
   readonly sinceMs: Map<string, number>;
-  /** The UIDs of the jobs in the `backlog` section. */
-  readonly backlogged: string[];
+  /** The jobs in the `backlog` section by UID, with the index sections to read, in descending order. */
+  readonly backlogged: Map<string, readonly string[]>;
 }
 
 /** A job with more waits than this has a backlog. */
@@ -56,15 +58,13 @@ export class ActiveRuns {
     for (const place of cursors) if (after === null || isBefore(after, place)) yield { place };
   }
 
-  /** The runs of each lane come newest first. */
+  /** A job's most recently queued runs come first, and then its retries. */
   async *backlog(after: RunCursor | null): AsyncIterable<FoundRunId> {
     const { sinceMs, backlogged } = await this.#surveyed();
-    const { key, isStartedOnly } = this.#filter;
+    const { key } = this.#filter;
     const afterUid = after === null ? LAST : partsOfRun(after.run)[0];
-    for (const uid of backlogged
-      .filter((one) => one <= afterUid)
-      .sort()
-      .reverse()) {
+    const uids = [...backlogged.keys()].filter((uid) => uid <= afterUid);
+    for (const uid of uids.sort().reverse()) {
       if (key !== undefined) {
         for (const run of uid === afterUid ? [] : runsWithKey(this.#reader, uid, hashesOf(key)))
           if (!sinceMs.has(run.id) && !hasEnded(run) && stateOf(run) !== 'delayed')
@@ -72,12 +72,12 @@ export class ActiveRuns {
         continue;
       }
       const to = (after !== null && uid === afterUid ? entryOfCursor(after) : undefined) ?? LAST;
-      for (const prefix of isStartedOnly ? [SECTION.started] : [SECTION.lanes, SECTION.started, SECTION.pending]) {
-        const range = { prefix, isReversed: true, after: to < `${prefix}${LAST}` ? to : undefined };
-        for (const entry of entriesOf(this.#reader, keys.runs(uid), range)) {
-          const { run, ordinal } = waitIdOfEntry(uid, entry);
+      for (const section of backlogged.get(uid) ?? []) {
+        if (section > to) continue;
+        for await (const entry of newestEntries(this.#reader, uid, section, to.startsWith(section) ? to : undefined)) {
+          const { run } = waitIdOfEntry(uid, entry);
           const place = cursorAtEntry('backlog', NO_TIME, run, entry);
-          yield ordinal !== null || sinceMs.has(run) ? { place, isPassed: true } : { place };
+          yield sinceMs.has(run) ? { place, isPassed: true } : { place };
         }
       }
     }
@@ -90,12 +90,18 @@ export class ActiveRuns {
 
   async #take(): Promise<Survey> {
     const reader = this.#reader;
-    const { sinceMs, backlogged }: Survey = { sinceMs: new Map(), backlogged: [] };
+    const { sinceMs, backlogged }: Survey = { sinceMs: new Map(), backlogged: new Map() };
+    const waiting = this.#filter.isStartedOnly ? [SECTION.started] : [SECTION.lanes, SECTION.started, SECTION.pending];
     for await (const uid of reader.activeJobs(this.#filter.uid)) {
       const status = this.#filter.isOfWantedJob(`${uid}-`) ? findStatus(reader, uid) : undefined;
       if (status === undefined) continue;
       const isBacklog = status.waitingRuns + status.backoffRuns > SORTED_PER_JOB_MAX || sinceMs.size >= SORTED_MAX;
-      if (isBacklog) backlogged.push(uid);
+      // Slots do not limit the running runs: a run on several nodes is among them during its backoffs too.
+      if (runCounts(status).running > SORTED_MAX) {
+        backlogged.set(uid, [...waiting, SECTION.running].sort().reverse());
+        continue;
+      }
+      if (isBacklog) backlogged.set(uid, waiting);
       for (const id of openRunIds(reader, uid, isBacklog ? [SECTION.running] : undefined)) {
         const run = findRun(reader, id);
         if (run !== undefined) sinceMs.set(id, run.wait?.fromMs ?? run.attempt?.assignedMs ?? run.createdMs);

@@ -9,15 +9,14 @@ import { historyOf, retainedRuns } from '../../scheduler/state/model/run-history
 import {
   groupOfEntry,
   OPEN_SECTIONS,
-  openRunIds,
   SECTION,
   waitIdOfEntry,
 } from '../../scheduler/state/model/run-index.ts';
 import { findRun, type RunRow, type WaitRow } from '../../scheduler/state/model/run-row.ts';
-import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
+import { newestEntries } from './merged-indexes.ts';
 import { failureRows } from './kept-failures.ts';
 import { type ExecutionOrder, LIST_MAX, listExecutions } from './list-executions.ts';
 import type { Page } from './list-jobs.ts';
@@ -47,7 +46,8 @@ export async function listJobRuns(
   const itemsMax = Math.min(end ?? LIST_MAX, isSample ? SAMPLE_MAX : LIST_MAX);
   const items: RunRow[] = [];
   let total = 0;
-  for await (const run of isSample ? runsOfJob(reader, uid, ACTIVE_MAX) : runsOfJob(reader, uid)) {
+  const activeMax = isLong ? itemsMax + 1 : LIST_MAX;
+  for await (const run of runsOfJob(reader, uid, isSample ? ACTIVE_MAX : activeMax)) {
     const isFull = items.length === itemsMax;
     if (total === LIST_MAX || (isFull && (isLong || isSample))) return { items, total: LIST_MAX, isCut: true };
     if (!isFull) items.push(run);
@@ -85,12 +85,15 @@ export async function* runsOfJob(
 
 async function* openRunsOf(reader: DiskReader, uid: string, activeMax: number): AsyncIterable<RunRow> {
   const groups = new Map<string, string>();
-  const running = new Set(openRunIds(reader, uid, [SECTION.running]));
-  for (const prefix of OPEN_SECTIONS) {
-    let left = prefix === SECTION.running ? running.size : Math.min(activeMax, LIST_MAX + 1);
-    for (const entry of entriesOf(reader, keys.runs(uid), { prefix, isReversed: true })) {
-      if (left-- === 0) break;
-      groups.set(waitIdOfEntry(uid, entry).run, groupOfEntry(entry));
+  const running = new Set<string>();
+  // The running runs are read last, so that a run that starts meanwhile is not overlooked.
+  for (const section of activeMax === 0 ? [SECTION.running] : OPEN_SECTIONS.toReversed()) {
+    let left = section === SECTION.running ? LIST_MAX + 1 : Math.min(activeMax, LIST_MAX + 1);
+    for await (const entry of newestEntries(reader, uid, section)) {
+      const { run } = waitIdOfEntry(uid, entry);
+      groups.set(run, groupOfEntry(entry));
+      if (section === SECTION.running) running.add(run);
+      if (--left === 0) break;
       if (groups.size % ENTRIES_PER_TURN === 0) await pause();
     }
   }

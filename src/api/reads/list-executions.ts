@@ -2,7 +2,7 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { executorsOf } from '../../jobs/placement/node-executors.ts';
-import { assignedAttempts } from '../../scheduler/state/history/large-run.ts';
+import { lastOfTarget } from '../../scheduler/state/history/large-run.ts';
 import { executionView, type RowSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, NodeRow, OpenRow } from '../../scheduler/state/model/rows.ts';
@@ -107,9 +107,10 @@ export function readExecution(reader: DiskReader, id: string): ExecutionView | u
 
 export async function listNodes(reader: DiskReader, leader: string | null): Promise<NodeView[]> {
   const used = new Map<string, number>();
-  const count = ({ node }: Pick<OpenRow, 'node'>): void => void used.set(node, (used.get(node) ?? 0) + 1);
-  (await listBusy(reader)).forEach(count);
-  await reader.each<OpenRow>('open/', 'open0', count);
+  const nodeOf = new Map<string, string>();
+  await eachAssigned(reader, (_run, { id, node }) => nodeOf.set(keys.open(id), node));
+  await reader.each<OpenRow>('open/', 'open0', ({ node }, key) => nodeOf.set(key, node));
+  for (const node of nodeOf.values()) used.set(node, (used.get(node) ?? 0) + 1);
   const nodes: NodeView[] = [];
   await reader.each<NodeRow>('node/', 'node0', (row) => {
     const { node, name, boot, isServer, session, tags, slots, version, address, isOpen, hasLeft, drainedBy } = row;
@@ -136,12 +137,20 @@ function credentialOf(reader: DiskReader, { node, via, revokedMs }: NodeRow): Pi
 /** Active executions, in order of assignment. */
 export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
   const executions: ExecutionView[] = [];
+  await eachAssigned(reader, (run, row) => executions.push(executionView(run, row)));
+  return executions.sort((left, right) => left.assignedMs - right.assignedMs);
+}
+
+async function eachAssigned(reader: DiskReader, visit: (run: RunRow, row: ExecutionRow) => void): Promise<void> {
+  let rows = 0;
   for await (const uid of reader.activeJobs())
     for (const { run: id } of idsIn(reader, uid, { prefix: SECTION.running })) {
       const run = findRun(reader, id);
       if (run === undefined) continue;
-      for (const row of assignedAttempts(reader, run))
-        if (executions.push(executionView(run, row)) % ROWS_PER_TURN === 0) await pause();
+      for (let ordinal = 0; run.phase === 'running' && ordinal < run.targets; ordinal += 1) {
+        const row = lastOfTarget(reader, run, ordinal);
+        if (row?.state === 'assigned') visit(run, row);
+        if (++rows % ROWS_PER_TURN === 0) await pause();
+      }
     }
-  return executions.sort((left, right) => left.assignedMs - right.assignedMs);
 }

@@ -78,7 +78,7 @@ export async function listRuns(
   const isOfWantedJob = jobMatcher(reader, filter);
   const isStartedOnly = filter.node !== null || !lists.includes('pending');
   const active = new ActiveRuns(reader, { uid, isStartedOnly, key, isOfWantedJob });
-  let rows = 0;
+  let [rows, pausedAt] = [0, 0];
   for (const list of RUN_LISTS.slice(cursor === null ? 0 : RUN_LISTS.indexOf(cursor.list))) {
     if (list !== 'ended' && untilMs !== null) continue;
     if (!lists.some((state) => listOf(state) === (list === 'backlog' ? 'open' : list))) continue;
@@ -90,9 +90,11 @@ export async function listRuns(
         const found = readListedRun(reader, place.run);
         rows += found?.rows ?? 1;
         if (found !== undefined && matches(found, filter)) items.push(await withNextTry(reader, found));
-        if (rows % ROWS_PER_TURN < (found?.rows ?? 1)) await pause();
       }
       if (items.length === limit || rows >= ROWS_MAX) return { items, next: place, rows };
+      if (rows - pausedAt < ROWS_PER_TURN) continue;
+      pausedAt = rows;
+      await pause();
     }
   }
   return { items, next: null, rows };
@@ -248,6 +250,7 @@ export async function listNewestRuns(
     if (items.length === limit || rows >= rowsMax) break;
     const page = await listRuns(reader, { ...filter, job: name, limit: 1 });
     jobCount += 1;
+    await pause();
     rows += page?.rows ?? 0;
     items.push(...(page?.items ?? []));
   }

@@ -29,7 +29,7 @@ export async function unplannedRuns(
 ): Promise<readonly RunView[]> {
   const found: RunView[] = [];
   let rowsRead = 0;
-  for await (const run of runsOfJob(reader, uid)) {
+  for await (const run of runsOfJob(reader, uid, limit + 1)) {
     if ((run.finishedMs ?? toMs) < fromMs || ++rowsRead > limit) break;
     if (run.cause !== CAUSE.schedule && run.createdMs <= toMs) found.push(runView(run));
   }

@@ -13,6 +13,7 @@ import { findRun, type RunRow, type Wait } from '../../scheduler/state/model/run
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from './disk-reader.ts';
+import { laneHeads } from './merged-indexes.ts';
 import { nextTryMs } from './job-runs.ts';
 
 /**
@@ -66,7 +67,8 @@ export class WaitingRuns {
 /** The job's run that has waited longest, for anything but its start time or backoff. */
 export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise<RunView | null> {
   const byAge = (left: Head, right: Head): number => left.fromMs - right.fromMs;
-  const heads: Head[] = [...headsOf(reader, uid, 'lanes')];
+  const heads: Head[] = [];
+  for await (const head of laneHeads(reader, uid)) heads.push(head);
   const key = findStatus(reader, uid)?.queued ?? null;
   const queued = key === null ? undefined : reader.get<RunRow>(keys.run(uid, key));
   if (queued !== undefined) heads.push({ run: queued.id, fromMs: queued.createdMs });

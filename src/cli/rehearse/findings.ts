@@ -15,7 +15,7 @@ import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
-import { openRuns } from '../../scheduler/state/queue/long-waits.ts';
+import { firstIn, groupOfEntry, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { Deadlines } from './deadlines.ts';
 
 export const FINDING_KINDS = ['missed', 'skipped', 'late', 'overlapping', 'cut-off', 'missed-deadline'] as const;
@@ -121,10 +121,8 @@ export class Findings {
     const { uid, row } = this.#rowOf(run);
     this.runsByJob.set(uid, (this.runsByJob.get(uid) ?? 0) + 1);
     if (row !== undefined) this.#running.set(run, timeOf(row));
-    const isEarlier = (other: RunRow): boolean => stateOf(other) === 'running' && other.group < (row?.group ?? '');
-    const [newest, next] =
-      row === undefined || jobRow(this.#state, uid) === undefined ? [] : openRuns(this.#state, uid);
-    if ([newest, next].some((other) => other !== undefined && isEarlier(other)))
+    const oldest = [SECTION.running, SECTION.started].flatMap((section) => firstIn(this.#state, uid, section) ?? []);
+    if (oldest.some((entry) => groupOfEntry(entry) < (row?.group ?? '')))
       this.#add({
         uid,
         kind: 'overlapping',
