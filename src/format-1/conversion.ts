@@ -6,7 +6,8 @@
  */
 
 import { CodedError } from '../base/errors.ts';
-import { HASH_KEY, hashRow, readRowHash } from '../scheduler/state/core/state.ts';
+import { hashRow } from '../scheduler/state/core/row-hash.ts';
+import { HASH_KEY, readRowHash } from '../scheduler/state/core/state.ts';
 import { decodeRow, encodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../scheduler/state/model/rows.ts';

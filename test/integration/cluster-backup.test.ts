@@ -5,7 +5,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { openBackup } from '../../src/backup/backup-file.ts';
-import { hashRow } from '../../src/scheduler/state/core/state.ts';
+import { hashRow } from '../../src/scheduler/state/core/row-hash.ts';
 import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import type { MetaRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';

@@ -5,7 +5,7 @@ import { countInstants } from '../../src/jobs/schedule/next.ts';
 import type { ScheduledJob } from '../../src/jobs/schedule/schedule-settings.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
 import { calendarsOf } from '../../src/scheduler/state/cluster/records.ts';
-import { hashRow } from '../../src/scheduler/state/core/state.ts';
+import { hashRow } from '../../src/scheduler/state/core/row-hash.ts';
 import { BOOT, pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import { AUDIT_LISTS } from '../../src/scheduler/state/model/audit-rows.ts';
 import type { RequestRow } from '../../src/scheduler/state/model/intent.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { hashKey, parseRunId, partsOfRun } from '../../src/jobs/ids.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
-import { hashRow } from '../../src/scheduler/state/core/state.ts';
+import { hashRow } from '../../src/scheduler/state/core/row-hash.ts';
 import { attemptsOfTarget, lastOfTarget } from '../../src/scheduler/state/history/large-run.ts';
 import type { SerialQueueRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';

@@ -6,7 +6,7 @@ import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import type { WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, stepViews, workflowView } from '../../src/scheduler/state/model/workflow-views.ts';
 import { checkState } from './invariants.ts';
-import { Machine } from './machine.ts';
+import { Machine, type SeenRun } from './machine.ts';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;

@@ -6,6 +6,7 @@ import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { hasEnded } from '../../src/scheduler/state/model/run-row.ts';
 import { WORKFLOW_LISTS, type WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
+import { timersIn } from './queue-invariants.ts';
 
 type Rows = ReadonlyMap<string, StateRow>;
 

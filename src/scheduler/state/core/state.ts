@@ -12,7 +12,6 @@
  */
 
 import { CodedError, messageOf } from '../../../base/errors.ts';
-import { crc32Of, mix32 } from '../../../base/hash.ts';
 import type { SharedPause } from '../../../jobs/pause.ts';
 import type { SharedLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import type { Row, ScanRange, Storage, Write } from '../../../store/storage.ts';
@@ -23,6 +22,7 @@ import type { MetaRow, StateRow } from '../model/rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../model/settings.ts';
 import { IndexWriter } from './index-writer.ts';
 import { type Cell, RowCache } from './row-cache.ts';
+import { hashRow } from './row-hash.ts';
 
 export const EMPTY_META: MetaRow = {
   type: 'meta',
@@ -456,8 +456,4 @@ export function readMeta(storage: Pick<Storage, 'get'>): MetaRow {
 export function readRowHash(storage: Pick<Storage, 'get'>): number {
   const bytes = storage.get(HASH_KEY);
   return bytes === undefined ? 0 : Number(Buffer.from(bytes).toString('utf8'));
-}
-
-export function hashRow(key: string, value: Uint8Array): number {
-  return mix32(crc32Of(value, crc32Of(key)));
 }
