@@ -5,12 +5,14 @@ import type { Json } from '../jobs/job.ts';
 import { isJsonMap } from '../jobs/values/field-types.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
+/** For requests with a payload or result of 1 MiB. The transports apply the lower limit to all others. */
+export const LARGE_BODY_BYTES_MAX = 2 * 1024 * 1024;
 /** A job must fit in one Raft log entry, so "body too large" errors mention this lower limit too. */
 export const JOB_LIMIT_HINT = '(a job is limited to 524288 bytes)';
 export const LIST_JOBS_MAX = 500;
 /** Maximum jobs per Raft log entry. Every server does nothing else while it applies an entry. */
 export const JOBS_PER_ENTRY_MAX = 50;
-/** Maximum number of values in a body, which bounds the cost of processing it. No job needs nearly this many. */
+/** Maximum number of values outside payloads, which bounds the cost of processing a body. No job needs nearly this many. */
 const VALUES_MAX = 100_000;
 
 /** JSON text that is emitted verbatim, such as numbers that JavaScript would round. */
@@ -40,7 +42,7 @@ export function parseJson(bytes: Uint8Array): Json {
 
 /** The caller must pass the result, whole or in parts, to {@link checkJson}. */
 export function parseBody(bytes: Uint8Array): Json {
-  if (bytes.byteLength > BODY_BYTES_MAX) throw tooLarge(bytes.byteLength);
+  checkBodySize(bytes, LARGE_BODY_BYTES_MAX);
   const value = PARSED.get(bytes) ?? (parseJsonText(decodeText(bytes, 'the body'), 'the body') as Json);
   PARSED.set(bytes, value);
   return value;
@@ -58,7 +60,7 @@ export function isJsonObject(bytes: Uint8Array): boolean {
 }
 
 /** Where a `__proto__` key is allowed. A run's payload is only passed on, never copied key by key. */
-type ProtoKeys = 'nowhere' | 'in-payloads' | 'anywhere';
+type ProtoKeys = 'nowhere' | 'in-payloads';
 
 export function checkJson(value: Json, protoKeys: ProtoKeys = 'in-payloads'): Json {
   const fault = findUnsafe(value, protoKeys);
@@ -67,11 +69,16 @@ export function checkJson(value: Json, protoKeys: ProtoKeys = 'in-payloads'): Js
   return value;
 }
 
-function tooLarge(sizeBytes: number): CodedError {
-  return new CodedError(
-    'too-large',
-    `the request body has ${sizeBytes} bytes, but the limit is ${BODY_BYTES_MAX} ${JOB_LIMIT_HINT}`,
-  );
+const LARGE_OPERATIONS: ReadonlySet<string> = new Set(['run', 'run-many', 'enqueue', 'exec', 'work']);
+
+export function bodyBytesMaxOf({ name }: { readonly name: string }): number {
+  return LARGE_OPERATIONS.has(name) ? LARGE_BODY_BYTES_MAX : BODY_BYTES_MAX;
+}
+
+export function checkBodySize({ byteLength }: Uint8Array, bytesMax: number): void {
+  if (byteLength <= bytesMax) return;
+  const hint = bytesMax === BODY_BYTES_MAX ? ` ${JOB_LIMIT_HINT}` : '';
+  throw new CodedError('too-large', `the request body has ${byteLength} bytes, but the limit is ${bytesMax}${hint}`);
 }
 
 /** Like `JSON.stringify`, but supports `bigint` and `RawJson`. Undefined fields are omitted. */
@@ -158,15 +165,15 @@ function isArray(value: JsonOut): value is readonly JsonOut[] {
 }
 
 function findUnsafe(root: Json, protoKeys: ProtoKeys): ValidationError | undefined {
-  const isData = (path: string): boolean =>
-    protoKeys === 'in-payloads' ? PAYLOAD_PATH.test(path) : protoKeys === 'anywhere';
+  const isData = (path: string): boolean => protoKeys === 'in-payloads' && PAYLOAD_PATH.test(path);
   let count = 0;
   const visit = (value: object, path: string, depth: number): ValidationError | undefined => {
     if (depth > JSON_DEPTH_MAX) {
       return fault(path, null, `at most ${JSON_DEPTH_MAX} levels`, `is nested deeper than ${JSON_DEPTH_MAX} levels`);
     }
+    const weight = PAYLOAD_PATH.test(path) ? 0 : 1;
     for (const key of Object.keys(value)) {
-      count += 1;
+      count += weight;
       if (count > VALUES_MAX) return fault('', null, `at most ${VALUES_MAX} values`, 'contains too many values');
       const isList = Array.isArray(value);
       if (!isList && key === UNSAFE_KEY && !isData(path)) {

@@ -47,6 +47,10 @@ export function expectResult<Type extends Result['type']>(result: Submitted, typ
   return result as Extract<Submitted, { readonly type: Type }>;
 }
 
+export function isReusedId(error: unknown): boolean {
+  return error instanceof CodedError && error.code === 'request-id-reused';
+}
+
 export function requestIdOf(context: ApiContext, request: ApiRequest): string {
   const requestId = request.requestId ?? context.makeRequestId();
   const sizeBytes = Buffer.byteLength(requestId, 'utf8');

@@ -3,12 +3,15 @@ import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/decode.ts';
 import type { OutputHolder } from '../executors/executor.ts';
 import { formatCaller } from '../jobs/caller.ts';
 import type { ExecutionState } from '../jobs/execution.ts';
+import { takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
+import type { Job } from '../jobs/job.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';
-import { isFinished, nameOfCause } from '../jobs/run.ts';
-import { payloadJson } from '../jobs/runs/follow-executor.ts';
+import { isFinished, nameOfCause, type RunOverrides } from '../jobs/run.ts';
+import { optionsOfRun, withExecutor } from '../jobs/runs/payload-options.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import { unescapeKey } from '../jobs/runs/repeat-key.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
+import { inputText, WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import type { ExecutionView, FireView, ListedRun, NodeView, RunView } from '../scheduler/state/model/views.ts';
 import { type JsonOut, RawJson, shorten } from './json.ts';
@@ -90,16 +93,26 @@ export function writeArrival({ job, run, state, atMs }: ParentRunEnd) {
 }
 
 /** The run's payload, and its overrides under their job field names. They can be large, so lists omit them. */
-export function writeOverrides({ change }: RunView): Readonly<Record<string, JsonOut>> {
+export function writeOverrides({ change }: RunView, job: Job | undefined): Readonly<Record<string, JsonOut>> {
   if (change === undefined) return {};
-  const { executorConfig, tags, storedPayload } = change;
-  const payload = payloadJson(change);
+  const { tags, storedPayload } = change;
+  const options = optionsOfRun(withExecutor(job, change.executor ?? change.acceptedFor ?? ''), change);
+  const config = Object.keys(options).length === 0 ? {} : { executor_config: writeOptions(options) };
+  const payload = shownPayload(change);
   return {
     ...(payload === undefined ? {} : { payload: new RawJson(payload) }),
     ...(change.event === undefined ? {} : { event: change.event }),
     ...(storedPayload && { stored_payload: { bytes: storedPayload.bytes, events: storedPayload.count } }),
-    given: { ...(executorConfig ? { executor_config: writeOptions(executorConfig) } : {}), ...(tags ? { tags } : {}) },
+    given: { ...config, ...(tags ? { tags } : {}) },
   };
+}
+
+/** A function's payload is shown with the run's inputs as fields. */
+function shownPayload(change: RunOverrides): string | undefined {
+  const { payload, inputValues, acceptedFor = '' } = change;
+  if (payload === undefined || inputValues === undefined || !takesJson(acceptedFor)) return payload;
+  const options = optionsOfRun(withExecutor(undefined, acceptedFor), change);
+  return inputText(options['input'] ?? null, options[WRITTEN_INPUT]);
 }
 
 const PREVIEW_LENGTH = 200;
@@ -110,7 +123,7 @@ export function writeListedRun(
   redact: (payload: string) => string,
 ): JsonOut {
   const line = isFinished(run.state) ? lastLine(telling?.outputTail ?? '') : '';
-  const payload = run.change && payloadJson(run.change);
+  const payload = run.change && shownPayload(run.change);
   return {
     ...writeRun(run),
     ...explanation,

@@ -1,6 +1,6 @@
 /** An in-memory stand-in for a cluster. It replaces the transport, so an application uses the real `Connection`. */
 import { CodedError, noSuch } from '../base/errors.ts';
-import { RUN_OVERRIDES_BYTES_MAX } from '../jobs/run.ts';
+import { PAYLOAD_BYTES_MAX } from '../jobs/run.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 import type { FollowUp } from './batches.ts';
 import type { Client, ClientCall } from './client.ts';
@@ -201,8 +201,8 @@ export class FakeCluster {
 
   #add(queue: string, { payload, ...options }: Fields): StoredRun {
     const bytes = Buffer.byteLength(JSON.stringify(payload) ?? '');
-    if (bytes > RUN_OVERRIDES_BYTES_MAX)
-      throw new CodedError('invalid', `payload: has ${bytes} bytes; allowed: ${RUN_OVERRIDES_BYTES_MAX} bytes`);
+    if (bytes > PAYLOAD_BYTES_MAX)
+      throw new CodedError('invalid', `payload: has ${bytes} bytes; allowed: ${PAYLOAD_BYTES_MAX} bytes`);
     const id = `run-${this.#runs.size + 1}`;
     const run: StoredRun = {
       id,

@@ -7,14 +7,13 @@ import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, partsOfRun, uidOfExecution } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
-import { withRunOverrides } from '../jobs/run.ts';
-import { withLiteralKeys } from '../jobs/runs/literal-overrides.ts';
+import { withRunOverrides } from '../jobs/runs/payload-options.ts';
+import { overridesMentionSecrets, withLiteralKeys } from '../jobs/runs/payload-references.ts';
 import { isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
-import { mentionsSecrets, resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
+import { resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
-import { currentOverrides } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
 import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
@@ -145,14 +144,12 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const { row, run, job, attempt } = found;
   const { retries, onLost, retry } = job.job;
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
-  const change = run.change && currentOverrides(job.job, run.change);
-  const wanted = change === undefined ? job.job : withRunOverrides(job.job, change);
+  const { change } = run;
+  const wanted = withRunOverrides(job.job, change);
   const stored = change && orderedPayload(wanted, change);
   const config = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
   const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
-  // A converted payload may contain escapes.
-  const isEscaped = change !== run.change && mentionsSecrets(change?.executorConfig);
-  const readsSecrets = job.readsSecrets === true || run.readsSecrets === true || isEscaped;
+  const readsSecrets = job.readsSecrets === true || (change !== undefined && overridesMentionSecrets(change));
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
   return {
     execution,

@@ -1,10 +1,10 @@
 /** Carries a stored payload (`stored-payload.ts`) in an order, and turns it into the executor's option on the node. */
 import { messageOf } from '../base/errors.ts';
-import { takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
+import { payloadOptionOf, takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../jobs/job.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
-import type { SuppliedOverrides } from '../jobs/run.ts';
-import { payloadOptionOf, payloadOptions } from '../jobs/runs/follow-executor.ts';
+import type { RunOverrides } from '../jobs/run.ts';
+import { payloadOptions, typedInputs } from '../jobs/runs/payload-options.ts';
 import { unpackPayload } from '../jobs/runs/stored-payload.ts';
 import { type InputValues, withInputFields } from '../jobs/values/inputs.ts';
 import { WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
@@ -21,11 +21,12 @@ export interface OrderedPayload {
 /** Returns the run's stored payload, if its executor takes one, and the job whose options accompany it. */
 export function orderedPayload(
   job: Job,
-  { storedPayload, supplied }: SuppliedOverrides,
+  change: RunOverrides,
 ): { readonly job: Job; readonly payload: OrderedPayload } | undefined {
+  const { storedPayload } = change;
   if (storedPayload === undefined || payloadOptionOf(job.executor) === null) return undefined;
   const { id, count } = storedPayload;
-  const input = supplied?.inputs ?? {};
+  const input = takesJson(job.executor) ? typedInputs(job, change) : {};
   const payload = { id, parts: [], isList: count !== undefined, inputs: Object.keys(input) };
   if (!takesJson(job.executor)) return { job, payload };
   return { job: { ...job, executorConfig: { ...job.executorConfig, input, [WRITTEN_INPUT]: '' } }, payload };
@@ -41,7 +42,7 @@ export function withPayload(
   if (target === null) return config;
   if (parts.length === 0) return 'the payload of the run is no longer kept';
   try {
-    const filled = { ...config, ...payloadOptions(target, unpackPayload(parts, isList)) };
+    const filled = { ...config, ...payloadOptions(executor, config, unpackPayload(parts, isList)) };
     const before = target.isJson === true ? (config['input'] as InputValues) : {};
     if (Object.keys(before).length === 0) return filled;
     const after = Object.fromEntries(Object.entries(before).filter(([name]) => inputs.includes(name)));

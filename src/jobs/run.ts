@@ -1,19 +1,33 @@
 /** A run is one invocation of a job. This file defines its causes, its states and what a caller can override. */
 import type { Job } from './job-fields.ts';
 import type { InputValues } from './values/inputs.ts';
-import { joinVariables, writeVariables } from './values/variables.ts';
 
-/** A manual run's overrides of its job. `executorConfig` contains only the options that differ. */
+/**
+ * What a request sets for one run. `executor` and `executorConfig` are present only for a command or environment
+ * variables. The payload and inputs become executor options when an order is built (`payload-options.ts`).
+ */
 export interface RunOverrides extends Partial<Pick<Job, 'executor' | 'executorConfig' | 'tags' | 'targets'>> {
+  /** Compact JSON text, which the state machine never parses. It is literal, unless `hasReferences` is set. */
+  readonly payload?: string;
+  /** The payload has secret references that its caller was allowed to use, and may have escapes. */
+  readonly hasReferences?: true;
+  /** The fields of a function's payload that are also inputs of the job. A workflow run passes them on. */
+  readonly payloadInputs?: InputValues;
+  /** Values for the job's inputs. As in variables, literal text that looks like a secret reference is escaped. */
+  readonly inputValues?: InputValues;
+  /** The job's executor when the payload or inputs were accepted. The run keeps it if a later one cannot take them. */
+  readonly acceptedFor?: string;
+  /** Identifies the restrictions of the token that gave the command or variables. Absent if it was unrestricted. */
+  readonly scope?: string;
   /** The name or id of the node that the run is pinned to. */
   readonly node?: string;
   /** The name of the webhook event that triggered the run. */
   readonly event?: string;
-  /** Takes the place of the payload in `executorConfig`. */
+  /** Takes the place of `payload`. */
   readonly storedPayload?: StoredPayload;
 }
 
-/** Refers to an event's payload that is stored apart from its run (`stored-payload.ts`). */
+/** Refers to a payload that is stored apart from its run (`stored-payload.ts`). */
 export interface StoredPayload {
   readonly id: string;
   /** The size of the JSON text. */
@@ -24,49 +38,22 @@ export interface StoredPayload {
   readonly upload?: { readonly staged: number; readonly last: string };
 }
 
-/** The overrides together with a note of what the caller supplied. This is the form that is stored with a run. */
-export interface SuppliedOverrides extends RunOverrides {
-  readonly supplied?: Supplied;
-}
-
-/** What the caller supplied. Needed to check permissions, and to merge a later request into a waiting run. */
-export interface Supplied {
-  /** The input values given for a function. They are also merged into `input`. */
-  readonly inputs?: InputValues;
-  /** The caller gave no payload, so apart from `inputs`, the option `input` is a copy of the job's. */
-  readonly isJobInput?: true;
-  /** The payload is a string that looks like JSON, which an executor that takes text stores like the value itself. */
-  readonly isText?: true;
-  /** Identifies the restrictions of the token that gave the command or variables. Absent if it was unrestricted. */
-  readonly scope?: string;
-}
-
-/** Overrides are stored with each run, and many runs are kept. */
+/** The limit for a payload in a run's row, and for its other overrides together. Many runs are kept. */
 export const RUN_OVERRIDES_BYTES_MAX = 64 * 1024;
+/** Webhooks have a higher limit, `EVENT_BYTES_MAX`. */
+export const PAYLOAD_BYTES_MAX = 1024 * 1024;
 
-export function withoutSupplied({ supplied: _supplied, ...change }: SuppliedOverrides): RunOverrides {
-  return change;
+export function hasPayload(change: RunOverrides | undefined): boolean {
+  return (change?.payload ?? change?.storedPayload) !== undefined;
 }
 
-/** Returns a key for the run's placement constraints. Runs of a job with equal keys can use the same nodes. */
-export function placementKey(change: RunOverrides | undefined, job: Pick<Job, 'executor'>): string {
-  const { executor = job.executor, node, tags, targets } = change ?? {};
-  return JSON.stringify([executor, node, tags, targets]);
+/** Whether the run has a payload, inputs, variables or a command, which running the job again would not bring back. */
+export function hasOwnInput(change: RunOverrides | undefined): boolean {
+  return hasPayload(change) || (change?.inputValues ?? change?.executorConfig) !== undefined;
 }
 
 /** A job with one run's overrides applied. */
 export type JobOfRun = Job & Pick<RunOverrides, 'node'>;
-
-/** Applies a run's overrides. Environment variables are merged with the job's; everything else is replaced. */
-export function withRunOverrides(job: Job, change: RunOverrides | undefined): JobOfRun {
-  const given = change?.executorConfig;
-  // A run that could not follow a change of executor (`follow-executor.ts`) gets none of the job's options.
-  if (!given || change?.executor !== job.executor) return { ...job, ...change };
-  const own = job.executorConfig ?? {};
-  if (given['env'] === undefined) return { ...job, ...change, executorConfig: { ...own, ...given } };
-  const env = joinVariables(String(own['env'] ?? ''), writeVariables(job.env ?? {}), String(given['env']));
-  return { ...job, ...change, env: null, executorConfig: { ...own, ...given, env } };
-}
 
 /** What triggered a run; `hand` is a manual or enqueued run. The letter is part of the run id. */
 export const CAUSE = { schedule: 's', hand: 'h', parent: 'p', backfill: 'b', event: 'e' } as const;

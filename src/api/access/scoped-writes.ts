@@ -6,7 +6,8 @@ import { type CodedError, unreachable } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { type RunOverrides, type SuppliedOverrides, withRunOverrides } from '../../jobs/run.ts';
+import type { RunOverrides } from '../../jobs/run.ts';
+import { envOfRun, withRunOverrides } from '../../jobs/runs/payload-options.ts';
 import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/referenced-secrets.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { asWrittenVariables, readInputs } from '../../jobs/values/inputs.ts';
@@ -40,14 +41,14 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     }
     case 'run-job': {
       const stored = checkedJob(backend, intent) ?? (await ownJob(check, intent.name));
-      const change: SuppliedOverrides | undefined = intent.change;
+      const { change } = intent;
       if (stored === undefined) return intent;
       authorizeRun(check, stored.job, change);
       if (change === undefined || !changesCode(stored.job, change)) return intent;
       // Tag the command with a hash of the token's allowed secrets and nodes. If another caller later updates the run
       // through its deduplication key, this command must not gain that caller's secrets or nodes.
       const scope = sha256Hex(JSON.stringify([limits.secrets, limits.nodes])).slice(0, SCOPE_LENGTH);
-      return { ...intent, change: { ...change, supplied: { ...change.supplied, scope } } };
+      return { ...intent, change: { ...change, scope } };
     }
     case 'run-jobs': {
       const stored = checkedJob(backend, intent) ?? (await ownJob(check, intent.name));
@@ -85,6 +86,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'unquarantine-job':
     case 'forget-runs':
     case 'purge-queue':
+    case 'stage-payload':
       await ownJob(check, intent.name);
       return intent;
     case 'cancel-workflow':
@@ -106,7 +108,6 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'change-agents':
     case 'note':
     case 'note-deliveries':
-    case 'stage-payload':
     case 'set-settings':
       throw refuse('cluster-wide resources');
     default:
@@ -137,9 +138,9 @@ export function authorizeRun(check: ScopeCheck, own: Job, change: RunOverrides =
 }
 
 /** Whether the overrides control what runs: a command, or environment variables other than valid job inputs. */
-function changesCode({ inputs }: Job, { executorConfig }: RunOverrides): boolean {
-  const { command, env = '' } = executorConfig ?? {};
-  const variables = readVariables(String(env));
+function changesCode({ executor, inputs }: Job, change: RunOverrides): boolean {
+  const command = change.executorConfig?.['command'];
+  const variables = readVariables((change.executor ?? executor) === 'shell' ? envOfRun(change) : '');
   if (command !== undefined || typeof variables === 'string') return true;
   const valid = asWrittenVariables(inputs, variables, readInputs(inputs, variables, []));
   return Object.entries(variables).some(([name, value]) => valid[name] !== value);

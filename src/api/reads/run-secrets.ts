@@ -1,8 +1,7 @@
 import type { SecretOpener } from '../../executors/task-of-item.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { fullJob } from '../../jobs/job.ts';
-import { withRunOverrides } from '../../jobs/run.ts';
-import { followExecutor } from '../../jobs/runs/follow-executor.ts';
+import { withRunOverrides } from '../../jobs/runs/payload-options.ts';
 import { secretNames } from '../../jobs/secrets/references.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -16,7 +15,7 @@ export function secretsOfRun(reader: DiskReader, run: string, box: SecretOpener 
   if (job === undefined) return [];
   const own = fullJob(job.job);
   const change = reader.get<RunRow>(keys.run(uid, key))?.change;
-  const { executor, executorConfig } = withRunOverrides(own, change && followExecutor(own, change));
+  const { executor, executorConfig } = withRunOverrides(own, change);
   return secretNames(executor, executorConfig ?? {}).flatMap((name) => {
     const sealed = reader.get<RecordRow<'secret'>>(keys.record('secret', name))?.value.sealed;
     return (sealed === undefined ? undefined : box?.open(name, sealed)) ?? [];

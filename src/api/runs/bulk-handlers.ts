@@ -8,7 +8,6 @@ import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, type Json } from '../../jobs/job.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
-import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
 import type { ManyRuns, RunOutcome } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JobToRun } from '../backend/backend.ts';
@@ -19,32 +18,25 @@ import { afterWrite, isRefusal } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
-import { expectResult, requestIdOf, submit } from '../submit.ts';
-import { readFollowUp, type WantedFollowUp } from './follow-up.ts';
+import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
+import { readFollowUp, type WrittenFollowUp } from './follow-up.ts';
 import { mayBeOutdated, withJobToRun } from './job-to-run.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
 import { admitOverrides } from './payload-policy.ts';
 import { countRefusedRuns, listResponse } from './refused-runs.ts';
+import { releasedItem } from './released-requests.ts';
+import { type Part, splitAsReleased, splitRuns } from './split-runs.ts';
+import { storePayload } from './store-payload.ts';
 
 export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue };
 
 const RUNS_MAX = 10_000;
-/** Maximum size of a part: the runs of a request that go into one Raft log entry. It leaves room for their placement. */
-const PART_BYTES_MAX = 400_000;
-/** Released servers split by this alone. A request that is repeated on another server must be split in the same way. */
-const PART_CHARACTERS_MAX = 300_000;
 /** Runs parsed before yielding to other requests. */
 const RUNS_PER_YIELD = 200;
 
 type Run = ManyRuns['runs'][number];
 
 type ListKind = Pick<ManyRuns, 'isUnbatched'>;
-
-interface WrittenFollowUp {
-  readonly wanted: WantedFollowUp;
-  /** The original JSON text of `then`. */
-  readonly text: string;
-}
 
 interface WrittenList {
   readonly given: readonly Json[];
@@ -55,11 +47,13 @@ interface WrittenList {
   readonly followUp?: WrittenFollowUp | undefined;
 }
 
-interface RunList extends Pick<WrittenList, 'given' | 'kind' | 'followUp'> {
+interface RunList extends WrittenList {
   readonly requestId: string;
   /** By position in the request; null until the run's part has been submitted. */
   readonly answers: JsonOut[];
-  readonly parts: readonly Part[];
+  /** The valid runs, by position. */
+  readonly runs: ReadonlyMap<number, Run>;
+  readonly parts: Part[];
 }
 
 interface SubmittedList {
@@ -70,14 +64,6 @@ interface SubmittedList {
   readonly retainedMax: number;
   /** False if a later part was refused. */
   readonly isWhole: boolean;
-}
-
-interface Part {
-  readonly runs: Run[];
-  /** The position of each run in the request. */
-  readonly places: number[];
-  bytes: number;
-  characters: number;
 }
 
 async function runMany(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -100,13 +86,12 @@ async function submitList(context: ApiContext, request: ApiRequest, kind: ListKi
   const { given, next } = readRuns(request, kind);
   const written = partsOf(textOf(request, 'runs'));
   const text = next === null ? '' : textOf(request, 'then');
-  const followUp =
-    next === null ? undefined : { text, wanted: await readFollowUp(context, request, { given: next, text }) };
+  const followUp = next === null ? undefined : await readFollowUp(context, request, { given: next, text });
   const requestId = requestIdOf(context, request);
   // The first part confirms the job's version for the whole request. Once it is stored, nothing may be repeated.
   const { list, batch, job } = await withJobToRun(context, request.name, async (found, version) => {
     const read = await readList(context, request, { given, written, kind, found, followUp });
-    const list = { given, kind, requestId, followUp, ...read };
+    const list = { given, written, kind, found, requestId, followUp, ...read };
     try {
       return { list, job: found.job, batch: await submitPart(context, request, list, 0, version) };
     } catch (error) {
@@ -155,37 +140,81 @@ async function readList(
   context: ApiContext,
   request: ApiRequest,
   { given, written, kind, found, followUp }: WrittenList,
-): Promise<Pick<RunList, 'answers' | 'parts'>> {
+): Promise<Pick<RunList, 'answers' | 'runs' | 'parts'>> {
   const view = { zone: found.zone, job: fullJob(found.job) };
   const answers: JsonOut[] = given.map(() => null);
-  const parts: Part[] = [{ runs: [], places: [], ...sizeOf(followUp?.wanted ?? '') }];
+  const runs = new Map<number, Run>();
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
       const run = readRun(context, request, view, { given: checkJson(one), text: written[index] ?? '' });
       // Submitting checks this too, but would refuse the other calls as well.
       if (kind.isUnbatched === true) context.mayRun?.(found.job, run.change);
-      addToParts(parts, index, run);
+      runs.set(index, run);
     } catch (error) {
       answers[index] = refusal(error);
     }
   }
-  return { answers, parts };
+  // A failed upload fails the whole request, so that a repeat is split in the same way.
+  for (const [index, run] of runs)
+    if (run.change !== undefined)
+      runs.set(index, { ...run, change: await storePayload(context, view.job, run.change) });
+  return { answers, runs, parts: splitRuns([...runs.keys()], (place) => written[place] ?? '', followUp?.text ?? '') };
 }
 
-/** Fills in the answers of one part, and returns the batch ID. */
+type Position = Pick<ManyRuns, 'batch' | 'checkedIndex' | 'isLookup'>;
+
+/** Fills in the answers of one part, and returns the batch ID. Adopts the parts of an earlier copy of the request. */
 async function submitPart(
   context: ApiContext,
   request: ApiRequest,
-  { given, kind, requestId, answers, parts, followUp }: RunList,
+  list: RunList,
   number: number,
-  position: Pick<ManyRuns, 'batch' | 'checkedIndex'>,
+  position: Position,
 ): Promise<string> {
-  const { runs, places } = parts[number] as Part;
+  try {
+    return await sendPart(context, request, list, number, position);
+  } catch (error) {
+    for (const rest of isReusedId(error) ? earlierSplits(list, number) : []) {
+      const parts = [...list.parts.slice(0, number), ...rest];
+      try {
+        const batch = await sendPart(context, request, { ...list, parts }, number, { isLookup: true });
+        list.parts.splice(0, list.parts.length, ...parts);
+        return batch;
+      } catch (other) {
+        if (!isReusedId(other)) throw other;
+      }
+    }
+    throw error;
+  }
+}
+
+/** The parts from `number` on, as a released build formed them, and as they were before an edit made runs invalid. */
+function earlierSplits({ written, found, followUp, runs, parts }: RunList, number: number): readonly Part[][] {
+  const job = fullJob(found.job);
+  const rest = [...written.keys()].slice((parts[number - 1]?.at(-1) ?? -1) + 1);
+  const valid = rest.filter((place) => runs.has(place));
+  const head = followUp === undefined ? '""' : releasedItem(followUp.job, followUp.wanted);
+  return [
+    splitAsReleased(valid, (place) => releasedItem(job, runs.get(place) ?? {}), number === 0 ? head : ''),
+    splitRuns(rest, (place) => written[place] ?? '', number === 0 ? (followUp?.text ?? '') : ''),
+  ];
+}
+
+async function sendPart(
+  context: ApiContext,
+  request: ApiRequest,
+  { given, kind, requestId, answers, runs: valid, parts, followUp }: RunList,
+  number: number,
+  position: Position,
+): Promise<string> {
+  const places = parts[number] as Part;
+  const isLookup = position.isLookup === true || places.some((place) => !valid.has(place));
+  const runs = isLookup ? { runs: [], isLookup } : { runs: places.map((place) => valid.get(place) as Run) };
   const isLast = number === parts.length - 1;
   const first = number === 0 ? followUp : undefined;
   const next = first && { followUp: { ...first.wanted, invalidRuns: answers.filter((one) => one !== null).length } };
-  const intent = { type: 'run-jobs', name: request.name, runs, isLast, ...kind, ...position, ...next } as const;
+  const intent = { type: 'run-jobs', name: request.name, ...runs, isLast, ...kind, ...position, ...next } as const;
   const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
   // Hash the runs as written: a time of day would resolve differently on a retry.
   const body = JSON.stringify(places.map((index) => given[index])) + (first?.text ?? '');
@@ -233,41 +262,13 @@ function readRun(
   const { payload, inputs = null } = withSuppliedTexts(job.inputs, given, () => text);
   const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
   const parsed = parseOverrides(job, wanted, membersOf(text).get('payload'));
-  const change = admitOverrides(context, request, { job: job.name, requested: wanted }, parsed);
+  const change = admitOverrides(context, request, { job, requested: wanted }, parsed);
   return {
     ...(Object.keys(change).length === 0 ? {} : { change }),
     ...(Object.keys(written).length === 0
       ? {}
       : { terms: readEnqueueOptions(written, wallClockIn(context, zone), job) }),
   };
-}
-
-function addToParts(parts: Part[], index: number, run: Run): void {
-  const size = sizeOf(run);
-  let part = parts.at(-1);
-  if (part === undefined || (part.runs.length > 0 && !hasRoom(part, size))) {
-    part = { runs: [], places: [], bytes: 0, characters: 0 };
-    parts.push(part);
-  }
-  part.runs.push(run);
-  part.places.push(index);
-  part.bytes += size.bytes;
-  part.characters += size.characters;
-}
-
-type Size = Pick<Part, 'bytes' | 'characters'>;
-
-function sizeOf(value: unknown): Size {
-  const text = JSON.stringify(value);
-  return { bytes: Buffer.byteLength(text), characters: text.length };
-}
-
-function hasRoom(part: Part, { bytes, characters }: Size): boolean {
-  return (
-    part.runs.length < COMMAND_ITEMS_MAX &&
-    part.bytes + bytes <= PART_BYTES_MAX &&
-    part.characters + characters <= PART_CHARACTERS_MAX
-  );
 }
 
 export function writeOutcome(outcome: RunOutcome) {

@@ -1,7 +1,7 @@
 /** Reads and checks the field `then` of a batch: the job that starts when all its runs have ended. */
 import { CodedError } from '../../base/errors.ts';
 import { membersOf } from '../../base/json/json-parts.ts';
-import { fullJob, type Json } from '../../jobs/job.ts';
+import { fullJob, type Job, type Json } from '../../jobs/job.ts';
 import { offsetAt } from '../../jobs/schedule/time/zone.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { FollowUpRequest } from '../../scheduler/state/model/intent.ts';
@@ -11,8 +11,14 @@ import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, wallClockIn } from '../request.ts';
 import { parseOverrides } from './overrides.ts';
 import { admitOverrides } from './payload-policy.ts';
+import { storePayload } from './store-payload.ts';
 
-export type WantedFollowUp = Omit<FollowUpRequest, 'invalidRuns'>;
+export interface WrittenFollowUp {
+  readonly wanted: Omit<FollowUpRequest, 'invalidRuns'>;
+  readonly job: Job;
+  /** The original JSON text of `then`. */
+  readonly text: string;
+}
 
 const ALLOWED = 'the name of a job, or an object with job, payload and inputs';
 
@@ -21,7 +27,7 @@ export async function readFollowUp(
   context: ApiContext,
   request: ApiRequest,
   { given, text }: { readonly given: Json; readonly text: string },
-): Promise<WantedFollowUp> {
+): Promise<WrittenFollowUp> {
   checkJson(given);
   const fields = isJsonMap(given) ? given : { job: given };
   const { job: name, payload: _payload, inputs: _inputs, ...others } = fields;
@@ -36,7 +42,9 @@ export async function readFollowUp(
   const { payload, inputs = null } = withSuppliedTexts(job.inputs, fields, () => text);
   const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
   const parsed = parseOverrides(job, wanted, payload === undefined ? undefined : membersOf(text).get('payload'));
-  const change = admitOverrides(context, request, { job: name, requested: wanted }, parsed);
+  const admitted = admitOverrides(context, request, { job, requested: wanted }, parsed);
+  const change = await storePayload(context, job, admitted);
   const { zone, nowMs } = wallClockIn(context, found.zone);
-  return { name, offsetMs: offsetAt(zone, nowMs), ...(Object.keys(change).length === 0 ? {} : { change }) };
+  const overrides = Object.keys(change).length === 0 ? {} : { change };
+  return { job, text, wanted: { name, offsetMs: offsetAt(zone, nowMs), ...overrides } };
 }

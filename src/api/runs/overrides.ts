@@ -8,27 +8,27 @@ import type { Job, Json } from '../../jobs/job.ts';
 import { checkOptions } from '../../jobs/job-check.ts';
 import type { ExecutorConfig } from '../../jobs/options/option-reader.ts';
 import { parseTags, validateSelector } from '../../jobs/placement/placement.ts';
-import { RUN_OVERRIDES_BYTES_MAX, type SuppliedOverrides, withRunOverrides } from '../../jobs/run.ts';
+import {
+  hasOwnInput,
+  hasPayload,
+  PAYLOAD_BYTES_MAX,
+  RUN_OVERRIDES_BYTES_MAX,
+  type RunOverrides,
+} from '../../jobs/run.ts';
 import { ENQUEUE_OPTIONS, type EnqueueOption, type EnqueueOptions } from '../../jobs/runs/enqueue-options.ts';
-import { jsonOfText, payloadOptionOf } from '../../jobs/runs/follow-executor.ts';
+import { withRunOverrides } from '../../jobs/runs/payload-options.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
-import { asWrittenVariables, readInputs, withRunInputs } from '../../jobs/values/inputs.ts';
-import { WRITTEN_INPUT, withInput } from '../../jobs/values/raw-input.ts';
-import {
-  joinVariables,
-  VARIABLE_NAME,
-  VARIABLE_NAME_SYNTAX,
-  type Variables,
-  writeVariables,
-} from '../../jobs/values/variables.ts';
+import { asWrittenVariables, readInputs } from '../../jobs/values/inputs.ts';
+import { VARIABLE_NAME, VARIABLE_NAME_SYNTAX, type Variables, writeVariables } from '../../jobs/values/variables.ts';
 import { isJsonObject, parseJson, shortenValue } from '../json.ts';
 import { ENQUEUE_PARAMS } from '../operation-definition.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { invalidField, readFields, readFutureTime } from '../query.ts';
 import type { ApiRequest } from '../request.ts';
+import { bytesOfValue } from './store-payload.ts';
 
 export type RequestFields = Readonly<Record<string, Json>>;
 
@@ -68,9 +68,12 @@ export function parseOverrides(
   job: Job,
   requested: RequestFields,
   written = JSON.stringify(requested['payload']),
-): SuppliedOverrides {
-  checkOverrideSize(job, requested);
-  const { command, env, payload, tags, node, inputs = {} } = requested;
+): RunOverrides {
+  const { payload, ...others } = requested;
+  checkSize(job, others, RUN_OVERRIDES_BYTES_MAX, 'all overrides of a run');
+  if (payload !== undefined && Buffer.byteLength(written) > PAYLOAD_BYTES_MAX)
+    checkSize(job, { payload }, PAYLOAD_BYTES_MAX, 'a payload');
+  const { command, env, tags, node, inputs = {} } = others;
   const faults: ValidationError[] = [];
   const fail = (field: string, value: Json, allowed: string, message: string): void => {
     faults.push({ field, value: shortenValue(value), allowed, message });
@@ -88,62 +91,50 @@ export function parseOverrides(
   }
   if (payload !== undefined && payload !== null && kindOf(executor)?.payload === null)
     fail('payload', payload, 'none', `the ${executor} executor takes no payload`);
-  else if (payload !== undefined) config = { ...config, ...payloadOf(job, payload, written) };
-  const options = withInputs(job, config, inputs, faults);
-  if (faults.length === 0 && options.executorConfig !== undefined) {
-    const { faults: found } = checkOptions(executor, withRunOverrides(job, options).executorConfig ?? {});
-    faults.push(...found);
-  }
+  const data = {
+    // Only a JSON input can be null.
+    ...(payload !== undefined && (payload !== null || takesJson(executor)) && { payload: compactJson(written) }),
+    ...readInputValues(job, inputs, faults),
+  };
+  const options: RunOverrides = {
+    ...(Object.keys(config).length > 0 && { executor, executorConfig: config }),
+    ...(Object.keys(data).length > 0 && { ...data, acceptedFor: executor }),
+  };
+  if (faults.length === 0) faults.push(...checkAsOptions(job, options));
   const ownTags = tags === undefined ? null : readTags(tags, fail, faults);
   if (node !== undefined && (typeof node !== 'string' || node === ''))
     fail('node', node, 'a name', 'is not a valid name');
   if (faults.length > 0) throw invalid(`the run of job ${job.name}`, faults.slice(0, VALIDATION_ERRORS_MAX));
-  const isText = !takesJson(executor) && typeof payload === 'string' && looksLikeJson(payload);
   return {
     ...options,
-    ...(isText ? { supplied: { isText } } : {}),
     ...(ownTags === null ? {} : { tags: ownTags }),
     ...(typeof node === 'string' ? { node, targets: 1 } : {}),
   };
 }
 
-/** Tests the first character first, since most strings are not JSON and a failed parse is slow. */
-function looksLikeJson(text: string): boolean {
-  return /^\s*[-\d[{tf]/.test(text) && jsonOfText(text) !== undefined;
+/** A command gets the digits of a number as they were written. */
+function readInputValues(job: Job, given: Json, faults: ValidationError[]): Pick<RunOverrides, 'inputValues'> {
+  const values = readInputs(job.inputs, given, faults);
+  if (Object.keys(values).length === 0) return {};
+  return { inputValues: takesJson(job.executor) ? values : asWrittenVariables(job.inputs, given, values) };
 }
 
-/** Passes inputs as environment variables, or as input fields if the executor takes JSON. */
-function withInputs(job: Job, config: ExecutorConfig, given: Json, faults: ValidationError[]): SuppliedOverrides {
-  const { executor, executorConfig } = job;
-  const inputs = readInputs(job.inputs, given, faults);
-  if (Object.keys(inputs).length === 0)
-    return Object.keys(config).length === 0 ? {} : { executor, executorConfig: config };
-  if (!takesJson(executor)) {
-    const env = joinVariables(
-      String(config['env'] ?? ''),
-      writeVariables(asWrittenVariables(job.inputs, given, inputs)),
-    );
-    return { executor, executorConfig: { ...config, env } };
-  }
-  if ('input' in config) return { executor, executorConfig: withRunInputs(config, inputs), supplied: { inputs } };
-  return {
-    executor,
-    executorConfig: withRunInputs(executorConfig ?? {}, inputs),
-    supplied: { inputs, isJobInput: true },
-  };
+/** Finds what the executor would reject, such as a gRPC body that is not JSON. Any payload is a valid JSON input. */
+export function checkAsOptions(job: Job, change: RunOverrides): readonly ValidationError[] {
+  if (!hasOwnInput(change) || (takesJson(job.executor) && hasPayload(change))) return [];
+  // The payload is checked as it was sent, without escapes.
+  const { executorConfig } = withRunOverrides(job, { ...change, hasReferences: true });
+  return checkOptions(job.executor, executorConfig ?? {}).faults;
 }
 
-function checkOverrideSize({ name }: Job, requested: RequestFields): void {
-  const sizes = Object.entries(requested).map(([field, value]) => {
-    const text = typeof value === 'string' ? value : JSON.stringify(value);
-    return { field, bytes: Buffer.byteLength(text) };
-  });
+function checkSize({ name }: Job, fields: RequestFields, bytesMax: number, subject: string): void {
+  const sizes = Object.entries(fields).map(([field, value]) => ({ field, bytes: bytesOfValue(value) }));
   const total = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
   const [largest] = sizes.sort((left, right) => right.bytes - left.bytes);
-  if (largest === undefined || total <= RUN_OVERRIDES_BYTES_MAX) return;
+  if (largest === undefined || total <= bytesMax) return;
   const { field, bytes } = largest;
   const message = `has ${bytes} bytes${bytes === total ? '' : `, with the other fields ${total}`}`;
-  const allowed = `${RUN_OVERRIDES_BYTES_MAX} bytes for all overrides of a run`;
+  const allowed = `${bytesMax} bytes for ${subject}`;
   throw invalid(`the run of job ${name}`, [{ field, value: null, allowed, message }]);
 }
 
@@ -162,23 +153,6 @@ function variablesOf(env: Json, fail: Fail): ExecutorConfig {
       fail(`env.${name}`, name, VARIABLE_NAME_SYNTAX, 'is not a valid environment variable name');
   }
   return pairs.length === 0 ? {} : { env: writeVariables(env as Variables) };
-}
-
-/** Maps the payload to the executor's option for it: stdin, function input or request body. */
-function payloadOf({ executor, executorConfig }: Job, payload: Json, written: string): ExecutorConfig {
-  if (takesJson(executor)) {
-    // Clear the original JSON text of the job's own input.
-    const none = executorConfig?.[WRITTEN_INPUT] === undefined ? {} : { [WRITTEN_INPUT]: '' };
-    return { ...none, ...withInput({}, payload, written) };
-  }
-  const target = payloadOptionOf(executor);
-  if (payload === null || target === null) return {};
-  const text = typeof payload === 'string' ? payload : compactJson(written);
-  const others = (target.replaces ?? []).filter((name) => executorConfig?.[name] !== undefined);
-  return {
-    ...Object.fromEntries(others.map((name) => [name, ''])),
-    [target.option]: target.isBase64 === true ? Buffer.from(text).toString('base64') : text,
-  };
 }
 
 function readTags(tags: Json, fail: Fail, faults: ValidationError[]): Job['tags'] {

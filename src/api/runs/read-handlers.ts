@@ -2,6 +2,7 @@
 
 import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
+import { fullJob } from '../../jobs/job.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
@@ -51,13 +52,14 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
   const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
   const telling = decisiveAttempt(found.executions, ({ state }) => state);
   const explanation = await new RunExplainer(context).fields({ run: found.run, telling });
+  const job = found.run.change && (await backend.jobToRun(found.run.job, false))?.job;
   return {
     status: 200,
     headers: indexHeader(found.index),
     body: {
       ...writeRun(found.run),
       ...explanation,
-      ...writeOverrides(runAsSupplied(context, found.run)),
+      ...writeOverrides(runAsSupplied(context, found.run), job && fullJob(job)),
       next_try_at,
       executions,
     },

@@ -2,13 +2,13 @@
 import { sha256Hex } from '../../base/hash.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Job } from '../../jobs/job.ts';
-import type { RunOverrides } from '../../jobs/run.ts';
+import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import type { EventRun, Intent, RunOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend/backend.ts';
 import { RefusalError } from '../problem.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
-import { messageOverrides, webhookOverrides } from './event-overrides.ts';
+import { eventOverrides, messageOverrides } from './event-overrides.ts';
 import type { RequestFields } from './overrides.ts';
 
 type Started = Extract<Submitted, { readonly type: 'run' }>;
@@ -34,13 +34,7 @@ const KEY_HASH_LENGTH = 16;
 export async function startByWebhook(context: ApiContext, job: Job, delivery: WebhookEvent): Promise<Started> {
   const { name, gatherMs } = job;
   const { payload, event, inputs, id, isIdSigned, by } = delivery;
-  const { change, staged } = webhookOverrides(job, delivery, context.makeRequestId);
-  if (change.storedPayload !== undefined) {
-    for (const [index, data] of staged.entries()) {
-      const part = { type: 'stage-payload', name, id: change.storedPayload.id, index, data } as const;
-      expectResult(await submit(context, { ...EMPTY, name, body: payload }, part), 'noted');
-    }
-  }
+  const change = await eventOverrides(context, job, delivery);
   const named = event === undefined ? change : { ...change, event };
   // Deliveries with different inputs ask for different work, so they are neither duplicates nor gathered together.
   const hash = Object.keys(inputs).length === 0 ? '' : sha256Hex(JSON.stringify(inputs)).slice(0, KEY_HASH_LENGTH);
@@ -97,16 +91,19 @@ export async function startByEvents(
   job: Job,
   events: readonly JobEvent[],
 ): Promise<readonly EventOutcome[]> {
-  const overridesOf = (body: Uint8Array) => changeField(messageOverrides(job, body, context.makeRequestId));
+  const overridesOf = async (body: Uint8Array) => changeField(await messageOverrides(context, job, body));
   const startAlone = async (event: JobEvent): Promise<EventOutcome> => {
     try {
-      return await startByEvent(context, { ...event, name: job.name }, overridesOf(event.body));
+      return await startByEvent(context, { ...event, name: job.name }, await overridesOf(event.body));
     } catch (error) {
       return { type: 'failed', error };
     }
   };
-  if (events.length === 1) return Promise.all(events.map(startAlone));
-  const prepared = prepareBatch(events, overridesOf);
+  // A large payload is submitted alone, so that no event overtakes it if its upload fails.
+  const large = events.findIndex(({ body }) => body.byteLength > RUN_OVERRIDES_BYTES_MAX);
+  const taken = large === -1 ? events : events.slice(0, Math.max(large, 1));
+  if (taken.length === 1) return Promise.all(taken.map(startAlone));
+  const prepared = await prepareBatch(taken, overridesOf);
   const runs = prepared.flatMap((one) => ('type' in one ? [] : [one]));
   const submitted = runs.length === 0 ? [] : await submitBatch(context, job.name, runs);
   const outcomes: EventOutcome[] = [];
@@ -119,15 +116,15 @@ export async function startByEvents(
 }
 
 /** Prepares as many events as fit in one entry. Invalid events become failed outcomes. */
-function prepareBatch(
+async function prepareBatch(
   events: readonly JobEvent[],
-  overridesOf: (body: Uint8Array) => Pick<EventRun, 'change'>,
-): readonly (EventRun | EventOutcome)[] {
+  overridesOf: (body: Uint8Array) => Promise<Pick<EventRun, 'change'>>,
+): Promise<readonly (EventRun | EventOutcome)[]> {
   const prepared: (EventRun | EventOutcome)[] = [];
   let bytes = 0;
   for (const { body, requestId, by } of events) {
     try {
-      const run = { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...overridesOf(body) };
+      const run = { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...(await overridesOf(body)) };
       bytes += Buffer.byteLength(JSON.stringify(run));
       if (bytes > BATCH_BYTES_MAX && prepared.length > 0) break;
       prepared.push(run);

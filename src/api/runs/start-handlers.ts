@@ -1,10 +1,10 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
+import { compactJson } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
-import { type RunOverrides, withoutSupplied } from '../../jobs/run.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
 import type { JobToRun, Submitted } from '../backend/backend.ts';
@@ -14,7 +14,7 @@ import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
-import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
 import { withJobToRun } from './job-to-run.ts';
 import {
   hasForeignBody,
@@ -28,6 +28,8 @@ import {
 } from './overrides.ts';
 import { admitOverrides } from './payload-policy.ts';
 import { writeFinishedRun } from './read-handlers.ts';
+import { releasedBody } from './released-requests.ts';
+import { storePayload } from './store-payload.ts';
 
 export const RUN_START_HANDLERS = {
   run: runJob,
@@ -38,15 +40,40 @@ export const RUN_START_HANDLERS = {
 async function runJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const wanted = hasForeignBody(request) ? null : readRequestedOverrides(request);
   if (wanted === null) return runWithoutOverrides(context, request);
-  return withJobToRun(context, request.name, (view, version) =>
-    runWithOverrides(context, request, wanted, { view, version }),
-  );
+  const payload = payloadText(request);
+  const sent = { wanted, payload, body: hashedBody(wanted, payload) };
+  try {
+    return await withJobToRun(context, request.name, (view, version) =>
+      runWithOverrides(context, request, sent, { view, version }),
+    );
+  } catch (error) {
+    if (request.requestId === undefined || !(error instanceof CodedError) || error.code !== 'invalid') throw error;
+    // The request may have been accepted before its job was edited, or before its start time passed.
+    const lookup = { type: 'run-job', name: request.name, isLookup: true } as const;
+    const isLater = (wanted['at'] ?? wanted['delay'] ?? '') !== '';
+    return awaitRun(context, request, lookup, { body: sent.body, isLater }).catch((other: unknown) => {
+      throw isReusedId(other) ? error : other;
+    });
+  }
+}
+
+interface SentRun {
+  readonly wanted: RequestFields;
+  readonly payload: string | undefined;
+  /** The result of `hashedBody`. */
+  readonly body: string;
+}
+
+/** What a repeated request must match. It depends neither on the job nor on the server's settings. */
+function hashedBody({ payload: _parsed, ...others }: RequestFields, payload = ''): string {
+  const fields = Object.entries(others).filter(([, value]) => !['""', '{}'].includes(JSON.stringify(value)));
+  return fields.length === 0 && payload === '' ? '' : `${JSON.stringify(fields)} ${compactJson(payload)}`;
 }
 
 async function runWithOverrides(
   context: ApiContext,
   request: ApiRequest,
-  wanted: RequestFields,
+  { wanted, payload, body }: SentRun,
   { view, version }: { readonly view: JobToRun; readonly version: CheckedVersion },
 ): Promise<ApiResponse> {
   const { name } = request;
@@ -65,14 +92,15 @@ async function runWithOverrides(
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job) } : {};
   const job = fullJob(view.job);
   const exact = withSuppliedTexts(job.inputs, given, () => decodeText(request.body, 'the body'));
-  const parsed = parseOverrides(job, exact, payloadText(request));
-  const change = admitOverrides(context, request, { job: name, requested: exact }, parsed);
+  const parsed = parseOverrides(job, exact, payload);
+  const admitted = admitOverrides(context, request, { job, requested: exact }, parsed);
+  const change = await storePayload(context, job, admitted);
   const isChanged = Object.keys(change).length > 0;
   return awaitRun(
     context,
     request,
     { type: 'run-job', name, ...(isChanged ? { change } : {}), ...time, ...terms, ...version },
-    { written, parsed },
+    { body, released: () => releasedBody(job, parsed, time.scheduledAtMs, written) },
   );
 }
 
@@ -94,30 +122,34 @@ function stopRun(context: ApiContext, request: ApiRequest): Promise<ApiResponse>
   return awaitRun(context, request, { type: 'stop-run', run: request.id });
 }
 
-/**
- * Submits the intent and, by default, waits for the run unless it is delayed. A client disconnect does not cancel the
- * run. For `written`, see `rawEnqueueOptions`. `parsed` are the overrides before `admitOverrides`, so that servers
- * with and without `--literal-payloads` recognise the same retries.
- */
+interface RunCall {
+  readonly body?: string;
+  /** Returns what a released build hashed in place of `body`. */
+  readonly released?: () => string;
+  /** The request has a start time or a delay, although the intent does not. */
+  readonly isLater?: boolean;
+}
+
+/** Submits the intent and, by default, waits for the run unless it is delayed. A disconnect does not cancel the run. */
 async function awaitRun(
   context: ApiContext,
   request: ApiRequest,
   intent: Intent,
-  { written = {}, parsed }: { readonly written?: object; readonly parsed?: RunOverrides } = {},
+  { body = '', released, isLater = false }: RunCall = {},
 ): Promise<ApiResponse> {
   const { wait, timeoutMs, again } = readRunQuery(request.query);
-  const isWaiting = wait === undefined ? !(await isDelayed(context, intent)) : wait === 'true';
+  const isWaiting = wait === undefined ? !isLater && !(await isDelayed(context, intent)) : wait === 'true';
   const { backend, clock } = context;
-  // Hash the overrides, since a retry must repeat them. Without any, the hashed text is empty, as in older builds.
-  const { change, scheduledAtMs } = intent.type === 'run-job' ? intent : {};
-  const terms = Object.keys(written).length === 0 ? [] : [written];
-  const isPlain = change === undefined && scheduledAtMs === undefined && terms.length === 0;
-  const body = isPlain ? '' : JSON.stringify([change && withoutSupplied(parsed ?? change), scheduledAtMs, ...terms]);
-  if (!isWaiting)
-    return runResponse(context, expectResult(await submit(context, request, intent, { body, again }), 'run'));
+  const send = async (waitMs?: number): Promise<Extract<Submitted, { readonly type: 'run' }>> => {
+    const result = await submit(context, request, intent, { body, again, waitMs });
+    if (result.type !== 'refused' || result.code !== 'request-id-reused' || released === undefined)
+      return expectResult(result, 'run');
+    return expectResult(await submit(context, request, intent, { body: released(), again, waitMs }), 'run');
+  };
+  if (!isWaiting) return runResponse(context, await send());
   return whileWaiting(context, async () => {
     const startedMs = clock.monotonic();
-    const result = expectResult(await submit(context, request, intent, { body, again, waitMs: timeoutMs }), 'run');
+    const result = await send(timeoutMs);
     if (result.finished !== undefined || clock.monotonic() - startedMs < timeoutMs) return runResponse(context, result);
     // The wait timed out. The run may have started since it was accepted, so try to refresh its state.
     const newest = await backend.run(result.run.id).catch(() => undefined);
@@ -178,7 +210,7 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
     throw invalid('exec', [fault]);
   }
   const parsed = parseOverrides(EXEC_JOB, { command, ...rest }, payloadText(request));
-  const change = admitOverrides(context, request, { job: EXEC_JOB.name, requested: rest }, parsed);
+  const change = admitOverrides(context, request, { job: EXEC_JOB, requested: rest }, parsed);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobToRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };
@@ -187,5 +219,8 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
   const tags = parseTags(change.tags ?? null);
   // Without a count in the tags, run on one node rather than on all that match.
   const targets = tags.type === 'tags' && tags.count !== null ? null : 1;
-  return awaitRun(context, own, { type: 'run-job', name: EXEC_JOB.name, change: { ...change, targets } });
+  const stored = await storePayload(context, EXEC_JOB, { ...change, targets });
+  // This job is never edited, so the released hash still serves.
+  const body = releasedBody(EXEC_JOB, { ...parsed, targets });
+  return awaitRun(context, own, { type: 'run-job', name: EXEC_JOB.name, change: stored }, { body });
 }

@@ -7,6 +7,7 @@ import { dispatchRequest } from '../dispatch.ts';
 import { CALLBACK_PATH, UNTIL_HEADER } from '../http-constants.ts';
 import { ignoredWarnings } from '../ignored-input.ts';
 import { jobPath } from '../job-json.ts';
+import { bodyBytesMaxOf } from '../json.ts';
 import { OPERATION_ENTRIES } from '../operation-table.ts';
 import { type ApiContext, type ApiRequest, type HookHeaders, type Operation, warningHeader } from '../request.ts';
 import { EXEC_JOB } from '../runs/start-handlers.ts';
@@ -86,7 +87,7 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
     instance.route({
       method,
       url,
-      ...(operation.name === 'hook' ? webhookRoute(context, operation) : {}),
+      ...(operation.name === 'hook' ? webhookRoute(context, operation) : { bodyLimit: bodyBytesMaxOf(operation) }),
       handler: async (request, reply) => {
         // The router accepts an empty parameter, which is really the list route with a trailing slash.
         if (Object.values(request.params as object).includes('')) return notFound(request, reply);

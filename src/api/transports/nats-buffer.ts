@@ -10,7 +10,7 @@
 import { pauseOn, type Timer } from '../../base/clock.ts';
 import { CodedError, type ErrorCode, messageOf, noSuch } from '../../base/errors.ts';
 import type { Job } from '../../jobs/job.ts';
-import { RUN_OVERRIDES_BYTES_MAX } from '../../jobs/run.ts';
+import { PAYLOAD_BYTES_MAX } from '../../jobs/run.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
 import { overlapMessage } from '../../scheduler/state/runs/apply-enqueue.ts';
 import { problem, problemOf } from '../problem.ts';
@@ -251,7 +251,7 @@ function isTransient(error: unknown): error is CodedError {
 
 function reasonOf(error: unknown, job: Job | undefined, { body }: JobMessage): DropReason {
   const code = error instanceof CodedError ? error.code : 'internal';
-  if (code === 'too-large' || (code === 'invalid' && body.byteLength > RUN_OVERRIDES_BYTES_MAX)) return 'too-large';
+  if (code === 'too-large' || (code === 'invalid' && body.byteLength > PAYLOAD_BYTES_MAX)) return 'too-large';
   if (code === 'invalid') return 'invalid';
   if (code === 'not-found' && job?.disabled === true) return 'disabled';
   return job !== undefined && messageOf(error) === overlapMessage(job) ? 'overlap' : 'refused';

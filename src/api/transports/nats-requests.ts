@@ -4,7 +4,7 @@ import { headers as createHeaders, Match, type NatsConnection } from 'nats';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { CALLER_HEADER, UNTIL_HEADER } from '../http-constants.ts';
-import { parseJson, shorten, writeJson } from '../json.ts';
+import { bodyBytesMaxOf, checkBodySize, parseJson, shorten, writeJson } from '../json.ts';
 import { problem, problemOf } from '../problem.ts';
 import type { ApiContext, ApiRequest, ApiResponse, Operation } from '../request.ts';
 import { limitHeader } from './header-limit.ts';
@@ -148,6 +148,7 @@ function readNatsRequest(operation: Operation, { headers, data: body }: ServiceM
     name: '',
     id: '',
   };
+  checkBodySize(body, bodyBytesMaxOf(operation));
   if (operation.body !== undefined || body.byteLength === 0) return bare;
   const value = parseJson(body);
   if (value === null || typeof value !== 'object' || Array.isArray(value))

@@ -1,6 +1,5 @@
 /** Reads a webhook delivery as its sender writes it: the proof of the secret, the event's name, its ID and its payload. */
 import { createHmac } from 'node:crypto';
-import { jsonOfText } from '../../jobs/runs/follow-executor.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { standardSignature } from '../../messages/webhook-signature.ts';
 import { isSameToken } from '../access/token-format.ts';
@@ -97,4 +96,12 @@ function eventName(given: string | undefined): string | undefined {
       .trim()
       .slice(0, EVENT_LENGTH_MAX) || undefined
   );
+}
+
+function jsonOfText(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
 }

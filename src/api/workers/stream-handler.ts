@@ -2,7 +2,7 @@
 import { CodedError } from '../../base/errors.ts';
 import type { WorkerAnswer, WorkerCall } from '../../executors/workers/worker-call.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
-import { BODY_BYTES_MAX, writeJson } from '../json.ts';
+import { LARGE_BODY_BYTES_MAX, writeJson } from '../json.ts';
 import { problemOf } from '../problem.ts';
 import type { ApiContext, ApiRequest, ApiResponse, LineChannel } from '../request.ts';
 import { awaitWork, deregisterIfRejected, workersOf, writeWorkerResponse } from './handlers.ts';
@@ -140,6 +140,7 @@ class LineReader {
   #keep(part: Uint8Array): void {
     this.#parts.push(part);
     this.#partBytes += part.byteLength;
-    if (this.#partBytes > BODY_BYTES_MAX) throw new CodedError('too-large', `a line exceeds ${BODY_BYTES_MAX} bytes`);
+    if (this.#partBytes > LARGE_BODY_BYTES_MAX)
+      throw new CodedError('too-large', `a line exceeds ${LARGE_BODY_BYTES_MAX} bytes`);
   }
 }

@@ -36,6 +36,12 @@ export function kindOf(executor: string): ExecutorKind | undefined {
   return Object.hasOwn(EXECUTORS, executor) ? EXECUTORS[executor as keyof typeof EXECUTORS] : undefined;
 }
 
+/** Returns the option that takes a run's payload. Every custom executor has a `payload` option. */
+export function payloadOptionOf(executor: string): ExecutorKind['payload'] {
+  const kind = kindOf(executor);
+  return kind === undefined ? { option: 'payload' } : kind.payload;
+}
+
 /** Whether a run's payload is any JSON value, which replaces the executor's `input`. */
 export function takesJson(executor: string): boolean {
   return kindOf(executor)?.payload?.isJson === true;

@@ -1,5 +1,5 @@
 /**
- * Event payloads that are stored apart from their run, because they are large or a list of gathered payloads. Each
+ * Payloads that are stored apart from their run, because they are large or a list of gathered payloads. Each
  * payload is one line of JSON, gzipped and cut into parts that fit in a Raft log entry. Concatenated gzip streams are
  * a gzip stream, so the state machine extends a list without reading it. Only the executing node unpacks the parts.
  */

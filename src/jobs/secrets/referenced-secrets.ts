@@ -2,7 +2,8 @@
 
 import { configWithFields } from '../executor-kinds/shell-fields.ts';
 import type { Job } from '../job.ts';
-import type { SuppliedOverrides } from '../run.ts';
+import type { RunOverrides } from '../run.ts';
+import { secretsOfPayload } from '../runs/payload-references.ts';
 import { defaultInputs, type InputValues } from '../values/inputs.ts';
 import { secretNames, secretNamesIn } from './references.ts';
 
@@ -18,10 +19,10 @@ export function secretsOfJob(job: Job): readonly string[] {
   ];
 }
 
-/** Returns the secrets that the caller's own values refer to, ignoring values that were copied from the job. */
-export function secretsOfCaller({ executor = '', executorConfig, supplied }: SuppliedOverrides): readonly string[] {
-  const options = supplied?.isJobInput === true ? [] : secretNames(executor, executorConfig ?? {});
-  return [...options, ...secretsOfValues(supplied?.inputs ?? {})];
+/** Returns the secrets that the caller's own values refer to. */
+export function secretsOfCaller(change: RunOverrides): readonly string[] {
+  const { executor = '', executorConfig, inputValues = {} } = change;
+  return [...secretNames(executor, executorConfig ?? {}), ...secretsOfPayload(change), ...secretsOfValues(inputValues)];
 }
 
 function secretsOfValues(values: InputValues): readonly string[] {

@@ -162,6 +162,11 @@ export function escapeExactly(text: string): string {
   return isJsonText(text) ? mapJsonStrings(text, escapeExactly, asWritten) : escapeReferences(text);
 }
 
+/** The inverse of `escapeExactly`, for a string without references. */
+export function unescapeExactly(text: string): string {
+  return fillText(text, () => '', asWritten);
+}
+
 /** Escapes a string so that `fillText` returns it, or equivalent JSON if it is JSON. */
 export function escapeReferences(text: string): string {
   if (WHOLE.test(text.trim())) return text.replace('secret:', () => '$secret:');
@@ -173,11 +178,6 @@ export function escapeReferences(text: string): string {
     });
   }
   return text.replace(INSIDE, (_all, signs: string, name: string) => `${signs}${signs}{secret:${name}}`);
-}
-
-/** Escapes every reference in converted payload options. Call it last: decoding the options afterwards could create a reference. */
-export function withoutReferences(config: ExecutorConfig): ExecutorConfig {
-  return mapTexts(config, escapeReferences) as ExecutorConfig;
 }
 
 function isJsonText(text: string): boolean {

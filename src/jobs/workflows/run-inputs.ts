@@ -1,24 +1,33 @@
 /** Finds the values of a job's inputs for one run, which a workflow run passes on to the job's descendants. */
 import type { Job } from '../job-fields.ts';
 import type { RunOverrides } from '../run.ts';
+import { withEscapedPayload } from '../runs/payload-references.ts';
+import { variablesOfRun } from '../runs/run-executor.ts';
 import { fillText, secretNamesIn } from '../secrets/references.ts';
-import { isJsonMap, type JsonMap } from '../values/field-types.ts';
+import type { JsonMap } from '../values/field-types.ts';
 import { defaultInputs, type InputValues, readInputs } from '../values/inputs.ts';
-import { readVariables } from '../values/variables.ts';
 
-/** A run's inputs are stored in its options: as fields of `input`, or as environment variables. */
-export function inputsOfRun({ inputs }: Job, change: RunOverrides | undefined): { readonly inputs?: InputValues } {
+export function inputsOfRun({ inputs }: Job, change: RunOverrides = {}): { readonly inputs?: InputValues } {
   if (inputs === null) return {};
-  const { input = null, env = '' } = change?.executorConfig ?? {};
-  const given = isJsonMap(input) ? input : readVariables(String(env));
+  const given = { ...change.payloadInputs, ...variablesOfRun(change), ...change.inputValues };
   // Other fields and variables are not inputs, so their validation errors are ignored.
   const values = Object.entries(readInputs(inputs, given, [])).map(([name, value]) => {
     if (typeof value === 'string') return [name, unescaped(value)] as const;
     // A number that is written as `1.10` stays text.
-    const text = (given as JsonMap)[name];
+    const text = given[name];
     return [name, typeof text === 'string' && text !== String(value) ? text : value] as const;
   });
   return { inputs: { ...defaultInputs(inputs), ...Object.fromEntries(values) } };
+}
+
+/** Notes the fields of a function's payload that set inputs, so that the state machine need not parse the payload. */
+export function withPayloadInputs(change: RunOverrides, isInput: (name: string) => boolean): RunOverrides {
+  if (change.acceptedFor !== 'function' || change.payload?.startsWith('{') !== true) return change;
+  const { payload = '{}' } = withEscapedPayload(change.acceptedFor, change);
+  const fields = Object.entries(JSON.parse(payload) as JsonMap).filter(
+    ([name, value]) => isInput(name) && typeof value !== 'object',
+  );
+  return fields.length === 0 ? change : { ...change, payloadInputs: Object.fromEntries(fields) as InputValues };
 }
 
 /** Descendants get their inputs literally, so escapes are removed here. A real reference stays text. */

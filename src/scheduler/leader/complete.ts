@@ -14,7 +14,7 @@ import type { JobOfRun } from '../../jobs/run.ts';
 import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
 import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
-import { RESPONSE_RETENTION_MS, storedResponse } from '../state/core/idempotency.ts';
+import { RESPONSE_RETENTION_MS, REUSED_ID, storedResponse } from '../state/core/idempotency.ts';
 import type { State } from '../state/core/state.ts';
 import { isUnchanged } from '../state/jobs/apply-jobs.ts';
 import type { ClientCommand, JobPut, Target } from '../state/model/command.ts';
@@ -62,6 +62,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
   const { request, intent } = call;
   const repeated = storedResponse(state, request, nowMs - RESPONSE_RETENTION_MS);
   if (repeated !== undefined) return { type: 'result', result: repeated };
+  if ('isLookup' in intent) return { type: 'result', result: REUSED_ID };
   // During a restore `apply` refuses every command, so propose the one that is cheapest to build.
   if (isRestoring(state) && intent.type !== 'restore')
     return command({ type: 'refuse', nowMs, request, name: '', uid: null, message: RESTORING_MESSAGE });

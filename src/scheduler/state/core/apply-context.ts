@@ -2,7 +2,7 @@ import type { Attributed } from '../../../jobs/caller.ts';
 import { causeOfRun, isOrderedRunId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { isRequestedCause, type JobOfRun, type RunOverrides } from '../../../jobs/run.ts';
-import { followExecutor } from '../../../jobs/runs/follow-executor.ts';
+import { executorOfRun } from '../../../jobs/runs/run-executor.ts';
 import { mentionsSecrets } from '../../../jobs/secrets/references.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { Command } from '../model/command.ts';
@@ -139,16 +139,11 @@ export function refused(code: Refusal['code'], message: string): Applied {
 }
 
 /** Returns the job with the run's overrides, which also apply to retries; undefined if the job was deleted. */
-export function jobOfRun(state: Pick<State, 'get'>, run: string, depthMax?: number): JobOfRun | undefined {
+export function jobOfRun(state: Pick<State, 'get'>, run: string): JobOfRun | undefined {
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
   const change = job === undefined ? undefined : overridesOfRun(state, run);
-  return job === undefined || change === undefined ? job : { ...job, ...currentOverrides(job, change, depthMax) };
-}
-
-/** Returns a run's stored overrides as they apply now. */
-export function currentOverrides(job: Job, change: RunOverrides, depthMax?: number): RunOverrides {
-  return change.executor === job.executor ? change : followExecutor(job, change, depthMax);
+  return job === undefined || change === undefined ? job : { ...job, ...change, executor: executorOfRun(job, change) };
 }
 
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */

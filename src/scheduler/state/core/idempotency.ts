@@ -36,6 +36,12 @@ const DROPPED_PER_ENTRY = 100;
 /** A response may expire this much early, so that the rows of short runs need not be appended again. */
 const EARLY_MS = 60_000;
 
+export const REUSED_ID: Refusal = {
+  type: 'refused',
+  code: 'request-id-reused',
+  message: 'this request id was used with another body lately: use a new id for a new request',
+};
+
 export function callOf(submission: Submission, callId: string, awaitsEnd = false): WriteCall {
   const { requestId, bodyHash, intent, by, again, cap } = submission;
   const key = {
@@ -89,14 +95,7 @@ export function storedResponse(state: State, request: RequestKey, sinceMs = kept
   const isAnother = own?.bodyHash === request.bodyHash && isRerunRequest(state, request, own);
   const row = isAnother ? refusal() : (own ?? refusal());
   if (row === undefined) return undefined;
-  if (row.bodyHash !== request.bodyHash) {
-    return {
-      type: 'refused',
-      code: 'request-id-reused',
-      message: 'this request id was used with another body lately: use a new id for a new request',
-    };
-  }
-  return rebuild(state, row, request);
+  return row.bodyHash === request.bodyHash ? rebuild(state, row, request) : REUSED_ID;
 }
 
 /** Whether the request asks to repeat its unsuccessful run. The run id in it makes duplicates harmless. */

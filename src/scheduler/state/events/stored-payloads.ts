@@ -1,14 +1,14 @@
 /**
- * Stores event payloads that do not fit in a run's row (`jobs/runs/stored-payload.ts`).
+ * Stores payloads that do not fit in a run's row (`jobs/runs/stored-payload.ts`).
  *
  *   stage-payload … ──► run-job, with the last part ──► used by the run and its retries ──► deleted with the last one
  *
- * A job's payloads have a quota. To stay within it, those of the oldest ended runs are deleted early, and such a run
- * cannot be retried. If active runs use the whole quota, new payloads are refused.
+ * A job's payloads have a quota. To stay within it, those of the oldest ended runs are deleted early, failures last,
+ * and such a run cannot be retried. If active runs use the whole quota, new payloads are refused.
  */
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { isFinished, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
+import { isFinished, isProblem, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
 import { EVENT_BYTES_MAX, joinParts } from '../../../jobs/runs/stored-payload.ts';
 import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -27,6 +27,9 @@ const JOINED_LENGTH_MAX = 64 * 1024;
 /** Deleting a part costs about as much as deleting this many ordinary rows. */
 const ROWS_PER_PART = 20;
 
+/** Takes the place of a run in `PayloadEntry.runs` until a batch's follow-up is started or refused. */
+const FOLLOW_UP = 'follow-up';
+
 type Owner = Pick<RunRow, 'id' | 'change'>;
 
 export function stagePayload(applying: ApplyContext, { name, id, index, data }: StagedPart): Applied {
@@ -43,9 +46,16 @@ export function stagePayload(applying: ApplyContext, { name, id, index, data }: 
 export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOverrides): Refusal | undefined {
   if (change?.storedPayload === undefined) return undefined;
   const { id, upload } = change.storedPayload;
-  if (upload !== undefined) return admitPart(applying, row, { id, index: upload.staged, data: upload.last });
+  if (upload !== undefined) {
+    const isStaged = (entryOf(applying.state, row.uid, id)?.parts ?? 0) === upload.staged;
+    // Parts are missing if there was no room for them.
+    const refusal = isStaged ? admitPart(applying, row, { id, index: upload.staged, data: upload.last }) : noRoom(row);
+    if (refusal !== undefined && entryOf(applying.state, row.uid, id)?.runs.length === 0)
+      deletePayload(applying, row.uid, id);
+    return refusal;
+  }
   if (entryOf(applying.state, row.uid, id) !== undefined) return undefined;
-  const message = 'the payload of the run was deleted to make room for newer ones: deliver the event again';
+  const message = 'the payload of the run was deleted to make room for newer ones: send it again';
   return { type: 'refused', code: 'conflict', message };
 }
 
@@ -83,16 +93,31 @@ export function gatherPayload(applying: ApplyContext, run: Owner, change: RunOve
 }
 
 export function holdPayload(state: State, { id, change }: Owner): void {
-  if (change?.storedPayload === undefined) return;
-  const [uid, key] = partsOfRun(id);
-  const entry = entryOf(state, uid, change.storedPayload.id);
-  if (entry !== undefined && !entry.runs.includes(key)) putEntry(state, uid, { ...entry, runs: [...entry.runs, key] });
+  if (change?.storedPayload !== undefined) hold(state, ...partsOfRun(id), change.storedPayload);
 }
 
 export function releasePayload(applying: ApplyContext, { id, change }: Owner): void {
-  if (change?.storedPayload === undefined) return;
-  const [uid, key] = partsOfRun(id);
-  const entry = entryOf(applying.state, uid, change.storedPayload.id);
+  if (change?.storedPayload !== undefined) release(applying, ...partsOfRun(id), change.storedPayload);
+}
+
+/** Like `completePayload`, for a follow-up of the job `uid`, whose run does not exist yet. */
+export function holdForFollowUp(applying: ApplyContext, uid: string, admitted: RunOverrides): RunOverrides {
+  const change = completePayload(applying, uid, admitted);
+  if (change.storedPayload !== undefined) hold(applying.state, uid, FOLLOW_UP, change.storedPayload);
+  return change;
+}
+
+export function releaseForFollowUp(applying: ApplyContext, uid: string, change: RunOverrides | undefined): void {
+  if (change?.storedPayload !== undefined) release(applying, uid, FOLLOW_UP, change.storedPayload);
+}
+
+function hold(state: State, uid: string, key: string, { id }: StoredPayload): void {
+  const entry = entryOf(state, uid, id);
+  if (entry !== undefined && !entry.runs.includes(key)) putEntry(state, uid, { ...entry, runs: [...entry.runs, key] });
+}
+
+function release(applying: ApplyContext, uid: string, key: string, { id }: StoredPayload): void {
+  const entry = entryOf(applying.state, uid, id);
   if (entry === undefined) return;
   const runs = entry.runs.filter((run) => run !== key);
   if (runs.length === 0) deletePayload(applying, uid, entry.id);
@@ -115,25 +140,36 @@ export function payloadParts(state: State, uid: string, id: string): readonly st
 
 function admitPart(
   applying: ApplyContext,
-  { uid, job }: JobRow,
+  row: JobRow,
   { id, index, data }: Omit<StagedPart, 'name'>,
 ): Refusal | undefined {
   const { state, loggedMs } = applying;
+  const { uid } = row;
   const isAbandoned = ({ runs, createdMs }: PayloadEntry): boolean =>
     runs.length === 0 && createdMs + ABANDONED_MS <= loggedMs;
   for (const entry of entriesOf(state, uid).filter(isAbandoned).slice(0, ABANDONED_PER_ENTRY))
     deletePayload(applying, uid, entry.id);
   if ((entryOf(state, uid, id)?.parts ?? 0) !== index)
     return { type: 'refused', code: 'conflict', message: 'the upload of the payload was interrupted: send it again' };
-  const hasEnded = (key: string): boolean => isFinished(state.get<RunRow>(keys.run(uid, key))?.state ?? 'cancelled');
+  const isEvictable = (entry: PayloadEntry, sparesFailures: boolean): boolean =>
+    entry.runs.length === 0
+      ? isAbandoned(entry)
+      : entry.runs.every((key) => {
+          const end = state.get<RunRow>(keys.run(uid, key))?.state ?? 'cancelled';
+          return key !== FOLLOW_UP && isFinished(end) && !(sparesFailures && isProblem(end));
+        });
   for (;;) {
     const entries = entriesOf(state, uid);
     const bytes = entries.reduce((sum, { storedBytes }) => sum + storedBytes, data.length);
     if (bytes <= STORED_BYTES_MAX && (index > 0 || entries.length < STORED_PAYLOADS_MAX)) return undefined;
-    const unused = entries.find((entry) => (entry.runs.length === 0 ? isAbandoned(entry) : entry.runs.every(hasEnded)));
-    if (unused === undefined) break;
+    const unused =
+      entries.find((entry) => isEvictable(entry, true)) ?? entries.find((entry) => isEvictable(entry, false));
+    if (unused === undefined) return noRoom(row);
     deletePayload(applying, uid, unused.id);
   }
+}
+
+function noRoom({ job }: JobRow): Refusal {
   const quota = `${STORED_PAYLOADS_MAX} payloads or ${STORED_BYTES_MAX / 1024 / 1024} MiB compressed`;
   const message = `the active runs of job '${job.name}' use all its room for large payloads (${quota}): try again when some have ended`;
   return { type: 'refused', code: 'overloaded', message };

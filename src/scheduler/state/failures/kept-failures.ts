@@ -5,7 +5,7 @@
  *   failure/<uid>/<n>   oldestFailure ◄──► … ◄──► newestFailure ◄── a run fails
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { isProblem, isRequestedCause } from '../../../jobs/run.ts';
+import { hasOwnInput, isProblem, isRequestedCause } from '../../../jobs/run.ts';
 import { isRepeatKey } from '../../../jobs/runs/repeat-key.ts';
 import { type ApplyContext, patchRun, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -24,7 +24,7 @@ export function isSubmitted({ cause, change }: RunRow): boolean {
 /** Whether the run has failed, and holds something that running the job again would not bring back. */
 export function isWorthKeeping(run: RunRow): boolean {
   if (!isProblem(run.state) || run.isStopped === true || !isSubmitted(run)) return false;
-  const hasInput = Object.keys(run.change?.executorConfig ?? {}).length > 0 || run.afterBatch !== undefined;
+  const hasInput = hasOwnInput(run.change) || run.afterBatch !== undefined;
   return hasInput || Object.keys(keysOfRun(run)).length > 0 || (run.batch !== undefined && run.scheduledAtMs === null);
 }
 

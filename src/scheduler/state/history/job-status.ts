@@ -2,7 +2,6 @@
 import type { JobStatus } from '../../../jobs/job.ts';
 import { hasPauseEnded } from '../../../jobs/pause.ts';
 import { hasFailed, type RunOverrides, type RunState } from '../../../jobs/run.ts';
-import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 import type { StatusRow } from '../model/status-row.ts';
@@ -15,8 +14,6 @@ const JOB_STATUS: Readonly<Record<RunState, JobStatus | null>> = {
   failed: 'failed',
   cancelled: 'failed',
 };
-/** Executor options that change a run's input but not its work: payloads and environment variables. */
-const INPUTS: ReadonlySet<string> = new Set(['payload', 'input', WRITTEN_INPUT, 'body', 'env']);
 
 type StatusUpdate = Partial<Pick<StatusRow, 'status' | 'failures' | 'paused' | 'taken'>>;
 
@@ -37,7 +34,7 @@ export function affectsStatus({ state: end, isStopped, change }: RunRow): boolea
 
 /** A run with another payload, environment or tags still does the job's work; one with another command does not. */
 export function isOwnWork(change: RunOverrides | undefined): boolean {
-  return Object.keys(change?.executorConfig ?? {}).every((option) => INPUTS.has(option));
+  return change?.executorConfig?.['command'] === undefined;
 }
 
 /** A success resets the count; a cancelled or missed run leaves it unchanged. */

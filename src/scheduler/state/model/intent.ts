@@ -28,6 +28,8 @@ export interface VersionCondition {
 export interface CheckedVersion {
   /** The `modifiedIndex` of that copy. If the job has another, the request is refused. */
   readonly checkedIndex?: number;
+  /** Only asks for the stored response to an earlier copy of the request. Refused as `request-id-reused` without one. */
+  readonly isLookup?: true;
 }
 
 export interface DesiredJob extends VersionCondition {

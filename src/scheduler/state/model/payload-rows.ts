@@ -1,4 +1,4 @@
-/** The rows of event payloads that are stored apart from their runs (`stored-payloads.ts`). */
+/** The rows of payloads that are stored apart from their runs (`stored-payloads.ts`). */
 
 /** `payloads/<uid>`: a job's stored payloads, oldest first. Absent if there are none. */
 export interface PayloadsRow {

@@ -6,9 +6,10 @@ import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isProblem, type RunOverrides, type RunState } from '../../../jobs/run.ts';
 import { type ApplyContext, addTimer, jobNamed, patchRun, removeTimer } from '../core/apply-context.ts';
+import { admitPayload, holdForFollowUp, releaseForFollowUp } from '../events/stored-payloads.ts';
 import type { FollowUpRequest, Refusal, RunOutcome } from '../model/intent.ts';
 import { RESTORED } from '../model/meta-fields.ts';
-import type { BatchMemberRow, BatchRow, FollowUp } from '../model/queue-rows.ts';
+import type { BatchMemberRow, BatchPartRow, BatchRow, FollowUp } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
 import { holdResults, releaseResults } from './batch-holds.ts';
@@ -42,12 +43,14 @@ export function newBatch(applying: ApplyContext, { uid, job }: JobRow, wanted?: 
 }
 
 function newFollowUp(
-  { state }: ApplyContext,
-  { name, invalidRuns, offsetMs = 0 }: FollowUpRequest,
+  applying: ApplyContext,
+  { name, change, invalidRuns, offsetMs = 0 }: FollowUpRequest,
 ): FollowUp | Refusal {
+  const { state } = applying;
   const row = jobNamed(state, name);
   if (row === undefined) return { type: 'refused', code: 'not-found', message: noSuch('job', name) };
-  return followUpRefusal(state, row) ?? { job: name, uid: row.uid, offsetMs, parts: 0, refusedRuns: invalidRuns };
+  const refusal = followUpRefusal(state, row) ?? admitPayload(applying, row, change);
+  return refusal ?? { job: name, uid: row.uid, offsetMs, parts: 0, refusedRuns: invalidRuns };
 }
 
 /** Whether a timer's id is that of a batch or a `member/` row. All other timer ids start with a job uid and a hyphen. */
@@ -78,8 +81,10 @@ export function addToBatch(applying: ApplyContext, id: string, part: BatchPart):
   storeBatch(applying, id, { ...row, runs: row.runs + added.length, isWhole: row.isWhole || isLast, ...listed });
 }
 
-function listPart({ state, signature }: ApplyContext, id: string, followUp: FollowUp, part: BatchPart): FollowUp {
-  const { added: runs, change } = part;
+function listPart(applying: ApplyContext, id: string, followUp: FollowUp, part: BatchPart): FollowUp {
+  const { state, signature } = applying;
+  const { added: runs } = part;
+  const change = part.change && holdForFollowUp(applying, followUp.uid, part.change);
   const first = followUp.parts === 0 ? { ...signature, ...(change === undefined ? {} : { change }) } : {};
   state.create(keys.batchPart(id, followUp.parts), { type: 'batch-part', runs, ...first });
   return { ...followUp, parts: followUp.parts + 1, refusedRuns: followUp.refusedRuns + part.refusedRuns };
@@ -140,7 +145,8 @@ export function isFollowUpDue({ endedMs, followUp }: BatchRow): boolean {
 export function recordFollowUp(applying: ApplyContext, id: string, outcome: RunOutcome): void {
   const { state, loggedMs, events } = applying;
   const row = state.get<BatchRow>(keys.batch(id)) as BatchRow;
-  const { job } = row.followUp as FollowUp;
+  const { job, uid } = row.followUp as FollowUp;
+  releaseForFollowUp(applying, uid, state.get<BatchPartRow>(keys.batchPart(id, 0))?.change);
   removeTimer(applying, id, row.endedMs as number);
   if (outcome.type === 'run') {
     state.put(keys.batch(id), withFollowUp(row, { run: outcome.run.id }));

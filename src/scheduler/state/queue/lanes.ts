@@ -8,6 +8,7 @@ import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
+import { executorTraits } from '../../../jobs/runs/run-executor.ts';
 import { jobRow, runRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { LaneRow } from '../model/queue-rows.ts';
@@ -20,11 +21,17 @@ import { purgeTrait } from './purged-runs.ts';
 /** The wait's run and job must exist. */
 export function laneOf(state: State, wait: WaitRow): string {
   const run = runRow(state, wait.run);
-  const { executor, executorConfig, node, tags, targets } = run.change ?? {};
-  // A run's options decide whether it follows a change of the job's executor (`follow-executor.ts`).
-  const options = executorConfig && Object.keys(executorConfig);
+  const { node, tags, targets } = run.change ?? {};
   const own = wait.ordinal === null ? runTraits(run, wait) : retryTraits(state, run, wait);
-  const traits = [executor, options, node, tags, targets, latestPauseMs(state, run), own, purgeTrait(state, run)];
+  const traits = [
+    executorTraits(run.change),
+    node,
+    tags,
+    targets,
+    latestPauseMs(state, run),
+    own,
+    purgeTrait(state, run),
+  ];
   const hash = traits.every((trait) => trait === undefined) ? '' : hashOfTraits(JSON.stringify(traits));
   return `${run.cause}${run.priority ?? 0}${hash}`;
 }

@@ -7,7 +7,6 @@ import { START_WITHIN_MS_MIN } from '../../../jobs/fields/run-fields.ts';
 import { forbidsOverlap, type Job } from '../../../jobs/job.ts';
 import { runsOnAllNodes } from '../../../jobs/placement/placement.ts';
 import { CAUSE } from '../../../jobs/run.ts';
-import { DEPTH_IN_APPLY } from '../../../jobs/runs/follow-executor.ts';
 import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
 import { type ApplyContext, jobOfRun, runRow, statusRow } from '../core/apply-context.ts';
 import { type JobRow, NEVER_MS, type RunRow, type WaitRow } from '../model/rows.ts';
@@ -70,7 +69,7 @@ export function waitDeadlines(
 
 /** Whether the wait is one target of an all-nodes run, which would never end if that node stayed away. */
 function isAllNodesTarget({ state }: ApplyContext, { run, ordinal }: Pick<WaitRow, 'run' | 'ordinal'>): boolean {
-  const job = ordinal === null ? undefined : jobOfRun(state, run, DEPTH_IN_APPLY);
+  const job = ordinal === null ? undefined : jobOfRun(state, run);
   return job !== undefined && runsOnAllNodes(job, state.meta.settings.defaultTargets);
 }
 

@@ -7,8 +7,7 @@ import type { FireReason } from '../../../jobs/fire.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { isCandidate, runsOnAllNodes } from '../../../jobs/placement/placement.ts';
-import { placementKey } from '../../../jobs/run.ts';
-import { DEPTH_IN_APPLY } from '../../../jobs/runs/follow-executor.ts';
+import { placementKey } from '../../../jobs/runs/run-executor.ts';
 import { type ApplyContext, jobOfRun, jobRow, patchRun, runRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
@@ -140,7 +139,7 @@ function mayNodeTakeTarget(state: State, waiting: WaitRow): boolean {
  */
 function isSkippedTarget({ state, loggedMs }: ApplyContext, waiting: WaitRow): boolean {
   const last = lastAttempt(state, waiting);
-  const job = jobOfRun(state, waiting.run, DEPTH_IN_APPLY);
+  const job = jobOfRun(state, waiting.run);
   if (waiting.tries > 0 || last === undefined || job === undefined) return false;
   if (!runsOnAllNodes(job, state.meta.settings.defaultTargets)) return false;
   const node = state.get<NodeRow>(keys.node(last.node));
@@ -149,7 +148,7 @@ function isSkippedTarget({ state, loggedMs }: ApplyContext, waiting: WaitRow): b
 }
 
 function isIneligible(state: State, { run }: WaitRow, last: ExecutionRow, node: NodeRow): boolean {
-  const job = jobOfRun(state, run, DEPTH_IN_APPLY);
+  const job = jobOfRun(state, run);
   if (!node.isOpen || node.isDrained === true || job === undefined) return true;
   return !isCandidate(node, job) || (node.session === last.session && DEPARTURE_REASONS.has(last.reason));
 }

@@ -1,8 +1,9 @@
 /** Applies `on_same_key` to a request whose deduplication key another run holds. */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
+import { hasPayload } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
-import { carriesPayload, mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
+import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
 import { type ApplyContext, runRow, secretsFlag } from '../core/apply-context.ts';
 import { canGather, gatherPayload } from '../events/stored-payloads.ts';
 import type { Refusal } from '../model/intent.ts';
@@ -73,7 +74,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
 
 /** Gives the merged overrides the stored payload that follows from the request, if any. */
 function withPayloadOf(applying: ApplyContext, run: RunRow, change: RunOverrides, merged: RunOverrides): RunOverrides {
-  if (merged.storedPayload === undefined || !carriesPayload(change)) return merged;
+  if (!hasPayload(change)) return merged;
   const { storedPayload: _replaced, ...others } = merged;
   const storedPayload = gatherPayload(applying, run, change);
   return storedPayload === undefined ? others : { ...others, storedPayload };

@@ -1,0 +1,42 @@
+/**
+ * Released builds hashed a request, and split a list of runs, after turning payloads into executor options. Their stored
+ * responses last as long as their runs, so a request whose ID seems to be reused is compared in that form too.
+ */
+import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
+import type { Job } from '../../jobs/job.ts';
+import type { RunOverrides } from '../../jobs/run.ts';
+import { optionsOfRun } from '../../jobs/runs/payload-options.ts';
+import { withEscapedPayload } from '../../jobs/runs/payload-references.ts';
+
+/** Returns the text that was hashed for a single run. `terms` are its enqueue options as they were written. */
+export function releasedBody(job: Job, change: RunOverrides, scheduledAtMs?: number, terms: object = {}): string {
+  const overrides = Object.keys(change).length === 0 ? undefined : asOptions(job, change);
+  const parts = [overrides, scheduledAtMs, ...(Object.keys(terms).length === 0 ? [] : [terms])];
+  return parts.every((part) => part === undefined) ? '' : JSON.stringify(parts);
+}
+
+/** Returns the text that was measured for a run or the follow-up of a list. */
+export function releasedItem(job: Job, item: { readonly change?: RunOverrides }): string {
+  const { change } = item;
+  if (change === undefined) return JSON.stringify(item);
+  const options = asOptions(job, withEscapedPayload(job.executor, change));
+  return JSON.stringify({ ...item, change: { ...options, supplied: suppliedOf(job, change) } });
+}
+
+function asOptions(job: Job, change: RunOverrides): object {
+  const { tags, node, targets } = change;
+  const executorConfig = optionsOfRun(job, change);
+  const options = Object.keys(executorConfig).length > 0 && { executor: job.executor, executorConfig };
+  return { ...options, tags, node, targets };
+}
+
+function suppliedOf({ executor }: Job, { payload, inputValues: inputs }: RunOverrides): object | undefined {
+  if (takesJson(executor)) return inputs && { inputs, ...(payload === undefined && { isJobInput: true }) };
+  if (payload?.startsWith('"') !== true) return undefined;
+  try {
+    const inner: unknown = JSON.parse(JSON.parse(payload));
+    return inner === null || typeof inner === 'string' ? undefined : { isText: true };
+  } catch {
+    return undefined;
+  }
+}

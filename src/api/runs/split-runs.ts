@@ -1,0 +1,52 @@
+/**
+ * Splits a list of runs into parts that each fit in a Raft log entry. Each part has its own stored response, so a
+ * repeated request must be split in the same way, on any server and after any edit of its job.
+ */
+import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
+
+/** The positions in the request of one part's runs. */
+export type Part = readonly number[];
+
+const PART_BYTES_MAX = 440_000;
+const RELEASED_BYTES_MAX = 400_000;
+const RELEASED_CHARACTERS_MAX = 300_000;
+
+/** `textOf` returns a run as it was written. `head` is the text of a follow-up, which goes into the first part. */
+export function splitRuns(places: Part, textOf: (place: number) => string, head: string): Part[] {
+  const parts: number[][] = [[]];
+  let bytes = head === '' ? 0 : entryBytesOf(head);
+  for (const place of places) {
+    const added = entryBytesOf(textOf(place));
+    if (parts.at(-1)?.length === COMMAND_ITEMS_MAX || (bytes > 0 && bytes + added > PART_BYTES_MAX)) {
+      parts.push([]);
+      bytes = 0;
+    }
+    parts.at(-1)?.push(place);
+    bytes += added;
+  }
+  return parts;
+}
+
+/** Like `splitRuns`, for the texts of `releasedItem`. */
+export function splitAsReleased(places: Part, textOf: (place: number) => string, head: string): Part[] {
+  const parts: number[][] = [[]];
+  let [bytes, characters] = [Buffer.byteLength(head), head.length];
+  for (const place of places) {
+    const text = textOf(place);
+    const count = parts.at(-1)?.length ?? 0;
+    bytes += Buffer.byteLength(text);
+    characters += text.length;
+    const isFull = count === COMMAND_ITEMS_MAX || bytes > RELEASED_BYTES_MAX || characters > RELEASED_CHARACTERS_MAX;
+    if (count > 0 && isFull) {
+      parts.push([]);
+      [bytes, characters] = [Buffer.byteLength(text), text.length];
+    }
+    parts.at(-1)?.push(place);
+  }
+  return parts;
+}
+
+/** An upper bound: a payload's fields can be stored again as inputs, and escapes can double their length. */
+function entryBytesOf(text: string): number {
+  return Buffer.byteLength(JSON.stringify(text)) * (text.includes('$$') ? 3 : 2);
+}

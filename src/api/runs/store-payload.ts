@@ -1,0 +1,61 @@
+/** Decides whether a payload stays in its run's row, and uploads it if not. Every source of runs calls this. */
+import { CodedError } from '../../base/errors.ts';
+import { sha256Hex } from '../../base/hash.ts';
+import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
+import { configWithFields } from '../../jobs/executor-kinds/shell-fields.ts';
+import type { Job, Json } from '../../jobs/job.ts';
+import { INPUT_BYTES_MAX } from '../../jobs/options/function-options.ts';
+import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
+import { optionsOfRun } from '../../jobs/runs/payload-options.ts';
+import { EVENT_BYTES_MAX, packPayload } from '../../jobs/runs/stored-payload.ts';
+import { inputText, WRITTEN_INPUT } from '../../jobs/values/raw-input.ts';
+import { withPayloadInputs } from '../../jobs/workflows/run-inputs.ts';
+import type { ApiContext } from '../request.ts';
+import { submit } from '../submit.ts';
+
+const ID_LENGTH = 24;
+/** A string's JSON has up to six bytes for each of its own, and two quotes. */
+const INLINE_JSON_BYTES_MAX = 6 * RUN_OVERRIDES_BYTES_MAX + 2;
+
+/** Returns the overrides to submit. With `isListed`, the payload becomes an item of a gathered array. */
+export async function storePayload(
+  context: ApiContext,
+  job: Job,
+  change: RunOverrides,
+  isListed = false,
+): Promise<RunOverrides> {
+  const { name, inputs } = job;
+  if (!isListed && fitsInRow(job, change))
+    return inputs === null ? change : withPayloadInputs(change, (field) => Object.hasOwn(inputs, field));
+  const { payload = 'null', ...others } = change;
+  const bytes = Buffer.byteLength(payload);
+  if (bytes > EVENT_BYTES_MAX)
+    throw new CodedError('too-large', `the payload has ${bytes} bytes as JSON, but the limit is ${EVENT_BYTES_MAX}`);
+  const id = sha256Hex(context.makeRequestId()).slice(0, ID_LENGTH);
+  const parts = packPayload(payload);
+  const request = { name, id: '', query: {}, body: new Uint8Array() };
+  for (const [index, data] of parts.slice(0, -1).entries()) {
+    const { type } = await submit(context, request, { type: 'stage-payload', name, id, index, data });
+    // The request is submitted all the same: it is refused for the same reason, unless it repeats an accepted one.
+    if (type === 'refused') break;
+  }
+  const upload = { staged: parts.length - 1, last: parts.at(-1) as string };
+  return { ...others, storedPayload: { id, bytes, ...(isListed && { count: 1 }), upload } };
+}
+
+/** Such a payload needs no quota, is shown by the API, and reaches nodes of every version. */
+export function fitsInRow(job: Job, change: RunOverrides): boolean {
+  if (change.payload === undefined) return true;
+  const bytes = Buffer.byteLength(change.payload);
+  if (bytes > INLINE_JSON_BYTES_MAX) return false;
+  if (!takesJson(job.executor))
+    return bytes <= RUN_OVERRIDES_BYTES_MAX || bytesOfValue(JSON.parse(change.payload)) <= RUN_OVERRIDES_BYTES_MAX;
+  if (job.inputs === null) return bytes <= INPUT_BYTES_MAX;
+  const config = configWithFields({ ...job, executorConfig: optionsOfRun(job, change) });
+  return Buffer.byteLength(inputText(config['input'] ?? null, config[WRITTEN_INPUT])) <= INPUT_BYTES_MAX;
+}
+
+/** A string is measured without its quotes and escapes. */
+export function bytesOfValue(value: Json): number {
+  return Buffer.byteLength(typeof value === 'string' ? value : JSON.stringify(value));
+}

@@ -1,0 +1,78 @@
+/**
+ * Secret references in payloads. A payload is stored as literal text unless it has a reference. Nodes resolve references
+ * in all options, so literal text is escaped on its way into an order.
+ *
+ * Executors differ in where they find references: in the values of a JSON input, anywhere in a text, never in base64.
+ */
+import { payloadOptionOf, takesJson } from '../executor-kinds/executor-kinds.ts';
+import type { ExecutorConfig } from '../options/option-reader.ts';
+import type { RunOverrides } from '../run.ts';
+import { escapeExactly, mentionsSecrets, secretNamesIn, unescapeExactly } from '../secrets/references.ts';
+import { inputText, WRITTEN_INPUT } from '../values/raw-input.ts';
+
+/** Takes overrides whose payload may have references and escapes, and returns them as they are stored. */
+export function readReferences(change: RunOverrides): RunOverrides {
+  if (change.payload?.includes('secret:') !== true) return change;
+  const marked = { ...change, hasReferences: true } as const;
+  if (secretsOfPayload(marked).length > 0) return marked;
+  return { ...change, payload: mapStrings(change.acceptedFor ?? '', change.payload, unescapeExactly) };
+}
+
+/** Whether the options that are built from the overrides can have references or escapes. */
+export function overridesMentionSecrets({ payload = '', executorConfig, inputValues }: RunOverrides): boolean {
+  return payload.includes('secret:') || mentionsSecrets(executorConfig, inputValues);
+}
+
+export function secretsOfPayload({ payload = '', hasReferences, acceptedFor = '' }: RunOverrides): readonly string[] {
+  if (hasReferences !== true) return [];
+  const names = new Set<string>();
+  mapStrings(acceptedFor, payload, (text) => {
+    for (const name of secretNamesIn(text)) names.add(name);
+    return text;
+  });
+  return [...names];
+}
+
+/** Escapes whatever `executor` would take for a reference, although it was none when the payload was accepted. */
+export function withEscapedPayload(executor: string, change: RunOverrides): RunOverrides {
+  const { payload, hasReferences, acceptedFor = '' } = change;
+  if (payload?.includes('secret:') !== true) return change;
+  const escapeLiteral = (text: string, isKey: boolean): string =>
+    hasReferences !== true || (isKey && takesJson(acceptedFor)) ? escapeExactly(text) : text;
+  return { ...change, payload: mapStrings(executor, payload, escapeLiteral) };
+}
+
+/** Inputs are escaped one by one, because an update by key can combine those of several callers. */
+export function withLiteralInputs(change: RunOverrides): RunOverrides {
+  return mapInputs(change, escapeExactly);
+}
+
+export function mapInputs(change: RunOverrides, map: (text: string) => string): RunOverrides {
+  if (change.inputValues === undefined) return change;
+  const entries = Object.entries(change.inputValues);
+  const mapped = entries.map(([name, value]) => [name, typeof value === 'string' ? map(value) : value]);
+  return { ...change, inputValues: Object.fromEntries(mapped) };
+}
+
+/** A key of `input` is never a reference, but would be taken for one in the JSON text that accompanies the value. */
+export function withLiteralKeys(config: ExecutorConfig): ExecutorConfig {
+  const { input = null, [WRITTEN_INPUT]: written } = config;
+  if (typeof written !== 'string' || !written.includes('secret:') || inputText(input, written) !== written)
+    return config;
+  const hide = (all: string, _string: string, colon?: string): string =>
+    colon === undefined ? all : all.replaceAll('secret:', 'secret\\u003a');
+  return { ...config, [WRITTEN_INPUT]: written.replace(STRING_OR_KEY, hide) };
+}
+
+const STRING_OR_KEY = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g;
+
+/** Maps the strings of a payload in which the executor could find a reference. */
+function mapStrings(executor: string, json: string, map: (text: string, isKey: boolean) => string): string {
+  const { isBase64 = false, isJson = false } = payloadOptionOf(executor) ?? {};
+  if (isBase64) return json;
+  return json.replace(STRING_OR_KEY, (all: string, quoted: string, colon: string = '') => {
+    const isKey = colon !== '';
+    if (!quoted.includes('secret:') || (isKey && isJson)) return all;
+    return JSON.stringify(map(JSON.parse(quoted) as string, isKey)) + colon;
+  });
+}
