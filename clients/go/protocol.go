@@ -78,6 +78,8 @@ type assignment struct {
 	Again bool `json:"again"`
 	// A number or null. It is absent if the server is too old to take attempts back.
 	LeaseMs json.RawMessage `json:"lease_ms"`
+	// MaxResultBytes is 0 if the server is too old to announce it.
+	MaxResultBytes int `json:"max_result_bytes"`
 }
 
 func (a assignment) lease() time.Duration {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	requestBytesMax  = 1 << 20
+	requestBytesMax  = 2 << 20
 	responseBytesMax = 256 << 20
 	requestTimeout   = 15 * time.Second
 	// Shorter timeout if there is another server to try.

@@ -133,7 +133,7 @@ func (w *worker[P, R]) execute(ctx context.Context, task assignment, e *executio
 			fail(err)
 		} else {
 			end = &ending{}
-			end.Result, output = attempt.EncodeResult(result)
+			end.Result, output = attempt.EncodeResult(result, task.MaxResultBytes)
 		}
 		return nil
 	})

@@ -52,7 +52,8 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemDefinition>> = {
   'too-large': {
     status: 413,
     title: 'Too large',
-    meaning: 'A job or job list exceeds 512 KiB, a list has more than 500 jobs, or a body exceeds 1 MiB.',
+    meaning:
+      'A job or job list exceeds 512 KiB, a list has more than 500 jobs, or a body exceeds 1 MiB (2 MiB with runs or results).',
   },
   'request-id-reused': {
     status: 422,

@@ -1,4 +1,5 @@
 import { AttemptFailure } from '../executors/attempt-failure.ts';
+import { RESULT_BYTES_MAX } from '../executors/result-limits.ts';
 import { progressOf, type WorkProgress } from '../jobs/runs/progress.ts';
 import { Attempt } from './work/attempt.ts';
 import type { Task } from './work/port.ts';
@@ -38,6 +39,7 @@ export async function runHandler<Payload, Result>(
     execution: `${run}-${number}`,
     attempt: number,
     fence: number,
+    max_result_bytes: RESULT_BYTES_MAX,
     scheduled_at: null,
     parents: [],
     again: false,

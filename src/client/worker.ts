@@ -19,7 +19,7 @@ import type { Task, WorkerPort } from './work/port.ts';
 import { Streaming } from './work/streaming.ts';
 
 /** The second argument of a worker's handler. */
-export interface WorkContext extends Omit<Task, 'input' | 'again' | 'timeout_ms' | 'lease_ms'> {
+export interface WorkContext extends Omit<Task, 'input' | 'again' | 'timeout_ms' | 'lease_ms' | 'max_result_bytes'> {
   /** Aborted when the attempt must stop. The server then waits for the job's `grace` period. */
   readonly signal: AbortSignal;
   /** Appends a line to the run's output. */

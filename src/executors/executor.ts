@@ -91,7 +91,7 @@ export interface Ending {
   readonly exitCode: number | null;
   /** A signal name such as `SIGKILL`. */
   readonly signal: string | null;
-  /** JSON text of at most 64 KiB; null if there is no result or the attempt failed. */
+  /** JSON text of at most 1 MiB; null if there is no result or the attempt failed. */
   readonly result: string | null;
   readonly retryInMs?: RetryHint;
   readonly excuse?: Excuse;

@@ -4,13 +4,13 @@
  * process. A finish is the report of how an attempt ended, and a tail is the last part of its output.
  */
 import { crc32Of } from '../base/hash.ts';
-import type { Finish } from '../jobs/execution.ts';
+import type { Finish, ResultPart } from '../jobs/execution.ts';
 import type { MachineStart } from '../jobs/machine-boot.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { OutputPart, OutputRange, Task } from './executor.ts';
 import type { OrderedPayload } from './ordered-payload.ts';
 
-export type { Finish };
+export type { Finish, ResultPart };
 
 /** An attempt that a committed entry has assigned to this node. */
 export interface ExecuteItem
@@ -119,6 +119,7 @@ export type FromNode =
    * more, so anything still active in this session never started. Resent for a while, until `left` arrives.
    */
   | { readonly type: 'leave'; readonly node: string; readonly boot: number; readonly session: number }
+  | { readonly type: 'result-part'; readonly node: string; readonly boot: number; readonly part: ResultPart }
   /** Resent until acknowledged. */
   | { readonly type: 'finish'; readonly node: string; readonly boot: number; readonly finishes: readonly Finish[] };
 

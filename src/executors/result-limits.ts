@@ -1,11 +1,13 @@
 /** Checks a job's result against the limits on size and nesting, and omits a result that exceeds them. */
 
-/** Results are stored in the replicated state, so they must be small. */
 import { messageOf } from '../base/errors.ts';
 import { compactJson } from '../base/json/json-parts.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/decode.ts';
+import { RESULT_TOO_LARGE } from '../jobs/execution.ts';
 
-export const RESULT_BYTES_MAX = 64 * 1024;
+export const RESULT_BYTES_MAX = 1024 * 1024;
+/** The limit of released servers. A larger result travels and is stored in parts (`result-parts.ts`). */
+export const INLINE_RESULT_BYTES_MAX = 64 * 1024;
 
 /** A result that cannot be kept is omitted and the run still succeeds, because a retry would repeat the work. */
 export interface KeptResult {
@@ -19,7 +21,7 @@ export interface KeptResult {
 export const NO_RESULT: KeptResult = { result: null, reason: '', note: '' };
 
 /** `write` produces the JSON text and may throw. */
-export function keepResult(write: () => string | undefined): KeptResult {
+export function keepResult(write: () => string | undefined, bytesMax = RESULT_BYTES_MAX): KeptResult {
   let result: string | undefined;
   try {
     result = write();
@@ -28,8 +30,8 @@ export function keepResult(write: () => string | undefined): KeptResult {
   }
   if (result === undefined) return omittedResult('result not JSON', 'it has no JSON form');
   const bytes = Buffer.byteLength(result);
-  if (bytes > RESULT_BYTES_MAX)
-    return omittedResult('result too large', `it has ${bytes} bytes of JSON, at most ${RESULT_BYTES_MAX} are kept`);
+  if (bytes > bytesMax)
+    return omittedResult(RESULT_TOO_LARGE, `it has ${bytes} bytes of JSON, at most ${bytesMax} are kept`);
   const depth = depthOfJson(result);
   if (depth > JSON_DEPTH_MAX)
     return omittedResult('result too deep', `it is nested ${depth} levels deep, at most ${JSON_DEPTH_MAX} are kept`);
@@ -46,11 +48,11 @@ export class RawJsonResult {
 }
 
 /** Like `keepResult`, for existing JSON text. Preserves large numbers. */
-export function keepRawResult(text: string): KeptResult {
+export function keepRawResult(text: string, bytesMax = RESULT_BYTES_MAX): KeptResult {
   return keepResult(() => {
     JSON.parse(text);
     return compactJson(text);
-  });
+  }, bytesMax);
 }
 
 export function omittedResult(reason: string, why: string): KeptResult {

@@ -10,8 +10,9 @@ import { selectableExecutors } from '../jobs/placement/node-executors.ts';
 import { progressOf } from '../jobs/runs/progress.ts';
 import { capRetryDelayMs } from '../jobs/runs/retry.ts';
 import type { FromNode, NodeFacts, NodeState, OutputChunk, PartResponse } from './protocol.ts';
-import { keepRawResult, NO_RESULT } from './result-limits.ts';
+import { INLINE_RESULT_BYTES_MAX, keepRawResult, NO_RESULT } from './result-limits.ts';
 import { FINISH_TAIL_BYTES } from './results/finishes.ts';
+import { RESULT_PART_LENGTH, RESULT_PARTS_MAX } from './results/result-parts.ts';
 import type { StreamChange } from './streams.ts';
 import { OUTPUT_BYTES_MAX } from './task-of-item.ts';
 
@@ -41,6 +42,12 @@ export function readAgentReport(message: Fields, agent: Agent, boot: number): Fr
     }
     case 'leave':
       return { type: 'leave', node, boot, session };
+    case 'result-part': {
+      const { execution, index, text: json }: Fields = Object(message['part']);
+      if (!isExecutionId(execution)) return undefined;
+      const part = { execution, index: count(index, RESULT_PARTS_MAX - 1), text: text(json, RESULT_PART_LENGTH) };
+      return { type: 'result-part', node, boot, part };
+    }
     case 'finish':
       return {
         type: 'finish',
@@ -104,7 +111,7 @@ function readFinish(value: unknown, reporter: string): readonly Finish[] {
   const { execution, startedAtMs, exitCode, signal, result, retryInMs, excuse } = fields;
   const outcome = EXECUTION_OUTCOMES.find((known) => known === fields['outcome']);
   if (!isExecutionId(execution) || outcome === undefined) return [];
-  const kept = typeof result === 'string' ? keepRawResult(result) : NO_RESULT;
+  const kept = typeof result === 'string' ? keepRawResult(result, INLINE_RESULT_BYTES_MAX) : NO_RESULT;
   const finish: Finish = {
     execution,
     reporter,
@@ -115,6 +122,7 @@ function readFinish(value: unknown, reporter: string): readonly Finish[] {
     exitCode: Number.isSafeInteger(exitCode) ? (exitCode as number) : null,
     signal: signal === null ? null : printable(signal),
     result: kept.result,
+    ...(fields['resultParts'] === undefined ? {} : { resultParts: count(fields['resultParts'], RESULT_PARTS_MAX) }),
     ...(retryInMs === undefined ? {} : { retryInMs: retryInMs === null ? null : capRetryDelayMs(count(retryInMs)) }),
     ...(excuse === 'snooze' || excuse === 'shutdown' || excuse === 'shared-loss' ? { excuse } : {}),
     outputTail: text(fields['outputTail'], FINISH_TAIL_BYTES),

@@ -22,6 +22,15 @@ export const SNOOZED = 'snoozed';
 /** How long a worker may be silent before its attempts are lost: the default and the minimum of a job's `lease`. */
 export const WORKER_TIMEOUT_MS = 15_000;
 
+export const RESULT_TOO_LARGE = 'result too large';
+
+/** A piece of a large result's JSON text. */
+export interface ResultPart {
+  readonly execution: string;
+  readonly index: number;
+  readonly text: string;
+}
+
 /** Limit for a failure reason supplied by user code. */
 export const REASON_CHARACTERS_MAX = 200;
 
@@ -52,6 +61,8 @@ export interface Finish {
   readonly exitCode: number | null;
   readonly signal: string | null;
   readonly result: string | null;
+  /** The result was sent ahead in this many parts. Unless they are stored, it is omitted as `RESULT_TOO_LARGE`. */
+  readonly resultParts?: number;
   /** What the job's code asked for about a retry. */
   readonly retryInMs?: RetryHint;
   readonly excuse?: Excuse;

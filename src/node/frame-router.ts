@@ -90,6 +90,7 @@ const REPORTS: Handlers<FromNode> = {
   hello: toScheduler,
   heartbeat: toScheduler,
   leave: toScheduler,
+  'result-part': toScheduler,
   finish: toScheduler,
 };
 

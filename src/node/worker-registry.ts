@@ -219,8 +219,10 @@ export class WorkerRegistry {
   #send(server: string, message: WorkerRelayMessage, onUnheard?: () => void): void {
     const { transport } = this.#options;
     const [task] = (message.type === 'worker-answer' && message.answer?.start) || [];
-    if (task === undefined || !isLargeTask(task)) transport?.send(server, 'exec', encodeFrame(message), onUnheard);
-    else for (const fragment of fragmentsOf(encodeFrame(message))) transport?.send(server, 'exec', fragment);
+    const isLarge = message.type === 'worker-call' || (task !== undefined && isLargeTask(task));
+    const body = encodeFrame(message);
+    for (const [index, frame] of (isLarge ? fragmentsOf(body) : [body]).entries())
+      transport?.send(server, 'exec', frame, index === 0 ? onUnheard : undefined);
   }
 
   async #takeOver(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {

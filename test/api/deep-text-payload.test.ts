@@ -1,7 +1,7 @@
 /** A string payload may contain JSON of any depth, which must never be processed as a value. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mergeRunOverrides } from '../../src/jobs/runs/merge-overrides.ts';
+import { convertOverrides } from '../../src/format-1/convert-overrides.ts';
 import { withoutPlainSecrets } from '../../src/jobs/secrets/plain-secrets.ts';
 import { overrides } from './run-overrides.ts';
 
@@ -20,12 +20,10 @@ test('it stays a string after an update and two changes of executor', async () =
   assert.equal(api.configOf(reply)['input'], payload);
 });
 
-test('an update stores the same row as in released builds of feature level 10', () => {
-  const waiting = { executor: 'http', executorConfig: { body: nested(40) } };
+test('a converted run keeps it as a string', () => {
+  const { payload } = convertOverrides({ executor: 'http', executorConfig: { body: nested(40) } });
 
-  const merged = mergeRunOverrides(waiting, { executor: 'worker' });
-
-  assert.equal(typeof merged === 'object' && JSON.stringify(merged.executorConfig?.['input']), nested(40));
+  assert.equal(payload, JSON.stringify(nested(40)));
 });
 
 test('it is masked whole for readers who may not see secrets', () => {

@@ -61,7 +61,7 @@ test('only a batch with then may be empty, and the follow-up keeps the text of i
     [plain.status, reply.status, at(reply.json, 'follow_up'), by?.token],
     [400, 202, 'report', 'runner'],
   );
-  assert.deepEqual(change?.executorConfig, { payload: btoa('12345678901234567890'), env: 'version=1.10' });
+  assert.deepEqual([change?.payload, change?.inputValues], ['12345678901234567890', { version: '1.10' }]);
 });
 
 test('a batch shows that its follow-up waits, and then its run or its refusal', async () => {

@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compactJson } from '../../src/base/json/json-parts.ts';
 import { executeItem } from '../../src/dispatcher/orders.ts';
+import { payloadOptionOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { ExecutorConfig } from '../../src/jobs/options/option-reader.ts';
-import { payloadJson } from '../../src/jobs/runs/follow-executor.ts';
+import { inputText, WRITTEN_INPUT } from '../../src/jobs/values/raw-input.ts';
 import { fc } from '../helpers/seed.ts';
 import { SimLog } from '../sim/sim-platform.ts';
 import { at } from './http-transport.ts';
@@ -43,7 +44,11 @@ async function serverWith(job: object, isLiteral = true) {
 }
 
 function received(executor: string, executorConfig: ExecutorConfig, isText = false): string {
-  return compactJson(payloadJson({ executor, executorConfig, ...(isText && { supplied: { isText } }) }) ?? '');
+  const { option = '', isJson, isBase64 } = payloadOptionOf(executor) ?? {};
+  const value = executorConfig[option] ?? null;
+  if (isJson === true) return compactJson(inputText(value, executorConfig[WRITTEN_INPUT]));
+  const plain = Buffer.from(String(value), isBase64 === true ? 'base64' : 'utf8').toString();
+  return isText ? JSON.stringify(plain) : plain;
 }
 
 const token = fc.constantFrom<TokenName>('admin', 'runner', 'scoped-runner', 'scoped-operator');

@@ -81,7 +81,7 @@ function setup({ job = {}, limits }: Options = {}) {
     machine
       .openRuns(uid)
       .toSorted((left, right) => left.group.localeCompare(right.group))
-      .map((run) => run.change?.executorConfig?.['body']);
+      .map((run) => JSON.parse(run.change?.payload ?? 'null'));
   return { machine, uid, buffer, intents, outage, dropped, warnings, publish, pass, statuses, payloads };
 }
 
@@ -187,7 +187,7 @@ test('a blocked job that has filled the buffer gives way to other jobs, and keep
 test('a bad message is dropped with its reason, and the rest of its batch is accepted', async () => {
   const { dropped, publish, pass, statuses } = setup();
 
-  publish(['a', 'b', 'x'.repeat(70_000), Uint8Array.of(0xff, 0, 0x80), 'c']);
+  publish(['a', 'b', 'x'.repeat(1_100_000), Uint8Array.of(0xff, 0, 0x80), 'c']);
   publish(['d'], 'deleted');
   await pass();
 

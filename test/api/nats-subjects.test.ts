@@ -9,6 +9,7 @@ import { SystemClock } from '../../src/base/system-clock.ts';
 import { noMetrics } from '../../src/base/telemetry.ts';
 import { natsSubjects } from '../../src/jobs/fields/start-fields.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
+import { payloadOptions } from '../../src/jobs/runs/payload-options.ts';
 import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import { until } from '../helpers/dev-node.ts';
 import { isHeard, startNatsServer } from '../helpers/nats-server.ts';
@@ -45,7 +46,7 @@ function started(backend: FakeBackend): readonly string[] {
 }
 
 function payloadOf(change: RunOverrides | undefined): string {
-  return Buffer.from(String(change?.executorConfig?.['payload']), 'base64').toString();
+  return String(payloadOptions('http', {}, change?.payload ?? 'null')['body']);
 }
 
 async function untilStarted(backend: FakeBackend, count: number): Promise<readonly string[]> {

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fullJob } from '../../src/jobs/job.ts';
+import type { RunOverrides } from '../../src/jobs/run.ts';
+import { optionsOfRun } from '../../src/jobs/runs/payload-options.ts';
 import { WRITTEN_INPUT } from '../../src/jobs/values/raw-input.ts';
 import { jobView, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
@@ -7,8 +10,10 @@ import { at, setup } from './http-transport.ts';
 function door(executor = 'shell', executorConfig: Record<string, string> = { command: 'date', env: 'A=1' }) {
   const { call, backend } = setup();
   const view = jobView('a');
-  backend.stored.set('a', { ...view, job: { ...view.job, executor, executorConfig } });
-  return { call, backend, change: () => at(backend.submissions[0]?.intent, 'change') };
+  const job = { ...view.job, executor, executorConfig };
+  backend.stored.set('a', { ...view, job });
+  const change = () => at(backend.submissions[0]?.intent, 'change') as RunOverrides;
+  return { call, backend, change, options: () => optionsOfRun(fullJob(job), change()) };
 }
 
 test('a run can have another command, further variables, an input and other tags than its job', async () => {
@@ -22,8 +27,14 @@ test('a run can have another command, further variables, an input and other tags
   });
 
   assert.deepEqual([reply.status, reply.headers['carillon-warning']], [200, undefined]);
-  const executorConfig = { command: 'cat', shell: 'true', env: 'B=2', payload: 'aGVsbG8=' };
-  assert.deepEqual(change(), { executor: 'shell', executorConfig, tags: { role: 'db:1' } });
+  const executorConfig = { command: 'cat', shell: 'true', env: 'B=2' };
+  assert.deepEqual(change(), {
+    executor: 'shell',
+    executorConfig,
+    payload: '"hello"',
+    acceptedFor: 'shell',
+    tags: { role: 'db:1' },
+  });
 });
 
 test('a payload is the input of a function and the body of a request', async () => {
@@ -33,8 +44,8 @@ test('a payload is the input of a function and the body of a request', async () 
   await functionJob.call('POST', '/v1/jobs/a', { payload: { day: 3 } });
   await httpJob.call('POST', '/v1/jobs/a', { payload: { day: 3 } });
 
-  assert.deepEqual(at(functionJob.change(), 'executorConfig'), { input: { day: 3 } });
-  assert.deepEqual(at(httpJob.change(), 'executorConfig'), { body: '{"day":3}' });
+  assert.deepEqual(functionJob.options(), { input: { day: 3 } });
+  assert.deepEqual(httpJob.options(), { body: '{"day":3}' });
 });
 
 test('a payload has the digits that were written, for each executor', async () => {
@@ -47,7 +58,7 @@ test('a payload has the digits that were written, for each executor', async () =
 
   for (const { call } of jobs) await call('POST', '/v1/jobs/a/run', `{"payload": ${written}}`);
 
-  const [input, request, shell] = jobs.map(({ change }) => at(change(), 'executorConfig') as Record<string, string>);
+  const [input, request, shell] = jobs.map(({ options }) => options() as Record<string, string>);
   assert.equal(input?.[WRITTEN_INPUT], written);
   assert.equal(request?.['body'], written);
   assert.equal(Buffer.from(shell?.['payload'] ?? '', 'base64').toString(), written);
@@ -110,7 +121,7 @@ test('null is an input of a function, and nothing to all others', async () => {
   await functionJob.call('POST', '/v1/jobs/a/run', { payload: null });
   await shellJob.call('POST', '/v1/jobs/a/run', { payload: null });
 
-  assert.deepEqual(at(functionJob.change(), 'executorConfig'), { input: null });
+  assert.deepEqual(functionJob.options(), { input: null });
   assert.deepEqual(shellJob.backend.submissions[0]?.intent, { type: 'run-job', name: 'a' });
 });
 
@@ -118,13 +129,13 @@ test('more than a run may be given is refused with the largest field, its size a
   const { call, backend } = door();
   const half = 'x'.repeat(40_000);
 
-  const large = await call('POST', '/v1/jobs/a/run', { payload: 'x'.repeat(70_000) });
-  const together = await call('POST', '/v1/exec', { payload: `${half}x`, command: half });
+  const large = await call('POST', '/v1/jobs/a/run', { payload: 'x'.repeat(1_048_577) });
+  const together = await call('POST', '/v1/exec', { command: `${half}x`, node: half });
 
   assert.deepEqual([large.status, together.status, backend.submissions.length], [400, 400, 0]);
-  const allowed = 'allowed: 65536 bytes for all overrides of a run';
-  assert.equal(at(large.json, 'detail'), `the run of job a: payload: has 70000 bytes; ${allowed}`);
-  assert.match(String(at(together.json, 'detail')), /payload: has 40001 bytes, with the other fields 80001; allowed/);
+  const allowed = 'allowed: 1048576 bytes for a payload';
+  assert.equal(at(large.json, 'detail'), `the run of job a: payload: has 1048577 bytes; ${allowed}`);
+  assert.match(String(at(together.json, 'detail')), /command: has 40001 bytes, with the other fields 80001; allowed/);
 });
 
 test('what a run was given stands in the run, and not in lists of runs', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Labels, noMetrics } from '../../src/base/telemetry.ts';
+import { payloadOptions } from '../../src/jobs/runs/payload-options.ts';
 import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import { jobView, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
@@ -11,7 +12,9 @@ test('the payloads of many runs keep numbers that JavaScript would round', async
   const payloads: unknown[] = [];
   backend.submit = async ({ intent }: Submission) => {
     assert.ok(intent.type === 'run-jobs');
-    const coded = intent.runs.map(({ change }) => String(change?.executorConfig?.['payload']));
+    const coded = intent.runs.map(({ change }) =>
+      String(payloadOptions('shell', {}, change?.payload ?? 'null')['payload']),
+    );
     payloads.push(...coded.map((text) => Buffer.from(text, 'base64').toString()));
     const runs = intent.runs.map(() => ({ type: 'run', run: runView('0-2a-hrun0', { state: 'pending' }) }) as const);
     return { type: 'runs', batch: 'm1', runs };

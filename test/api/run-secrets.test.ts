@@ -10,7 +10,8 @@ test('a server that takes a worker over knows the secrets of its runs, those of 
     machine.submit({ type: 'set-record', kind: 'secret', name, value: { sealed: `sealed ${name}` } });
   machine.put({ executor: 'worker', executorConfig: { input: '{"key":"secret:door"}' } });
   const begin = (input?: string) => {
-    const change = input === undefined ? {} : { change: { executor: 'worker', executorConfig: { input } } };
+    const change =
+      input === undefined ? {} : { change: { payload: input, acceptedFor: 'worker', hasReferences: true as const } };
     const result = machine.submit({ type: 'run-job', name: 'job', ...change });
     assert.ok(result.type === 'run');
     return result.run.id;

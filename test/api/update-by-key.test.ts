@@ -43,9 +43,9 @@ test('an update of one input keeps the payload, the other inputs, the tags and t
 
   const reply = await api.run('runner', { ...UPDATE, inputs: { size: 'a,b' } });
 
-  const executorConfig = { payload: btoa('old'), env: '{"city":"Paris","size":"a,b"}' };
+  const data = { payload: '"old"', inputValues: { city: 'Paris', size: 'a,b' }, acceptedFor: 'shell' };
   const placement = { tags: { a: 'b' }, node: 'n1', targets: 1 };
-  assert.deepEqual(rowOf(api, reply).change, { executor: 'shell', executorConfig, ...placement });
+  assert.deepEqual(rowOf(api, reply).change, { ...data, ...placement });
 });
 
 test('updates within one run-many request are merged too', async () => {
@@ -56,7 +56,8 @@ test('updates within one run-many request are merged too', async () => {
 
   await api.ask('runner', 'POST', '/v1/jobs/job/runs', { runs });
 
-  assert.deepEqual(rowOf(api, first).change?.executorConfig, { env: 'DRY_RUN=1,city=Paris', payload: btoa('new') });
+  const { executorConfig, inputValues, payload } = rowOf(api, first).change ?? {};
+  assert.deepEqual([executorConfig, inputValues, payload], [{ env: 'DRY_RUN=1' }, { city: 'Paris' }, '"new"']);
 });
 
 for (const [what, calls, input] of [
@@ -103,7 +104,7 @@ test('an update drops options for the executor that the job had before', async (
 
   const reply = await api.run('runner', { ...UPDATE, payload: 1 });
 
-  assert.deepEqual(rowOf(api, reply).change, { executor: 'function', executorConfig: { input: 1 }, tags: { a: 'b' } });
+  assert.deepEqual(rowOf(api, reply).change, { payload: '1', acceptedFor: 'function', tags: { a: 'b' } });
 });
 
 test('repeated updates do not grow a run, and one that exceeds the size limit changes nothing', async () => {

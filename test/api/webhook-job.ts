@@ -68,7 +68,7 @@ export function hookOf(fields: Partial<Job> = {}) {
     return task;
   };
   return {
-    ...{ machine, context, uid, put, order, start, items, outgoing },
+    ...{ machine, backend, call, context, uid, put, order, start, items, outgoing },
     async deliver(body: string, headers: Record<string, string> = BEARER, path = 'deploy') {
       const reply = await call('POST', `/v1/hooks/${path}`, body, headers);
       const answer = JSON.parse(reply.text) as {

@@ -1,7 +1,7 @@
 /** Large and gathered payloads of webhook deliveries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startByEvents } from '../../src/api/runs/start-by-event.ts';
+import { type EventOutcome, startByEvents } from '../../src/api/runs/start-by-event.ts';
 import { taskOfItem } from '../../src/executors/task-of-item.ts';
 import { EVENT_BYTES_MAX } from '../../src/jobs/runs/stored-payload.ts';
 import { STORED_PAYLOADS_MAX } from '../../src/scheduler/state/events/stored-payloads.ts';
@@ -207,17 +207,25 @@ test('an event that does not fit the gathered payloads starts the next run', asy
 
 test('NATS messages that share a log entry are all gathered, and keep their own size limit', async () => {
   const hook = hookOf({ gatherMs: 30_000, gatherPayloads: 'all' });
-  const bodies = ['{"a":1}', 'x'.repeat(70_000), 'b'];
+  const bodies = ['{"a":1}', 'b', 'x'.repeat(1_100_000), noise(1_048_576), 'c'];
   const events = bodies.map((body, place) => ({
     body: Buffer.from(body),
     requestId: `m${place}`,
     by: { door: 'nats' } as const,
   }));
 
-  const [first, ...others] = await startByEvents(hook.context, hook.machine.job(hook.uid).job, events);
+  const { job } = hook.machine.job(hook.uid);
+  const outcomes: EventOutcome[] = [];
+  while (outcomes.length < events.length)
+    outcomes.push(...(await startByEvents(hook.context, job, events.slice(outcomes.length))));
 
+  const [first, ...others] = outcomes;
   assert.ok(first?.type === 'run');
-  assert.deepEqual([hook.stdin(first.run.id), others.map(({ type }) => type)], ['[{"a":1},"b"]', ['failed', 'run']]);
+  assert.deepEqual(
+    others.map(({ type }) => type),
+    ['run', 'failed', 'run', 'run'],
+  );
+  assert.ok(hook.stdin(first.run.id) === `[{"a":1},"b","${bodies[3]}","c"]`);
 });
 
 test('the retry of a workflow run gives its first job the stored payload and the event again', async () => {

@@ -313,7 +313,7 @@ test('a result is no reason to refuse a line, whatever its keys and depth', asyn
   assert.equal((await nextCall()).call.runs[0]?.end?.result, result);
 });
 
-test('an oversized result or error is not passed on, since NATS could not carry it', async () => {
+test('an oversized result or error is not passed on', async () => {
   const { open, nextCall } = await startServer();
   const { send } = await open([task('a'), task('b')]);
   const large = '"'.repeat(200_000);
@@ -321,7 +321,7 @@ test('an oversized result or error is not passed on, since NATS could not carry 
   send({
     seq: 8,
     runs: [
-      { execution: 'a', ended: true, result: large },
+      { execution: 'a', ended: true, result: large.repeat(3) },
       { execution: 'b', ended: true, error: large },
     ],
   });

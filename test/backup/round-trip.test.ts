@@ -190,7 +190,7 @@ test('history that has outgrown a log entry is shortened by a restore, and stays
 test('a stored payload with a __proto__ key survives as data', async () => {
   const { cluster, ok } = await startCluster();
   const input = '{"__proto__":{"isAdmin":true}}';
-  const change = { executor: 'worker', executorConfig: { input: JSON.parse(input) } };
+  const change = { payload: input, acceptedFor: 'worker' };
   const backend = cluster.server.running?.backend;
   assert.ok(backend != null);
   await ok('PUT', 'queues/q', QUEUE);
@@ -201,5 +201,5 @@ test('a stored payload with a __proto__ key survives as data', async () => {
   const rows = await roundTrip(cluster, ['run']);
 
   const run = [...rows.values()].find((row) => row.type === 'run');
-  assert.equal(JSON.stringify(run?.change?.executorConfig?.['input']), input);
+  assert.equal(run?.change?.payload, input);
 });

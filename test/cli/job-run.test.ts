@@ -67,12 +67,8 @@ test('a payload comes to a job as it was written, and to a function as what its 
   await cli(['job', 'run', 'f', '--payload', '{"a": 1}']);
   await cli(['job', 'run', 'f', '--payload', 'null']);
 
-  const options = backend.submissions.map(({ intent }) => at(intent, 'change.executorConfig'));
-  assert.deepEqual(options, [
-    ...texts.map((text) => ({ payload: Buffer.from(text).toString('base64') })),
-    { input: { a: 1 } },
-    { input: null },
-  ]);
+  const payloads = backend.submissions.map(({ intent }) => at(intent, 'change.payload'));
+  assert.deepEqual(payloads, [...texts.map((text) => JSON.stringify(text)), '{"a":1}', 'null']);
 });
 
 test('Ctrl-C in run ends the command with 130, and says that the run goes on', async () => {

@@ -27,10 +27,10 @@ test('a fake cluster records runs as a server receives them, however they were e
 
 test('a fake cluster refuses an oversized payload, an unknown run and what it cannot simulate', async () => {
   const { cluster, queue } = await world();
-  const payload = 'x'.repeat(70_000);
+  const payload = 'x'.repeat(1_100_000);
 
   await assert.rejects(queue.enqueue(payload), { code: 'invalid' });
-  await assert.rejects(queue.enqueueMany([{ payload }, { payload: 1 }]), RefusedRunsError);
+  await assert.rejects(queue.enqueueMany([{ payload: 1 }, { payload }]), RefusedRunsError);
   await assert.rejects(queue.result('none'), { code: 'not-found' });
   await assert.rejects(queue.counts(), /does not support the operation queue/);
 

@@ -127,7 +127,7 @@ const oddResults: readonly {
   readonly reason: string;
   readonly why: RegExp;
 }[] = [
-  { name: 'big', reason: 'result too large', why: /it has 70002 bytes of JSON, at most 65536 are kept/ },
+  { name: 'big', reason: 'result too large', why: /it has 1100002 bytes of JSON, at most 1048576 are kept/ },
   { name: 'nest', input: 33, reason: 'result too deep', why: /it is nested 33 levels deep, at most 32 are kept/ },
   { name: 'nest', input: 3_000, reason: 'result too deep', why: /it is nested 3000 levels deep, at most 32 are kept/ },
   { name: 'bigInteger', reason: 'result not JSON', why: /BigInt/ },

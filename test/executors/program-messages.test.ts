@@ -56,7 +56,7 @@ test('text that is no message passes before its line has ended', () => {
 });
 
 test('a line that is too long for a message is output', () => {
-  const long = `{"type": "output", "text": "${'x'.repeat(2_000_000)}"}\n`;
+  const long = `{"type": "output", "text": "${'x'.repeat(3_000_000)}"}\n`;
 
   assert.equal(read(long, { pieces: 65_536 }).output, long);
 });
@@ -73,8 +73,8 @@ test('an error fails the run whatever the exit code is, and a result counts only
 });
 
 test('a result that cannot be kept is left out with a warning, and the run succeeds', () => {
-  const value = 'x'.repeat(70_000);
-  const long = `{"type": "result", "value": "${'x'.repeat(2_000_000)}"}`;
+  const value = 'x'.repeat(1_100_000);
+  const long = `{"type": "result", "value": "${'x'.repeat(3_000_000)}"}`;
 
   const large = read(`{"type": "result", "value": "${value}"}\nbye`);
   const huge = read(long, { pieces: 65_536 });
@@ -82,10 +82,10 @@ test('a result that cannot be kept is left out with a warning, and the run succe
   assert.deepEqual(large.end, { result: null, reason: 'result too large' });
   assert.equal(
     large.output,
-    'bye\ncarillon: the result is left out: it has 70002 bytes of JSON, at most 65536 are kept\n',
+    'bye\ncarillon: the result is left out: it has 1100002 bytes of JSON, at most 1048576 are kept\n',
   );
   assert.deepEqual(huge.end, { result: null, reason: 'result too large' });
-  assert.equal(huge.output, `${long}\ncarillon: the result is left out: its line has more than 1048576 bytes\n`);
+  assert.equal(huge.output, `${long}\ncarillon: the result is left out: its line has more than 2097152 bytes\n`);
 });
 
 test('an error can say that no other attempt helps, or when the next one does', () => {

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { type ConnectionOptions, connect, headers as createHeaders } from 'nats';
 import { Subjects } from '../../src/cluster/nats/nats-transport.ts';
+import { noise } from '../api/webhook-job.ts';
 import { beginNode, carillon, NEWEST_LEVEL, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { insist } from '../helpers/insist.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
@@ -72,13 +73,19 @@ test('publishers and clients start jobs by messages in a --join cluster', async 
     assert.deepEqual(runs.slice(BURST), runs.slice(0, BURST));
   });
 
+  await t.test('a message that nearly fills max_payload starts a run', async () => {
+    const response = await publisher.request('orders.paid', noise(1_000_000), WAIT);
+
+    assert.match(response.string(), /"run":\{"id":/);
+  });
+
   await t.test('a dropped message gets an error, and is counted', async () => {
-    const response = await publisher.request('orders.paid', 'x'.repeat(70_000), WAIT);
+    const response = await publisher.request('orders.paid', Uint8Array.of(0xff, 0, 0x80), WAIT);
 
     assert.equal(response.headers?.get('Nats-Service-Error-Code'), '400');
     const pages = await Promise.all(servers.map((server) => server.call('GET', '/metrics', { headers })));
     const counts = pages.map(
-      ({ text }) => /^carillon_nats_messages_dropped_total\{reason="too-large"\} (\d+)/m.exec(text)?.[1],
+      ({ text }) => /^carillon_nats_messages_dropped_total\{reason="invalid"\} (\d+)/m.exec(text)?.[1],
     );
     assert.deepEqual(counts.toSorted(), ['0', '0', '1']);
   });

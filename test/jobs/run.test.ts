@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fullJob } from '../../src/jobs/job.ts';
-import { withRunOverrides } from '../../src/jobs/run.ts';
+import { withRunOverrides } from '../../src/jobs/runs/payload-options.ts';
 
 const JOB = fullJob({
   name: 'a',
@@ -29,9 +29,9 @@ test('variables of a run count before those of its job, and may hold commas', ()
 });
 
 test('a run whose job has another executor by now has the options that it was given alone', () => {
-  const change = { executor: 'function', executorConfig: { input: 7 } };
+  const change = { payload: '7', acceptedFor: 'function' };
 
-  const { executor, executorConfig } = withRunOverrides(JOB, change);
+  const { executor, executorConfig } = withRunOverrides({ ...JOB, executor: 'container' }, change);
 
   assert.deepEqual([executor, executorConfig], ['function', { input: 7 }]);
 });

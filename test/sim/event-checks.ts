@@ -23,8 +23,7 @@ export class EventChecks {
   record(run: RunView, loggedMs: number, asked?: RunOverrides): void {
     // A list of gathered payloads is stored apart from its run, so read the request.
     const part = asked?.storedPayload?.upload?.last;
-    const payload =
-      part === undefined ? payloadIn(run.change?.executorConfig) : String(JSON.parse(unpackPayload([part], false)));
+    const payload = part === undefined ? payloadOf(run.change) : String(JSON.parse(unpackPayload([part], false)));
     if (!payload.startsWith(EVENT_PREFIX) || this.runsOf(run.job, payload).includes(run.id)) return;
     const key = `${run.job} ${payload}`;
     const earlier = this.#runs.get(key) ?? [];
@@ -41,4 +40,8 @@ export class EventChecks {
 export function payloadIn(config: Job['executorConfig'] | undefined): string {
   const { input, payload = '' } = config ?? {};
   return typeof input === 'string' ? input : Buffer.from(String(payload), 'base64').toString();
+}
+
+export function payloadOf(change: RunOverrides | undefined): string {
+  return String(JSON.parse(change?.payload ?? '""'));
 }

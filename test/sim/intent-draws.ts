@@ -316,11 +316,18 @@ const SETTINGS: {
 /** What a run by hand does otherwise than its job says. */
 const RUN_CHANGES: { readonly [Name in keyof Required<RunOverrides>]: Draw<NonNullable<RunOverrides[Name]>> } = {
   executor: { draw: () => 'shell' },
-  executorConfig: { draw: ({ random }) => ({ [pick(random, ['command', 'env', 'payload'])]: 'A=1' }) },
+  executorConfig: { draw: ({ random }) => ({ [pick(random, ['command', 'env'])]: 'A=1' }) },
   tags: { draw: ({ random }) => drawTags(random) ?? {} },
   targets: { draw: ({ random }) => randomInteger(random, 1, 3) },
   node: { draw: ({ random, nodes }) => pick(random, nodes) },
   event: { draw: () => 'push' },
+  payload: { draw: ({ random }) => pick(random, ['"text"', '{"a":"secret:x"}']) },
+  acceptedFor: { draw: ({ random }) => pick(random, ['shell', 'worker']) },
+  inputValues: { draw: ({ random }) => ({ A: randomInteger(random, 1, 3) }) },
+  payloadInputs: { draw: () => ({ A: 0 }) },
+  scope: { draw: ({ random }) => pick(random, TEAMS) },
+  /** Simulated nodes cannot open secrets. */
+  hasReferences: { draw: () => undefined },
   /** Only events have one: `event-senders.ts` sends them to jobs with `gather_payloads`. */
   storedPayload: { draw: () => undefined },
 };

@@ -8,7 +8,7 @@ import type { Job } from '../../src/jobs/job.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import type { Intent, ManyRuns, Result, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
-import { EVENT_PREFIX, payloadIn } from './event-checks.ts';
+import { EVENT_PREFIX, payloadOf } from './event-checks.ts';
 import { check } from './violation.ts';
 
 type Requested = ManyRuns['runs'][number];
@@ -36,7 +36,7 @@ export class PayloadChecks {
 
   /** Called with each run in the answer of a committed entry. */
   accepted({ change, terms }: Requested, { run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): void {
-    const payload = payloadIn(change?.executorConfig);
+    const payload = payloadOf(change);
     const isUnique = payload.startsWith(PREFIX) || payload.startsWith(EVENT_PREFIX);
     if (!isUnique || this.#accepted.has(`${payload} ${run.id}`)) return;
     this.#accepted.add(`${payload} ${run.id}`);
@@ -51,7 +51,7 @@ export class PayloadChecks {
   acknowledged(intent: Intent, result: Result): void {
     const outcomes = result.type === 'runs' ? result.runs : [result];
     for (const [place, { change }] of requestsOf(intent).entries()) {
-      const [payload, outcome] = [payloadIn(change?.executorConfig), outcomes[place]];
+      const [payload, outcome] = [payloadOf(change), outcomes[place]];
       if (!payload.startsWith(PREFIX) || outcome?.type !== 'run') continue;
       check(
         this.#accepted.has(`${payload} ${outcome.run.id}`),
@@ -102,10 +102,8 @@ export function withPayloads(intent: Intent, id: string, executorOf: (job: strin
   if (intent.type !== 'run-job' && intent.type !== 'run-jobs') return intent;
   const add = <Run extends { readonly change?: RunOverrides }>(run: Run, place: number): Run => {
     const payload = `${PREFIX}${id}-${place}`;
-    const { executor = executorOf(intent.name), executorConfig: drawn } = run.change ?? {};
-    const executorConfig =
-      executor === 'worker' ? { input: payload } : { ...drawn, payload: Buffer.from(payload).toString('base64') };
-    return { ...run, change: { ...run.change, executor, executorConfig } };
+    const acceptedFor = run.change?.executor ?? executorOf(intent.name);
+    return { ...run, change: { ...run.change, payload: JSON.stringify(payload), acceptedFor } };
   };
   if (intent.type === 'run-job') return add(intent, 0);
   return { ...intent, runs: intent.runs.map(add), ...(intent.events && { events: intent.events.map(add) }) };

@@ -7,8 +7,8 @@ const WITHOUT_BUDGET: readonly Omit<Mistake, 'seedsMax'>[] = [
   {
     name: 'an update of a waiting run keeps its old payload',
     file: 'jobs/runs/merge-overrides.js',
-    find: 'const base = hasPayload || waiting.executorConfig === undefined ? update : waiting;',
-    replace: 'const base = waiting;',
+    find: '...update,',
+    replace: '...update, ...(waiting.payload && { payload: waiting.payload }),',
   },
   {
     name: 'a task that was in no response counts as delivered',

@@ -16,7 +16,7 @@ import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import { checkBacklogCap } from './backlog-checks.ts';
 import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
 import { commandsOf } from './entry-commands.ts';
-import { payloadIn } from './event-checks.ts';
+import { payloadOf } from './event-checks.ts';
 import { bringUp } from './outage.ts';
 import { QUIET } from './plan.ts';
 import { disturb } from './programs.ts';
@@ -278,7 +278,7 @@ class QueueTrial {
       return row;
     });
     for (const { id, job, change } of rows.slice(0, RETRIED_MAX)) {
-      const payload = payloadIn(change?.executorConfig);
+      const payload = payloadOf(change);
       const [before, failures] = [payloads.receiptsOf(payload), this.#keptFailures.length];
       await this.#submit({ type: 'settle-failures', name: job, action: 'retry', runs: [id] });
       await this.#untilAllEnd();

@@ -18,7 +18,7 @@ import (
 	"carillon.invalid/carillon"
 )
 
-const payloadBytesMax = 64 << 10
+const payloadBytesMax = 1 << 20
 
 // Cluster is an in-memory stand-in for a cluster. It records queues, jobs and enqueued runs, and supports waiting,
 // cancelling and deduplication by key. It has no clock and no workers: runs stay as they are until [Drain] processes

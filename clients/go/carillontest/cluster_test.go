@@ -81,7 +81,7 @@ func TestJobsAreRecorded(t *testing.T) {
 func TestRefusalsReachTheProducer(t *testing.T) {
 	cluster, queue := open(t)
 
-	_, tooLarge := queue.Enqueue(t.Context(), strings.Repeat("x", 65537))
+	_, tooLarge := queue.Enqueue(t.Context(), strings.Repeat("x", 1<<20+1))
 	cluster.Refuse(&carillon.Error{Status: http.StatusTooManyRequests})
 	_, full := queue.Enqueue(t.Context(), "a")
 

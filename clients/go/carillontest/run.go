@@ -114,7 +114,7 @@ func call[P, R any](
 			return err
 		}
 		var note string
-		if result, note = attempt.EncodeResult(returned); result == nil {
+		if result, note = attempt.EncodeResult(returned, attempt.ResultBytesMax); result == nil {
 			fmt.Fprint(reports, note)
 			return nil
 		}

@@ -102,7 +102,7 @@ class EnqueueTest(ServerTest):
         self.assertRaises(ValueError, self.mail.enqueue, 1, request_id="a\r\nb")
         self.assertRaises(TypeError, self.mail.enqueue_many, [1, object()])
         self.assertRaises(TypeError, self.mail.enqueue_many, {"to": "ada"})
-        self.assertRaisesRegex(carillon.CarillonError, "64 KiB", self.mail.enqueue, "x" * 2_000_000)
+        self.assertRaisesRegex(carillon.CarillonError, "1 MiB", self.mail.enqueue, "x" * 3_000_000)
         self.assertRaises(ValueError, self.client.get_queue, "..")
         self.assertRaises(ValueError, self.client.request, "GET", "/a b")
         self.assertRaises(ValueError, self.mail.work, print, slots=0)

@@ -6,7 +6,7 @@ import { decodeText, JSON_DEPTH_MAX } from '../../base/text/decode.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../../jobs/job.ts';
 import { PAYLOAD_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
-import { withLiteralInputs } from '../../jobs/runs/payload-references.ts';
+import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { invalid } from '../problem.ts';
 import type { ApiContext } from '../request.ts';
 import { checkAsOptions, parseOverrides, type RequestFields } from './overrides.ts';

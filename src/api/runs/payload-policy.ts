@@ -12,7 +12,7 @@ import {
   readReferences,
   withEscapedPayload,
   withLiteralInputs,
-} from '../../jobs/runs/payload-references.ts';
+} from '../../jobs/secrets/payload-references.ts';
 import { secretsOfCaller } from '../../jobs/secrets/referenced-secrets.ts';
 import { resolveOptions, unescapeExactly } from '../../jobs/secrets/references.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';

@@ -6,7 +6,7 @@ import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../../jobs/job.ts';
 import type { RunOverrides } from '../../jobs/run.ts';
 import { optionsOfRun } from '../../jobs/runs/payload-options.ts';
-import { withEscapedPayload } from '../../jobs/runs/payload-references.ts';
+import { withEscapedPayload } from '../../jobs/secrets/payload-references.ts';
 
 /** Returns the text that was hashed for a single run. `terms` are its enqueue options as they were written. */
 export function releasedBody(job: Job, change: RunOverrides, scheduledAtMs?: number, terms: object = {}): string {

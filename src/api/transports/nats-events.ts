@@ -14,6 +14,7 @@ import { CodedError } from '../../base/errors.ts';
 import { writeJson } from '../json.ts';
 import type { ApiResponse, StreamEvent } from '../request.ts';
 import { limitHeader } from './header-limit.ts';
+import { withoutLargeResult } from './truncate-response.ts';
 
 export const EVENT_HEADER = 'Carillon-Event';
 /** The NATS "no responders" status. */
@@ -72,10 +73,12 @@ export class NatsEvents {
         const headers = createHeaders();
         for (const [name, value] of unsent.splice(0)) headers.set(name, limitHeader(value));
         if (item !== null && item.id !== '') headers.set(EVENT_HEADER, item.id);
-        const text = item === null ? HEARTBEAT : writeJson(item.event);
         const bytesMax = connection.info?.max_payload ?? PAYLOAD_BYTES;
         // The id is a cursor that grows with the number of attempts, and cannot be truncated.
-        if (Buffer.byteLength(text) + (item?.id.length ?? 0) + HEADERS_BYTES > bytesMax) {
+        const fits = (json: string) => Buffer.byteLength(json) + (item?.id.length ?? 0) + HEADERS_BYTES <= bytesMax;
+        const whole = item === null ? HEARTBEAT : writeJson(item.event);
+        const text = item === null || fits(whole) ? whole : writeJson(withoutLargeResult(item.event));
+        if (!fits(text)) {
           const detail = `an event exceeds the NATS message limit of ${bytesMax} bytes: raise max_payload, or use HTTP`;
           throw new CodedError('too-large', detail);
         }

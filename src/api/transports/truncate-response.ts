@@ -4,6 +4,7 @@
  * outcome, and list items. Pageable lists are never cut; the client must request a smaller page.
  */
 
+import { INLINE_RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
 import { type JsonOut, writeJson } from '../json.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
 import { problem } from '../problem.ts';
@@ -22,6 +23,7 @@ interface Truncation {
 /** Tries smaller and smaller shares, because JSON escaping can expand a character to six bytes. */
 const OUTPUTS: Truncation = { warning: 'outputs are truncated', apply: cutOutputs, shares: [1, 0.5, 0.15, 0] };
 const RESULTS: Truncation = { warning: 'function results are omitted', apply: leaveOutResults, shares: [0] };
+const LARGE_RESULTS: Truncation = { warning: 'large results are omitted', apply: withoutLargeResults, shares: [0] };
 const JOBS: Truncation = { warning: 'some job fields are omitted', apply: cutJobs, shares: [0] };
 const PROBLEMS: Truncation = { warning: 'some problems have only a code', apply: cutProblems, shares: [0.2, 0] };
 const STATES: Truncation = { warning: 'run states are omitted', apply: leaveOutStates, shares: [0] };
@@ -75,9 +77,9 @@ function hasPages({ isRead, query = {} }: OperationDefinition): boolean {
 }
 
 function cutsOf(operation: OperationDefinition): readonly Truncation[] {
-  if (hasPages(operation)) return [OUTPUTS];
+  if (hasPages(operation)) return [OUTPUTS, LARGE_RESULTS];
   // Never drop job fields from a read, since the client may save the job again.
-  if (operation.isRead === true) return [OUTPUTS, LISTS];
+  if (operation.isRead === true) return [OUTPUTS, LARGE_RESULTS, LISTS];
   return [OUTPUTS, RESULTS, JOBS, ...(operation.changes === undefined ? [] : [PROBLEMS, STATES]), LISTS];
 }
 
@@ -112,6 +114,15 @@ function cutOutputs(body: JsonOut, bytes: number): JsonOut {
 
 function leaveOutResults(body: JsonOut): JsonOut {
   return eachExecution(body, (execution) => ({ ...execution, result: null })) ?? null;
+}
+
+function withoutLargeResults(body: JsonOut): JsonOut {
+  return eachOutcome(eachExecution(body, withoutLargeResult) ?? null, withoutLargeResult);
+}
+
+export function withoutLargeResult(fields: Fields): Fields {
+  const isLarge = Buffer.byteLength(writeJson(fields['result'] ?? null)) > INLINE_RESULT_BYTES_MAX;
+  return isLarge ? { ...fields, result: null } : fields;
 }
 
 /** The essential job fields. Without an executor, a truncated job is rejected if it is put back by mistake. */

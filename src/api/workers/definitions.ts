@@ -95,6 +95,7 @@ const WORK = object(
     batch: optional(ENDED_BATCH),
     event: optional(text('the name of the webhook event that triggered the run')),
     timeout_ms: orNull(integer('the time limit of the attempt')),
+    max_result_bytes: optional(integer('the largest result, as JSON, that the worker may send; default: 65536')),
     again: bool(
       '`true`: the attempt is retried elsewhere if the worker is lost, so it must stop when its lease expires',
     ),

@@ -1,5 +1,6 @@
 /** A worker's long poll, which reports progress and results and receives new tasks, and its heartbeat. */
 import { CodedError } from '../../base/errors.ts';
+import { INLINE_RESULT_BYTES_MAX, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
 import {
   isLargeTask,
   type WorkerAnswer,
@@ -25,7 +26,7 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
     if (answer === undefined) throw new CodedError('conflict', 'the worker has closed its connection');
     const fitting =
       responseBytesMax === undefined ? answer : await withoutOversized(send, call, answer, responseBytesMax);
-    const written = { ...writeWorkerResponse(fitting), stream: true };
+    const written = { ...writeWorkerResponse(fitting, responseBytesMax), stream: true };
     return withWarnings({ status: 200, headers: {}, body: written }, jobs.warnings);
   } catch (error) {
     workers.abandon(call);
@@ -43,7 +44,8 @@ async function withoutOversized(
 ): Promise<WorkerAnswer> {
   const [task] = answer.start;
   if (task === undefined || !isLargeTask(task)) return answer;
-  if (Buffer.byteLength(writeJson({ ...writeWorkerResponse(answer), stream: false })) <= bytesMax) return answer;
+  if (Buffer.byteLength(writeJson({ ...writeWorkerResponse(answer, bytesMax), stream: false })) <= bytesMax)
+    return answer;
   const error = `the payload does not fit in a NATS message of ${bytesMax} bytes: connect the worker by HTTP, or raise max_payload`;
   const failed = { execution: task.execution, output: '', progress: null, end: { result: null, error } };
   const report = { ...call, place: answer.place, waitMs: 0, runs: [...withoutOutput(call).runs, failed] };
@@ -97,11 +99,19 @@ export function awaitWork(
   });
 }
 
-export function writeWorkerResponse({ place, start, stop, done, validMs }: WorkerAnswer): Record<string, JsonOut> {
-  return { place, start: start.map(writeTask), stop, done, valid_ms: validMs };
+/** What a request over NATS needs in addition to a result, for output and the list of attempts. */
+const REQUEST_RESERVE_BYTES = 340_000;
+
+export function writeWorkerResponse(
+  { place, start, stop, done, validMs }: WorkerAnswer,
+  messageBytesMax = Number.POSITIVE_INFINITY,
+): Record<string, JsonOut> {
+  const carried = Math.max(INLINE_RESULT_BYTES_MAX, messageBytesMax - REQUEST_RESERVE_BYTES);
+  const tasks = start.map((task) => writeTask(task, Math.min(RESULT_BYTES_MAX, carried)));
+  return { place, start: tasks, stop, done, valid_ms: validMs };
 }
 
-function writeTask(task: WorkerTask): JsonOut {
+function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
   const { workflow, batch } = task;
   return {
@@ -121,6 +131,7 @@ function writeTask(task: WorkerTask): JsonOut {
     },
     batch: batch && { ...batch },
     timeout_ms: timeoutMs,
+    max_result_bytes: resultBytesMax,
     again: isTriedAgain,
     lease_ms: task.leaseMs,
     event: task.event,

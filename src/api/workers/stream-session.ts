@@ -53,7 +53,7 @@ const SILENT_MS_MAX = 5_000;
 /** A server that cannot renew the lease for this long may be cut off, so the worker should try another. */
 const UNLEASED_MS_MAX = 3_500;
 const OPEN_CALLS_MAX = 8;
-/** A forwarded call must fit in a NATS message of 1 MiB. */
+/** Bounds a call that is forwarded to another server. Only a single large result exceeds it. */
 const CALL_BYTES_MAX = 600_000;
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
 /** Added to the size of each queued line, so that tiny lines are bounded too. */

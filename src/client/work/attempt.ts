@@ -3,7 +3,7 @@ import { format } from 'node:util';
 import type { HandBack } from '../../api/workers/definitions.ts';
 import { messageOf, stackOf } from '../../base/errors.ts';
 import { AttemptFailure, failWork, snoozeWork } from '../../executors/attempt-failure.ts';
-import { keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
+import { INLINE_RESULT_BYTES_MAX, keepResult, NO_RESULT, omittedResult } from '../../executors/result-limits.ts';
 import { REASON_CHARACTERS_MAX } from '../../jobs/execution.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
 import type { Work, WorkContext } from '../worker.ts';
@@ -42,7 +42,9 @@ export class Attempt {
   async run(work: Work, task: Task): Promise<void> {
     try {
       const returned = await work(task.input ?? undefined, this.#contextOf(task));
-      const { result, note } = returned === undefined ? NO_RESULT : keepResult(() => JSON.stringify(returned));
+      const bytesMax = task.max_result_bytes ?? INLINE_RESULT_BYTES_MAX;
+      const { result, note } =
+        returned === undefined ? NO_RESULT : keepResult(() => JSON.stringify(returned), bytesMax);
       this.#print(note);
       this.end ??= result === null ? SUCCEEDED : WITH_RESULT + result;
     } catch (error) {

@@ -2,7 +2,7 @@
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import type { Attempt } from './attempt.ts';
 
-/** JSON size limits, because servers reject bodies and lines over 1 MiB. The rest is sent later. */
+/** JSON size limits, because servers reject large bodies and lines. The rest is sent later; a larger end goes alone. */
 const OUTPUT_BYTES_MAX = 250_000;
 const END_BYTES_MAX = 300_000;
 /** The size of an escaped control character in JSON. */
@@ -40,7 +40,7 @@ export class Reports {
     let isComplete = attempt.output === '' && attempt.progress === null;
     if (end !== null && isComplete) {
       const endBytes = this.#endBytes + Buffer.byteLength(end);
-      isComplete = endBytes <= END_BYTES_MAX && this.ended.length < this.#endsMax;
+      isComplete = (endBytes <= END_BYTES_MAX || this.ended.length === 0) && this.ended.length < this.#endsMax;
       if (isComplete) {
         this.#endBytes = endBytes;
         this.ended.push(attempt);

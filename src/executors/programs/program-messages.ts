@@ -15,7 +15,7 @@ import type { Ending } from '../executor.ts';
 import { type KeptResult, keepResult, NO_RESULT, omittedResult } from '../result-limits.ts';
 
 /** Longer lines are always treated as output. */
-const LINE_BYTES_MAX = 1024 * 1024;
+const LINE_BYTES_MAX = 2 * 1024 * 1024;
 /** Recognises an overlong result line by its start. */
 const LONG_RESULT = /^\{\s*"type"\s*:\s*"result"/;
 const LONG_RESULT_BYTES = 100;

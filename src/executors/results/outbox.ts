@@ -15,6 +15,7 @@ import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../ex
 import { type Finish, outputMessage } from '../protocol.ts';
 import { cancelledFinish, logEnd, lostFinish } from './finishes.ts';
 import { finishKey, type NodeStoreState, putFinish, startRecordKey, tailKey } from './node-store.ts';
+import { splitResult } from './result-parts.ts';
 import { TailCopies } from './tail-copies.ts';
 import type { WriteBehind } from './write-behind.ts';
 
@@ -290,7 +291,10 @@ export class Outbox {
     for (let message = 0; message < FINISH_BURST_MESSAGES; message += 1) {
       const finishes = this.#takeDueFinishes(this.#context.clock.monotonic());
       if (finishes.length === 0) return;
-      toLeader(leader, { type: 'finish', node, boot, finishes });
+      const split = finishes.map(splitResult);
+      for (const part of split.flatMap(({ parts }) => parts))
+        toLeader(leader, { type: 'result-part', node, boot, part });
+      toLeader(leader, { type: 'finish', node, boot, finishes: split.map(({ finish }) => finish) });
     }
   }
 

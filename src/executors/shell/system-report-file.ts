@@ -6,7 +6,7 @@ import { type Report, readReport } from '../report-text.ts';
 import { ensureReportDirectory } from './system-report-directory.ts';
 
 /** Only the end of a longer file is read. */
-const BYTES_MAX = 1024 * 1024;
+const BYTES_MAX = 2 * 1024 * 1024;
 /** Never follow links: a job must not use this process to read files that its own user cannot. */
 const FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 const NOTHING: Report = {};

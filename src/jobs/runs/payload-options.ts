@@ -3,10 +3,10 @@ import { payloadOptionOf, takesJson } from '../executor-kinds/executor-kinds.ts'
 import type { Job, Json } from '../job.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
 import type { JobOfRun, RunOverrides } from '../run.ts';
+import { withEscapedPayload } from '../secrets/payload-references.ts';
 import { asVariables, type InputValues, readInputs, withRunInputs } from '../values/inputs.ts';
 import { WRITTEN_INPUT, withInput } from '../values/raw-input.ts';
 import { joinVariables, writeVariables } from '../values/variables.ts';
-import { withEscapedPayload } from './payload-references.ts';
 import { executorOfRun, variablesOfRun } from './run-executor.ts';
 
 type Destination = Pick<Job, 'executor' | 'executorConfig' | 'inputs'>;

@@ -3,8 +3,8 @@
 import { configWithFields } from '../executor-kinds/shell-fields.ts';
 import type { Job } from '../job.ts';
 import type { RunOverrides } from '../run.ts';
-import { secretsOfPayload } from '../runs/payload-references.ts';
 import { defaultInputs, type InputValues } from '../values/inputs.ts';
+import { secretsOfPayload } from './payload-references.ts';
 import { secretNames, secretNamesIn } from './references.ts';
 
 /** Includes references in fields that another field overrides, because a run can make them take effect again. */

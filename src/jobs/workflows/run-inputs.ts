@@ -1,8 +1,8 @@
 /** Finds the values of a job's inputs for one run, which a workflow run passes on to the job's descendants. */
 import type { Job } from '../job-fields.ts';
 import type { RunOverrides } from '../run.ts';
-import { withEscapedPayload } from '../runs/payload-references.ts';
 import { variablesOfRun } from '../runs/run-executor.ts';
+import { withEscapedPayload } from '../secrets/payload-references.ts';
 import { fillText, secretNamesIn } from '../secrets/references.ts';
 import type { JsonMap } from '../values/field-types.ts';
 import { defaultInputs, type InputValues, readInputs } from '../values/inputs.ts';

@@ -90,7 +90,7 @@ export const HANDLER_SCENARIOS: Scenarios = {
   async 'a result that is too large or not JSON is omitted with a note, and its run succeeds'(scene) {
     const { queue } = scene;
     const driver = await scene.worker({ retries: 0 });
-    const payloads = [{ do: 'big', bytes: 70_000 }, { do: 'big', bytes: 2_000_000 }, { do: 'unserializable' }];
+    const payloads = [{ do: 'big', bytes: 1_100_000 }, { do: 'big', bytes: 2_000_000 }, { do: 'unserializable' }];
 
     const runs = await driver.enqueueEach(queue, payloads);
 
@@ -98,6 +98,7 @@ export const HANDLER_SCENARIOS: Scenarios = {
       assert.equal(await driver.result(queue, run), null);
       assert.match((await scene.run(run)).executions[0]?.output ?? '', /carillon: the result/);
     }
-    assert.equal(await driver.run(queue, { do: 'big', bytes: 65_534 }), 'x'.repeat(65_534));
+    for (const bytes of [65_534, 1_048_574])
+      assert.ok((await driver.run(queue, { do: 'big', bytes })) === 'x'.repeat(bytes), `${bytes} bytes`);
   },
 };

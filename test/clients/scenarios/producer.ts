@@ -62,8 +62,8 @@ export const PRODUCER_SCENARIOS: Scenarios = {
     await driver.call('queue', { queue });
     const refused = new Map<number, object>([
       [10, { key: 'k'.repeat(300) }],
-      [50, { payload: 'x'.repeat(70_000) }],
-      [90, { payload: 'x'.repeat(1_100_000) }],
+      [50, { payload: 'x'.repeat(1_100_000) }],
+      [90, { payload: 'x'.repeat(2_200_000) }],
     ]);
     const runs = range(100).map((index) => ({ payload: index, ...refused.get(index) }));
 

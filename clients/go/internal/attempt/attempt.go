@@ -11,7 +11,10 @@ import (
 )
 
 const (
-	resultBytesMax = 64 << 10
+	// ResultBytesMax is what a current server keeps.
+	ResultBytesMax = 1 << 20
+	// Every server keeps this much, also one that announces no limit.
+	resultBytesMin = 64 << 10
 	// A 0.9 server rejects a request that is nested more than 32 levels deep, and a result is on its third level.
 	resultDepthMax = 29
 )
@@ -65,12 +68,12 @@ func Marshal(value any) ([]byte, error) {
 
 // EncodeResult returns a result as JSON. If servers cannot keep it, it returns a line for the output instead: the
 // attempt still succeeds, because a retry would repeat the work.
-func EncodeResult(result any) (encoded json.RawMessage, note string) {
+func EncodeResult(result any, bytesMax int) (encoded json.RawMessage, note string) {
 	err := Guard(func() (err error) {
 		if encoded, err = Marshal(result); err != nil {
 			return err
 		}
-		return checkResult(encoded)
+		return checkResult(encoded, max(bytesMax, resultBytesMin))
 	})
 	if err != nil {
 		return nil, fmt.Sprintf("carillon: the result is left out: %v\n", err)
@@ -78,9 +81,9 @@ func EncodeResult(result any) (encoded json.RawMessage, note string) {
 	return encoded, ""
 }
 
-func checkResult(encoded []byte) error {
-	if len(encoded) > resultBytesMax {
-		return fmt.Errorf("it has %d bytes of JSON, at most %d are kept", len(encoded), resultBytesMax)
+func checkResult(encoded []byte, bytesMax int) error {
+	if len(encoded) > bytesMax {
+		return fmt.Errorf("it has %d bytes of JSON, at most %d are kept", len(encoded), bytesMax)
 	}
 	depth := 0
 	for index := 0; index < len(encoded); index++ {

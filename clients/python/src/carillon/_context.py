@@ -102,6 +102,8 @@ class Context:
         self.workflow = _read_workflow(task["workflow"]) if task.get("workflow") else None
         self.batch = _read_batch(task["batch"]) if task.get("batch") else None
         self._on_update = on_update
+        # Older servers announce no limit.
+        self._result_bytes_max: int = task.get("max_result_bytes", 64 * 1024)
         self._cancelled = threading.Event()
         self._lock = threading.RLock()
         self._output = ""

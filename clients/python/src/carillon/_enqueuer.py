@@ -18,7 +18,7 @@ RUNS_MAX = 500
 BYTES_MAX = 300_000
 _ENVELOPE_BYTES = len(b'{"runs":[]}')
 # Servers close the connection on a larger body, which would look like an outage.
-_BODY_BYTES_MAX = 1024 * 1024
+_BODY_BYTES_MAX = 2 * 1024 * 1024
 _OVERLOADED_PAUSE_SECONDS = 0.5
 
 
@@ -148,7 +148,7 @@ class Enqueuer:
     ) -> list[Accepted | CarillonError]:
         body = b'{"runs":[%b]}' % b",".join(runs)
         if len(body) > _BODY_BYTES_MAX:
-            return [CarillonError(f"the run has {len(body)} bytes, but a payload can be at most 64 KiB", "too-large")]
+            return [CarillonError(f"the run has {len(body)} bytes, but a payload can be at most 1 MiB", "too-large")]
         path = f"/v1/queues/{self._name}/runs"
         if request_id is not None:
             # The response to a list is stored with its refusals, so the call could never succeed under the same ID.

@@ -18,7 +18,6 @@ from ._round_trip import check_round_trip
 
 logger = logging.getLogger("carillon")
 
-RESULT_BYTES_MAX = 64 * 1024
 # A 0.9 server rejects the worker for a `__proto__` key, or for more than 32 levels, of which the request takes three.
 _RESULT_DEPTH_MAX = 29
 _REASON_CHARACTERS_MAX = 200
@@ -74,7 +73,7 @@ def _success(result: object, result_type: Any, context: Context) -> End:
         return End()
     try:
         data = dumps(result)
-        _check_result(data)
+        _check_result(data, context._result_bytes_max)
     except Exception as error:
         context.log(f"carillon: the result is left out: {error}")
         _log(logging.WARNING, "the result of run %s of %s is left out: %s", context.run_id, context.queue, error)
@@ -88,9 +87,9 @@ def _success(result: object, result_type: Any, context: Context) -> End:
     return End(data)
 
 
-def _check_result(data: bytes) -> None:
-    if len(data) > RESULT_BYTES_MAX:
-        raise ValueError(f"it has {len(data)} bytes of JSON, at most {RESULT_BYTES_MAX} are kept")
+def _check_result(data: bytes, bytes_max: int) -> None:
+    if len(data) > bytes_max:
+        raise ValueError(f"it has {len(data)} bytes of JSON, at most {bytes_max} are kept")
     if b'"__proto__":' in data and any(match[0] == b'"__proto__":' for match in _STRING.finditer(data)):
         raise ValueError("the key __proto__ is not allowed")
     if data.count(b"[") + data.count(b"{") > _RESULT_DEPTH_MAX:

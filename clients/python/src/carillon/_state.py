@@ -159,7 +159,7 @@ class WorkerState:
         self.seq += 1
         updates = []
         room, values = LINE_BYTES_MAX - _ENVELOPE_BYTES - used_bytes, _LINE_VALUES_MAX
-        runs = {}
+        runs: dict[str, bytes] = {}
         for execution, attempt in [] if self._is_window_full else list(self._pending.items()):
             if room < 2 * _PROGRESS_BYTES:
                 break
@@ -174,7 +174,9 @@ class WorkerState:
             run = dumps(fields)
             if attempt.end is not None and not attempt.output:
                 end_values = sum(map(attempt.end.count, (b",", b"[", b"{"))) + 6
-                if len(run) + len(attempt.end) < room and end_values <= values:
+                # A result beyond these limits goes alone. Only a server that accepts it allows one so large.
+                is_alone = not runs and not output
+                if is_alone or (len(run) + len(attempt.end) < room and end_values <= values):
                     run = b"%b,%b}" % (run[:-1], attempt.end)
                     values -= end_values
                     attempt.is_end_sent = True

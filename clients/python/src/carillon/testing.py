@@ -28,7 +28,7 @@ __all__ = ["EnqueuedRun", "FakeCluster", "Outcome", "run_handler", "run_handler_
 P = TypeVar("P")
 R = TypeVar("R")
 
-_PAYLOAD_BYTES_MAX = 64 * 1024
+_PAYLOAD_BYTES_MAX = 1024 * 1024
 _DRAIN_RUNS_MAX = 100_000
 
 
@@ -54,6 +54,7 @@ class _Recorder(Context):
         super().__init__(
             {"run": run_id, "execution": f"{run_id}-{attempt}", "job": queue, "attempt": attempt, "fence": attempt}
         )
+        self._result_bytes_max = 1024 * 1024
         self.reported: list[tuple[int | None, str]] = []
 
     def _update(self, output: str, progress: Progress | None) -> None:
@@ -235,7 +236,7 @@ class _FakeBackend:
     def _add(self, queue: str, submission: Submission) -> Accepted:
         payload, key = loads(submission.data)["payload"], submission.options.get("key")
         if len(dumps(payload)) > _PAYLOAD_BYTES_MAX:
-            raise CarillonError("a payload can be at most 64 KiB", "invalid")
+            raise CarillonError("a payload can be at most 1 MiB", "invalid")
         for run in self.runs.values() if key else ():
             if (run.queue, run.options.get("key")) == (queue, key) and run.state in ("pending", "running", "snoozed"):
                 return Accepted(run.id, True)

@@ -7,8 +7,8 @@
 import { payloadOptionOf, takesJson } from '../executor-kinds/executor-kinds.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
 import type { RunOverrides } from '../run.ts';
-import { escapeExactly, mentionsSecrets, secretNamesIn, unescapeExactly } from '../secrets/references.ts';
 import { inputText, WRITTEN_INPUT } from '../values/raw-input.ts';
+import { escapeExactly, mentionsSecrets, secretNamesIn, unescapeExactly } from './references.ts';
 
 /** Takes overrides whose payload may have references and escapes, and returns them as they are stored. */
 export function readReferences(change: RunOverrides): RunOverrides {
