@@ -5,7 +5,7 @@ import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { BODY_BYTES_MAX } from '../../src/api/json.ts';
+import { LARGE_BODY_BYTES_MAX } from '../../src/api/json.ts';
 import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../src/executors/workers/worker-call.ts';
 import { REASON_CHARACTERS_MAX } from '../../src/jobs/execution.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -154,7 +154,7 @@ test('many large results are passed on in calls that NATS can carry', async () =
   const ended = new Set<string>();
   while (ended.size < 32) {
     const { call, answer } = await nextCall();
-    assert.ok(Buffer.byteLength(JSON.stringify(call)) < BODY_BYTES_MAX);
+    assert.ok(Buffer.byteLength(JSON.stringify(call)) < LARGE_BODY_BYTES_MAX);
     const done = executions(call.runs.filter(({ end }) => end !== null));
     for (const execution of done) ended.add(execution);
     answer({ done });
@@ -290,7 +290,7 @@ test('a worker that does not read is sent nothing more until it does', async () 
 for (const [what, line, status] of [
   ['is not JSON', 'hello\n', 400],
   ['has no seq', '{"runs": []}\n', 400],
-  ['has no end', 'x'.repeat(BODY_BYTES_MAX + 1), 413],
+  ['has no end', 'x'.repeat(LARGE_BODY_BYTES_MAX + 1), 413],
 ] as const) {
   test(`a line that ${what} is refused, as the first line or later`, async () => {
     const { open, connect } = await startServer();

@@ -162,7 +162,7 @@ for (const [wire, serve] of [
     const { url } = await serve();
     const carillon = await open(url);
 
-    await assert.rejects(carillon.start('a', { payload: 'x'.repeat(1_100_000) }), { code: 'too-large' });
+    await assert.rejects(carillon.start('a', { payload: 'x'.repeat(2_200_000) }), { code: 'too-large' });
   });
 
   test(`a program over ${wire} hears what changes, and a refusal by its code`, async () => {
