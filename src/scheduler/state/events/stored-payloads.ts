@@ -7,6 +7,7 @@
  * and such a run cannot be retried. If active runs use the whole quota, new payloads are refused.
  */
 import { noSuch } from '../../../base/errors.ts';
+import { hasEnded } from '../model/run-row.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isFinished, isProblem, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
 import { EVENT_BYTES_MAX, joinParts } from '../../../jobs/runs/stored-payload.ts';
@@ -15,7 +16,8 @@ import type { State } from '../core/state.ts';
 import type { Refusal, StagedPart } from '../model/intent.ts';
 import type { PayloadEntry, PayloadPartRow, PayloadsRow } from '../model/payload-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, RunRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { RunRow } from '../model/run-row.ts';
 
 export const STORED_BYTES_MAX = 128 * 1024 * 1024;
 export const STORED_PAYLOADS_MAX = 1_000;
@@ -155,8 +157,8 @@ function admitPart(
     entry.runs.length === 0
       ? isAbandoned(entry)
       : entry.runs.every((key) => {
-          const end = state.get<RunRow>(keys.run(uid, key))?.state ?? 'cancelled';
-          return key !== FOLLOW_UP && isFinished(end) && !(sparesFailures && isProblem(end));
+          const run = state.get<RunRow>(keys.run(uid, key));
+          return run === undefined ? key !== FOLLOW_UP : hasEnded(run) && !(sparesFailures && isProblem(run.phase));
         });
   for (;;) {
     const entries = entriesOf(state, uid);
