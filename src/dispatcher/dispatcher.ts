@@ -22,6 +22,7 @@ import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { pendingTriggers } from '../scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
+import { runLacking } from '../scheduler/state/runs/stored-results.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
 import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts';
 import { DiskShortages } from './disk-shortages.ts';
@@ -179,6 +180,10 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'leave':
         this.#sessions.leave(message);
         return this.#refreshNode(node);
+      case 'result-part':
+        if (runLacking(this.#options.state, message.part)?.attempt?.node === node)
+          this.#leader.propose({ type: 'stage-result', nowMs: this.#leader.nowMs, ...message.part });
+        return;
       case 'finish':
         this.#sessions.heard(node);
         for (const finish of message.finishes) {

@@ -14,7 +14,7 @@ import { overridesMentionSecrets, withLiteralKeys } from '../jobs/secrets/payloa
 import { resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
-import { currentOverrides, jobRow } from '../scheduler/state/core/apply-context.ts';
+import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
 import type { RecordRow } from '../scheduler/state/model/record-rows.ts';

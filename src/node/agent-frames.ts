@@ -37,6 +37,7 @@ export function routeAgentFrame(
     ((findAttempt(consensus.state, execution)?.row ?? consensus.state.get<OpenRow>(keys.open(execution)))?.node ??
       from) === from;
   if (report.type === 'finish' && !report.finishes.every(({ execution }) => isOwn(execution))) return false;
+  if (report.type === 'result-part' && !isOwn(report.part.execution)) return false;
   consensus.scheduler.send({ type: 'from-node', message: report });
   return true;
 }

@@ -2,6 +2,7 @@
 
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
 import { JOBS_PER_ENTRY } from '../../src/api/webhooks/delivery-recorder.ts';
+import { RESULT_PART_LENGTH } from '../../src/executors/results/result-parts.ts';
 import type { Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
@@ -194,6 +195,10 @@ export const LARGEST: Entries = {
     const finishes = endedRuns(machine, { name: 'job', keepRuns: 1_000 });
     machine.put({ name: 'job', keepRuns: 1 });
     return { type: 'finish', nowMs: machine.nowMs, finishes };
+  },
+  'stage-result': (machine) => {
+    const execution = endedRuns(machine, { name: 'job' })[0]?.execution ?? '';
+    return { type: 'stage-result', nowMs: machine.nowMs, execution, index: 0, text: '€'.repeat(RESULT_PART_LENGTH) };
   },
   'start-children': (machine) => {
     family(machine);

@@ -5,6 +5,7 @@ import type { BatchPartRow, BatchRow } from '../../scheduler/state/model/queue-r
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
+import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 /** A page ends early at either bound, so that it fits into a NATS message and does not hold up other requests. */
@@ -48,7 +49,9 @@ function batchOutcomes(reader: DiskReader, batch: string, range: BatchRange): re
     }
     const { key, retriedAs } = run;
     const state = stateOf(run);
-    const executions = executionsOf(source, run);
+    // A large result starts a page, so that the page fits in a NATS message whenever the result does.
+    if (run.resultRows !== undefined && outcomes.length > 0) break;
+    const executions = executionsOf(source, run).map((view) => withStoredResult(source, run, view));
     const result = executions.findLast((one) => one.state === 'succeeded')?.result ?? null;
     const error = executions.findLast((one) => one.state !== 'succeeded')?.reason || reasonOf(run);
     const outcome = {

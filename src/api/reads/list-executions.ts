@@ -8,6 +8,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, NodeRow, OpenRow } from '../../scheduler/state/model/rows.ts';
 import { idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { attemptOf, findAttempt, findRun, type RunRow } from '../../scheduler/state/model/run-row.ts';
+import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
 import type { ExecutionView, NodeView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { Order, Page } from './list-jobs.ts';
@@ -102,7 +103,7 @@ function executionRefsOf(source: RowSource, run: RunRow, sort: ExecutionSort): E
 /** Reads an execution by ID. Undefined if it is unknown or has been pruned. */
 export function readExecution(reader: DiskReader, id: string): ExecutionView | undefined {
   const found = findAttempt(reader, id);
-  return found && executionView(found.run, found.row);
+  return found && withStoredResult(reader, found.run, executionView(found.run, found.row));
 }
 
 export async function listNodes(reader: DiskReader, leader: string | null): Promise<NodeView[]> {

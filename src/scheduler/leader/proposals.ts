@@ -26,6 +26,7 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'start-children',
   'assign',
   'end-delays',
+  'stage-result',
   'open-session',
   'close-session',
   'note-executors',

@@ -44,6 +44,7 @@ import { retryWorkflow } from './runs/retry-workflow.ts';
 import { cancelWorkflow } from './runs/review-workflow.ts';
 import { settleFailures } from './runs/settle-failures.ts';
 import { notifyChildren } from './runs/start-children.ts';
+import { stageResult } from './runs/stored-results.ts';
 
 export function apply(
   state: State,
@@ -242,6 +243,10 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
           events.push({ type: 'finish-deferred', execution });
       }
       return;
+    case 'stage-result':
+      return void containUnlessSuspended(applying, uidOfExecution(command.execution), () =>
+        stageResult(applying, command),
+      );
     case 'start-children':
       notifyChildren(applying);
       return void events.push({ type: 'children-started' });

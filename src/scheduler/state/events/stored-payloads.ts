@@ -7,9 +7,8 @@
  * and such a run cannot be retried. If active runs use the whole quota, new payloads are refused.
  */
 import { noSuch } from '../../../base/errors.ts';
-import { hasEnded } from '../model/run-row.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { isFinished, isProblem, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
+import { isProblem, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
 import { EVENT_BYTES_MAX, joinParts } from '../../../jobs/runs/stored-payload.ts';
 import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -17,7 +16,7 @@ import type { Refusal, StagedPart } from '../model/intent.ts';
 import type { PayloadEntry, PayloadPartRow, PayloadsRow } from '../model/payload-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import type { RunRow } from '../model/run-row.ts';
+import { hasEnded, type RunRow } from '../model/run-row.ts';
 
 export const STORED_BYTES_MAX = 128 * 1024 * 1024;
 export const STORED_PAYLOADS_MAX = 1_000;
@@ -27,7 +26,7 @@ const ABANDONED_PER_ENTRY = 2;
 /** Gathered payloads share a part up to this length, so that a long list has few rows. */
 const JOINED_LENGTH_MAX = 64 * 1024;
 /** Deleting a part costs about as much as deleting this many ordinary rows. */
-const ROWS_PER_PART = 20;
+export const ROWS_PER_PART = 20;
 
 /** Takes the place of a run in `PayloadEntry.runs` until a batch's follow-up is started or refused. */
 const FOLLOW_UP = 'follow-up';

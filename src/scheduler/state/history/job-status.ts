@@ -2,7 +2,6 @@
 import type { JobStatus } from '../../../jobs/job.ts';
 import { hasPauseEnded } from '../../../jobs/pause.ts';
 import { hasFailed, type RunEnd, type RunOverrides, type RunState } from '../../../jobs/run.ts';
-import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';

@@ -4,7 +4,7 @@
  * one that it does not know.
  */
 
-import type { Finish } from '../../../jobs/execution.ts';
+import type { Finish, ResultPart } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { ShortJob } from '../../../jobs/job.ts';
 import type { NodeShortage, RunOverrides } from '../../../jobs/run.ts';
@@ -187,6 +187,7 @@ type InternalChange =
   /** All runs that were active in the backup have been ended. */
   | { readonly type: 'end-restore' }
   | { readonly type: 'finish'; readonly finishes: readonly Finish[] }
+  | ({ readonly type: 'stage-result' } & ResultPart)
   | ({ readonly type: 'open-session' } & NodeDescription)
   /** Updates the executors of an open session. */
   | {

@@ -16,8 +16,10 @@ export interface PayloadEntry {
   readonly runs: readonly string[];
 }
 
-/** `payload/<uid>/<id>/<n>`. */
+/** `payload/<uid>/<id>/<n>`. For a part of a result, the id is the run's `<cause><key>`. */
 export interface PayloadPartRow {
   readonly type: 'payload';
   readonly data: string;
+  /** The attempt whose result it is. */
+  readonly execution?: string;
 }

@@ -7,6 +7,7 @@ import { keys } from './row-keys.ts';
 import type { ExecutionRow, FireRow, JobRow, MetaRow, NameRow, StateRow } from './rows.ts';
 import { attemptOf, numberOfAttempt, type RunRow, reasonOf, stateOf } from './run-row.ts';
 import type { StatusRow } from './status-row.ts';
+import { withStoredResult } from './stored-result.ts';
 import type { ExecutionView, JobView, MissView, PauseView, RunView } from './views.ts';
 
 export interface RowSource {
@@ -169,7 +170,8 @@ export function finishedRun(
   executions = executionsOf(source, run),
 ): FinishedRun {
   const job = source.get<JobRow>(keys.job(uid));
-  return { run: runView(run), executions, job: job === undefined ? null : jobView(source, job) };
+  const whole = executions.map((view) => withStoredResult(source, run, view));
+  return { run: runView(run), executions: whole, job: job === undefined ? null : jobView(source, job) };
 }
 
 /** Returns all executions of a run, ordered by target and then by attempt. */

@@ -168,6 +168,8 @@ export interface ExecutionRow {
   readonly exitCode: number | null;
   readonly signal: string | null;
   readonly result: string | null;
+  /** In place of `result`: the number of its stored parts. */
+  readonly resultParts?: number;
   readonly outputTail: string;
   readonly outputBytes: number;
   readonly storedBytes: number;

@@ -58,6 +58,8 @@ export interface RunNotes {
   readonly member?: string;
   /** Why no node was available, if the run had to wait or was missed. */
   readonly lack?: NodeShortage;
+  /** How many rows may hold parts of a large result. */
+  readonly resultRows?: number;
   /** A `slow` notification has been sent. */
   readonly isSlow?: true;
   /** The run was cancelled: its attempts are being killed, and no retries or children follow. */

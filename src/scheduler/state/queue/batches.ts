@@ -8,6 +8,7 @@ import { isProblem, type RunOverrides, type RunState } from '../../../jobs/run.t
 import { type ApplyContext, jobNamed } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
+import { admitPayload, holdForFollowUp, releaseForFollowUp } from '../events/stored-payloads.ts';
 import type { FollowUpRequest, Refusal, RunOutcome } from '../model/intent.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import type { BatchMemberRow, BatchPartRow, BatchRow, FollowUp } from '../model/queue-rows.ts';

@@ -8,6 +8,7 @@ import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
+import { executorTraits } from '../../../jobs/runs/run-executor.ts';
 import { statusRow } from '../core/apply-context.ts';
 import { purgeTrait } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';

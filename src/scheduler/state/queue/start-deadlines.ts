@@ -9,7 +9,7 @@ import { forbidsOverlap, type Job } from '../../../jobs/job.ts';
 import { runsOnAllNodes } from '../../../jobs/placement/placement.ts';
 import { CAUSE, isOwed } from '../../../jobs/run.ts';
 import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
-import { type ApplyContext, currentOverrides, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
 import type { Run, RunRow, Wait } from '../model/run-row.ts';

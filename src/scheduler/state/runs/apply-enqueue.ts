@@ -13,15 +13,7 @@ import {
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
-import {
-  type Applied,
-  type ApplyContext,
-  jobRow,
-  refused,
-  runRow,
-  StaleCommand,
-  secretsFlag,
-} from '../core/apply-context.ts';
+import { type Applied, type ApplyContext, jobRow, refused, runRow, StaleCommand } from '../core/apply-context.ts';
 import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
 import { admitPayload, completePayload } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';

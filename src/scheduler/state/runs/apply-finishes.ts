@@ -20,6 +20,7 @@ import { endTargetWait, setWait } from '../queue/job-queue.ts';
 import { isOnAllNodes, retryUntilMs, withRecheck, withStartBy } from '../queue/start-deadlines.ts';
 import { settleTarget } from './apply-ends.ts';
 import { acceptsLateResult, freeAttempt, isUndelivered, redeliver } from './redelivery.ts';
+import { lacksResult, storedResultFields } from './stored-results.ts';
 
 export function finishExecution(applying: ApplyContext, reported: Finish): void {
   const { state, events, loggedMs } = applying;
@@ -36,11 +37,12 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   const { run: before, row } = found;
   // A lost attempt's late success replaces its outcome, and calls off the retry.
   const isLate = reported.outcome === 'succeeded' && acceptsLateResult(state, row);
+  if (!isLate && row.state !== 'assigned') return lateFinish(applying, execution);
+  if (lacksResult(state, before, reported)) return void events.push({ type: 'finish-deferred', execution });
   if (isLate) endTargetWait(applying, before, parts.ordinal);
-  else if (row.state !== 'assigned') return lateFinish(applying, execution);
   const free = isLate ? null : freeAttempt(job, before, row, reported);
   const finish = free?.finish ?? reclassifyFinish(before, reported);
-  const ended = finishedRow(row, finish);
+  const ended = Object.assign(finishedRow(row, finish), storedResultFields(before, finish));
   // An execution that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
   const run = { ...(free?.run ?? before), ...storeAttempt(state, before, ended), ...(hasStarted && { hasStarted }) };

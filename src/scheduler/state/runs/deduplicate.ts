@@ -1,8 +1,8 @@
 /** Applies `on_same_key` to a request whose deduplication key another run holds. */
-import type { RunOverrides } from '../../../jobs/run.ts';
+import { hasPayload, type RunOverrides } from '../../../jobs/run.ts';
 import { type EnqueueOptions, runOptionsOf } from '../../../jobs/runs/enqueue-options.ts';
-import { carriesPayload, mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
-import { type ApplyContext, runRow, secretsFlag } from '../core/apply-context.ts';
+import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
+import { type ApplyContext, runRow } from '../core/apply-context.ts';
 import { keepPhase, markDelayed } from '../core/transitions.ts';
 import { canGather, gatherPayload } from '../events/stored-payloads.ts';
 import type { Refusal } from '../model/intent.ts';

@@ -31,6 +31,7 @@ import { releaseKey } from '../queue/run-keys.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';
 import { trimWorkflows } from '../workflows/workflow-retention.ts';
+import { deleteResult } from './stored-results.ts';
 
 /** Approximate number of rows that one entry removes. */
 const REMOVED_PER_ENTRY = 200;
@@ -215,5 +216,6 @@ export function dropRun(applying: ApplyContext, run: RunRow): void {
       state.delete(keys.execution(...partsOfRun(run.id), ordinal, attempt));
   }
   releasePayload(applying, run);
+  deleteResult(applying, run);
   deleteRun(applying, run.id);
 }

@@ -45,7 +45,8 @@ export function retainRun(applying: ApplyContext, row: JobRow, run: EndedRun): v
   const { state } = applying;
   const [uid, key] = partsOfRun(run.id);
   const { number = 0, phase, targets, attempts, change, finishedMs } = run;
-  const isPlain = phase === 'succeeded' && targets * attempts === 1 && change?.storedPayload === undefined;
+  const isPlain =
+    phase === 'succeeded' && targets * attempts === 1 && (change?.storedPayload ?? run.resultRows) === undefined;
   const seal = isPlain && { finishedMs, isSubmitted: isSubmitted(run), hash: state.seal(keys.run(uid, key)) };
   state.index(keys.history(uid)).add(historyText(seal ? { number, run: key, seal } : { number, run: key }));
   if (isWorthKeeping(row.job, run) && retentionPolicy(row.job).failuresForMs > 0) addFailure(applying, run, number);
