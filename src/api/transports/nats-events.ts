@@ -77,7 +77,7 @@ export class NatsEvents {
         // The id is a cursor that grows with the number of attempts, and cannot be truncated.
         const fits = (json: string) => Buffer.byteLength(json) + (item?.id.length ?? 0) + HEADERS_BYTES <= bytesMax;
         const whole = item === null ? HEARTBEAT : writeJson(item.event);
-        const text = item === null || fits(whole) ? whole : writeJson(withoutLargeResult(item.event));
+        const text = item === null || fits(whole) ? whole : writeJson(withoutLargeResult({ ...item.event }));
         if (!fits(text)) {
           const detail = `an event exceeds the NATS message limit of ${bytesMax} bytes: raise max_payload, or use HTTP`;
           throw new CodedError('too-large', detail);

@@ -9,7 +9,7 @@ import { isSameJson } from '../../../base/json/same-json.ts';
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
 import { freeAtMs, withStarts } from '../../../jobs/placement/rate-limit.ts';
-import { placementKey } from '../../../jobs/run.ts';
+import { placementKey } from '../../../jobs/runs/run-executor.ts';
 import { type ApplyContext, jobRow, runRow } from '../core/apply-context.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { markDelayed } from '../core/transitions.ts';
