@@ -7,9 +7,11 @@ import { takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../jobs/job.ts';
 import { tagsOfNode } from '../jobs/placement/placement.ts';
 import { isFinished, nameOfCause, type RunOverrides } from '../jobs/run.ts';
+import { KEPT_OPTIONS } from '../jobs/runs/enqueue-options.ts';
 import { optionsOfRun, withExecutor } from '../jobs/runs/payload-options.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
 import { unescapeKey } from '../jobs/runs/repeat-key.ts';
+import { formatDuration } from '../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { inputText, WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
@@ -44,6 +46,7 @@ export function writeExecution(view: ExecutionView, output: OutputText, form: 's
     scheduled_at: writeInstantOrNull(view.scheduledAtMs),
     outcome: isOpen(view.state) ? null : view.state,
     reason: view.reason,
+    reason_code: view.reasonCode,
     exit_code: view.exitCode,
     signal: view.signal,
     run: view.run,
@@ -61,6 +64,7 @@ export function writeRun(view: RunView) {
     job: view.job,
     cause: nameOfCause(view.cause),
     state: view.state,
+    phase: view.phase,
     reason: view.reason,
     scheduled_at: writeInstantOrNull(view.scheduledAtMs),
     created_at: writeInstant(view.createdMs),
@@ -85,6 +89,15 @@ export function writeRun(view: RunView) {
     ...(view.stoppedBy === undefined ? {} : { stopped_by: formatCaller(view.stoppedBy) }),
     ...(view.updatedBy === undefined ? {} : { updated_by: formatCaller(view.updatedBy) }),
   } satisfies JsonOut;
+}
+
+/** The run's own options, as in an enqueue request. Lists omit them. */
+export function writeRunOptions({ options = {} }: RunView): Readonly<Record<string, JsonOut>> {
+  const fields = KEPT_OPTIONS.map(([name, { json, kind }]) => {
+    const value = options[name];
+    return [json, kind.type === 'duration' && typeof value === 'number' ? formatDuration(value) : value];
+  });
+  return Object.fromEntries(fields);
 }
 
 /** Serialises a finished run of a parent job. */

@@ -14,6 +14,7 @@ import {
 } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
+import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { parseSchedule } from '../../jobs/schedule/schedule.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { type WallClock, writeInstant, writeInstantIn } from '../../jobs/schedule/time/instant.ts';
@@ -220,15 +221,16 @@ function newestText(subject: ExplainContext, run: FinishedRun | null, lacking: W
 }
 
 function blackoutText({ run, executions }: FinishedRun): string {
-  const isEnded = run.state !== 'succeeded' && executions.some(({ reason }) => reason === BLACKOUT);
+  const isEnded = run.state !== 'succeeded' && executions.some(({ reasonCode }) => reasonCode === BLACKOUT);
   return isEnded ? ', because a blackout began' : '';
 }
 
 function lostText(job: Job, { run, executions }: FinishedRun): string {
-  const wordsOf = ({ state, attempt }: ExecutionView): string => describeLostRetry(job, { outcome: state, attempt });
+  const wordsOf = ({ state, attempt }: ExecutionView): string =>
+    describeLostRetry(withRunOptions(job, run.options), { outcome: state, attempt });
   const lost = executions.find((execution) => wordsOf(execution) !== '');
   if (lost === undefined || run.state === 'cancelled') return '';
-  return `, since ${hasLostNode(lost.reason) ? 'a node died' : lost.reason}${wordsOf(lost)}`;
+  return `, since ${hasLostNode(lost.reasonCode) ? 'a node died' : lost.reason}${wordsOf(lost)}`;
 }
 
 /** A run stays `running` between attempts, although nothing is executing. */

@@ -25,7 +25,14 @@ import {
   warningHeader,
   whileWaiting,
 } from '../request.ts';
-import { writeExecution, writeInstantOrNull, writeListedRun, writeOverrides, writeRun } from '../view-json.ts';
+import {
+  writeExecution,
+  writeInstantOrNull,
+  writeListedRun,
+  writeOverrides,
+  writeRun,
+  writeRunOptions,
+} from '../view-json.ts';
 import { runAsSupplied } from './payload-policy.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import { RunExplainer } from './run-explainer.ts';
@@ -58,6 +65,7 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
     headers: indexHeader(found.index),
     body: {
       ...writeRun(found.run),
+      ...writeRunOptions(found.run),
       ...explanation,
       ...writeOverrides(runAsSupplied(context, found.run), job && fullJob(job)),
       next_try_at,
@@ -122,8 +130,8 @@ async function listBusy(context: ApiContext, _request: ApiRequest): Promise<ApiR
 
 export async function writeFinishedRun(context: ApiContext, ended: FinishedRun): Promise<JsonOut> {
   const executions = await writeExecutions(context, ended.executions, null, ARRIVAL_MS);
-  const { id, state, reason, workflow } = ended.run;
-  return { id, state, reason, workflow: workflow?.id, executions };
+  const { id, state, phase, reason, workflow } = ended.run;
+  return { id, state, phase, reason, workflow: workflow?.id, executions };
 }
 
 async function writeExecutions(

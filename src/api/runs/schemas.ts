@@ -14,9 +14,10 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { EXECUTION_OUTCOMES } from '../../jobs/execution.ts';
-import { CAUSE_NAMES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
+import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
+import { CAUSE_NAMES, RUN_PHASES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
+import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 
 export const RUN_STATES: readonly RunState[] = RUN_STATE_NAMES;
@@ -31,11 +32,14 @@ export const ARRIVAL = object(
   'ParentRun',
 );
 
+const PHASE = optional(word(RUN_PHASES, 'what the run is doing, or its final state. Servers in data format 1 omit it'));
+
 const RUN_FIELDS = {
   id: text('the run ID'),
   job: text('the name of its job'),
   cause: word(CAUSE_NAMES, 'what triggered the run'),
   state: word(RUN_STATES, 'the state of the run'),
+  phase: PHASE,
   reason: text('why the run is waiting or how it ended; may be empty'),
   scheduled_at: orNull(time('the scheduled time of the run')),
   created_at: time('when the run was created'),
@@ -74,6 +78,10 @@ export const PROGRESS = object({
   text: text('a status message; may be empty'),
 });
 
+const REASON_CODE = optional(
+  word(REASON_CODES, 'classifies `reason`, unless that is empty. Later releases may add codes'),
+);
+
 export const EXECUTION = object(
   {
     id: text('the execution ID of the attempt'),
@@ -89,6 +97,7 @@ export const EXECUTION = object(
     scheduled_at: orNull(time('the scheduled time of the run')),
     outcome: orNull(word(EXECUTION_OUTCOMES, 'the outcome; null while it is running')),
     reason: text('the reason for the outcome; may be empty'),
+    reason_code: REASON_CODE,
     exit_code: orNull(integer('the exit code of its process, or the HTTP response status')),
     signal: orNull(text('the signal that terminated its process')),
     run: text('the run that it belongs to'),
@@ -107,6 +116,14 @@ export const EXECUTION = object(
 );
 export type Execution = ValueOf<typeof EXECUTION>;
 
+const OPTION_SHAPES = { duration: optional(text()), number: optional(integer()), map: optional(mapOf(text())) };
+const OPTION_FIELDS = Object.fromEntries(
+  KEPT_OPTIONS.map(([, { json, kind }]) => [
+    json,
+    optional(as<unknown>(OPTION_SHAPES[kind.type], `the \`${json}\` that it was enqueued with`)),
+  ]),
+) as { readonly [Option in KeptOption as Option['json']]: (typeof OPTION_SHAPES)[Option['kind']['type']] };
+
 export const WHOLE_RUN = object(
   {
     ...RUN_FIELDS,
@@ -120,6 +137,7 @@ export const WHOLE_RUN = object(
         'in place of `payload`, if that is large or gathered: its size as JSON, and the number of events in the array',
       ),
     ),
+    ...OPTION_FIELDS,
     given: optional(mapOf(anything(), 'the per-run overrides')),
     next_try_at: orNull(time('when the next attempt starts, if the run is waiting to retry')),
     executions: listOf(EXECUTION, 'its attempts'),
@@ -148,6 +166,7 @@ export type ListedRun = ValueOf<typeof LISTED_RUN>;
 export const STARTED_RUN = object({
   id: text('the run ID'),
   state: word(RUN_STATES, 'its current status'),
+  phase: PHASE,
   workflow: optional(text('the workflow run that it belongs to')),
   begins_at: optional(time('the start time, if the run is delayed')),
   reason: optional(text('the reason for the outcome; may be empty')),
@@ -269,6 +288,7 @@ export const LOG_EVENT = oneOf(
     type: word(['execution-ended']),
     outcome: text('how the attempt ended'),
     reason: text('the reason; may be empty'),
+    reason_code: REASON_CODE,
     exit_code: orNull(integer('the exit code of its process')),
     signal: orNull(text('the signal that terminated it')),
     result: anything('the returned result'),

@@ -135,5 +135,6 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
     again: isTriedAgain,
     lease_ms: task.leaseMs,
     event: task.event,
+    headers: task.headers,
   };
 }

@@ -94,6 +94,7 @@ export class Attempt {
     parents,
     workflow,
     batch,
+    headers,
   }: Task): WorkContext {
     const self = this;
     return {
@@ -107,6 +108,7 @@ export class Attempt {
       parents,
       ...(workflow === undefined ? {} : { workflow }),
       ...(batch === undefined ? {} : { batch }),
+      ...(headers === undefined ? {} : { headers }),
       log: (...values) => {
         this.#print(`${format(...values)}\n`);
         this.#onChange(this);
