@@ -1,6 +1,6 @@
 /** An in-memory stand-in for a cluster. It replaces the transport, so an application uses the real `Connection`. */
 import { CodedError, noSuch } from '../base/errors.ts';
-import { RUN_OVERRIDES_BYTES_MAX } from '../jobs/run.ts';
+import { PAYLOAD_BYTES_MAX } from '../jobs/run.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 import type { FollowUp } from './batches.ts';
 import type { Client, ClientCall } from './client.ts';
@@ -114,7 +114,8 @@ export class FakeCluster {
     run.state = 'running';
     const facts = { job: run.queue, run: run.id, attempt: run.outcomes.length + 1, signal: run.abort.signal };
     const batch = run.batch && { batch: run.batch };
-    const attempt = runHandler(worker.work, run.payload, { ...facts, ...batch }).then((outcome) => {
+    const headers = run.options.headers && { headers: run.options.headers };
+    const attempt = runHandler(worker.work, run.payload, { ...facts, ...batch, ...headers }).then((outcome) => {
       run.outcomes.push(outcome);
       if (run.state === 'running') run.state = outcome.state === 'snoozed' ? 'pending' : outcome.state;
       this.#startFollowUps();
@@ -201,8 +202,8 @@ export class FakeCluster {
 
   #add(queue: string, { payload, ...options }: Fields): StoredRun {
     const bytes = Buffer.byteLength(JSON.stringify(payload) ?? '');
-    if (bytes > RUN_OVERRIDES_BYTES_MAX)
-      throw new CodedError('invalid', `payload: has ${bytes} bytes; allowed: ${RUN_OVERRIDES_BYTES_MAX} bytes`);
+    if (bytes > PAYLOAD_BYTES_MAX)
+      throw new CodedError('invalid', `payload: has ${bytes} bytes; allowed: ${PAYLOAD_BYTES_MAX} bytes`);
     const id = `run-${this.#runs.size + 1}`;
     const run: StoredRun = {
       id,

@@ -22,6 +22,15 @@ export const SNOOZED = 'snoozed';
 /** How long a worker may be silent before its attempts are lost: the default and the minimum of a job's `lease`. */
 export const WORKER_TIMEOUT_MS = 15_000;
 
+export const RESULT_TOO_LARGE = 'result too large';
+
+/** A piece of a large result's JSON text. */
+export interface ResultPart {
+  readonly execution: string;
+  readonly index: number;
+  readonly text: string;
+}
+
 /** Limit for a failure reason supplied by user code. */
 export const REASON_CHARACTERS_MAX = 200;
 
@@ -46,12 +55,16 @@ export interface Finish {
   readonly reporter?: string;
   readonly outcome: ExecutionOutcome;
   readonly reason: string;
+  /** Absent if `reason` is empty. Older agents omit it, so the leader adds it (`reason-code.ts`). */
+  readonly reasonCode?: ReasonCode;
   /** By the node's wall clock. Null if the attempt never started or the time is unknown. */
   readonly startedAtMs: number | null;
   readonly finishedAtMs: number;
   readonly exitCode: number | null;
   readonly signal: string | null;
   readonly result: string | null;
+  /** The result was sent ahead in this many parts. Unless they are stored, it is omitted as `RESULT_TOO_LARGE`. */
+  readonly resultParts?: number;
   /** What the job's code asked for about a retry. */
   readonly retryInMs?: RetryHint;
   readonly excuse?: Excuse;
@@ -78,15 +91,33 @@ export const UNKNOWN_FINISH = {
  * no NATS subscriber received the message that dispatched the attempt. `undelivered` means that its worker never
  * received it, or returned it unstarted.
  */
-export type RefusalReason =
-  | 'session'
-  | 'start-by'
-  | 'no-slot'
-  | 'no-executor'
-  | 'outbox-full'
-  | 'storage-low'
-  | 'never-started'
-  | 'draining'
-  | 'blackout'
-  | 'node-gone'
-  | 'undelivered';
+export const REFUSAL_REASONS = [
+  'session',
+  'start-by',
+  'no-slot',
+  'no-executor',
+  'outbox-full',
+  'storage-low',
+  'never-started',
+  'draining',
+  'blackout',
+  'node-gone',
+  'undelivered',
+] as const;
+export type RefusalReason = (typeof REFUSAL_REASONS)[number];
+
+/** `work-lost`: the node is alive, but its worker or remote work is gone. `other`: only the text says why. */
+export const REASON_CODES = [
+  'exit-status',
+  'time-limit',
+  'memory-limit',
+  'host-failed',
+  NODE_STOPPED,
+  'node-lost',
+  'work-lost',
+  'restored',
+  SNOOZED,
+  ...REFUSAL_REASONS,
+  'other',
+] as const;
+export type ReasonCode = (typeof REASON_CODES)[number];

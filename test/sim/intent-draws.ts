@@ -317,11 +317,18 @@ const SETTINGS: {
 /** What a run by hand does otherwise than its job says. */
 const RUN_CHANGES: { readonly [Name in keyof Required<RunOverrides>]: Draw<NonNullable<RunOverrides[Name]>> } = {
   executor: { draw: () => 'shell' },
-  executorConfig: { draw: ({ random }) => ({ [pick(random, ['command', 'env', 'payload'])]: 'A=1' }) },
+  executorConfig: { draw: ({ random }) => ({ [pick(random, ['command', 'env'])]: 'A=1' }) },
   tags: { draw: ({ random }) => drawTags(random) ?? {} },
   targets: { draw: ({ random }) => randomInteger(random, 1, 3) },
   node: { draw: ({ random, nodes }) => pick(random, nodes) },
   event: { draw: () => 'push' },
+  payload: { draw: ({ random }) => pick(random, ['"text"', '{"a":"secret:x"}']) },
+  acceptedFor: { draw: ({ random }) => pick(random, ['shell', 'worker']) },
+  inputValues: { draw: ({ random }) => ({ A: randomInteger(random, 1, 3) }) },
+  payloadInputs: { draw: () => ({ A: 0 }) },
+  scope: { draw: ({ random }) => pick(random, TEAMS) },
+  /** Simulated nodes cannot open secrets. */
+  hasReferences: { draw: () => undefined },
   /** Only events have one: `event-senders.ts` sends them to jobs with `gather_payloads`. */
   storedPayload: { draw: () => undefined },
 };
@@ -335,6 +342,9 @@ const RUN_TERMS: { readonly [Name in keyof Required<EnqueueOptions>]: Draw<NonNu
   concurrencyKey: { draw: ({ random }) => pick(random, ['customer-1', 'customer-2']) },
   priority: { draw: ({ random }) => randomInteger(random, 0, 9) },
   onSameKey: { draw: ({ random }) => pick(random, ON_SAME_KEY) },
+  timeoutMs: { draw: ({ random }) => randomInteger(random, 100, 60_000) },
+  retries: { draw: ({ random }) => randomInteger(random, 0, 3) },
+  headers: { draw: ({ random }) => ({ tenant: pick(random, TEAMS) }) },
 };
 
 const PAUSED: { readonly [Type in PauseChange['of']['type']]: (random: Random) => Typed<PauseChange['of'], Type> } = {

@@ -1,8 +1,8 @@
 /** Applies `on_same_key` to a request whose deduplication key another run holds. */
-import type { RunOverrides } from '../../../jobs/run.ts';
+import { hasPayload, type RunOverrides } from '../../../jobs/run.ts';
 import { type EnqueueOptions, runOptionsOf } from '../../../jobs/runs/enqueue-options.ts';
-import { carriesPayload, mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
-import { type ApplyContext, runRow, secretsFlag } from '../core/apply-context.ts';
+import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
+import { type ApplyContext, runRow } from '../core/apply-context.ts';
 import { keepPhase, markDelayed } from '../core/transitions.ts';
 import { canGather, gatherPayload } from '../events/stored-payloads.ts';
 import type { Refusal } from '../model/intent.ts';
@@ -59,7 +59,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
   const { lack: _lack, ...placeable } = runRow(state, run.id);
   const updated: RunRow = {
     ...((change?.tags ?? change?.node) === undefined ? runRow(state, run.id) : placeable),
-    ...(kept === undefined ? {} : { change: kept, ...secretsFlag(kept) }),
+    ...(kept === undefined ? {} : { change: kept }),
     ...ranked,
     ...options,
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
@@ -74,7 +74,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
 
 /** Gives the merged overrides the stored payload that follows from the request, if any. */
 function withPayloadOf(applying: ApplyContext, run: RunRow, change: RunOverrides, merged: RunOverrides): RunOverrides {
-  if (merged.storedPayload === undefined || !carriesPayload(change)) return merged;
+  if (!hasPayload(change)) return merged;
   const { storedPayload: _replaced, ...others } = merged;
   const storedPayload = gatherPayload(applying, run, change);
   return storedPayload === undefined ? others : { ...others, storedPayload };
