@@ -7,15 +7,15 @@ import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { partsOfRun, uidOfExecution } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
-import { withRunOverrides } from '../jobs/run.ts';
-import { withLiteralKeys } from '../jobs/runs/literal-overrides.ts';
+import { withRunOverrides } from '../jobs/runs/payload-options.ts';
 import { isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
 import { withRunOptions } from '../jobs/runs/run-options.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
-import { mentionsSecrets, resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
+import { overridesMentionSecrets, withLiteralKeys } from '../jobs/secrets/payload-references.ts';
+import { resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
-import { currentOverrides, jobRow } from '../scheduler/state/core/apply-context.ts';
+import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
 import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
@@ -146,14 +146,12 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   if (found === undefined || found.run.isStopped === true) return undefined;
   const { row, run, job, attempt } = found;
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
-  const change = run.change && currentOverrides(job.job, run.change);
-  const wanted = withRunOptions(change === undefined ? job.job : withRunOverrides(job.job, change), run.options);
+  const { change } = run;
+  const wanted = withRunOptions(withRunOverrides(job.job, change), run.options);
   const stored = change && orderedPayload(wanted, change);
   const config = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
   const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
-  // A converted payload may contain escapes.
-  const isEscaped = change !== run.change && mentionsSecrets(change?.executorConfig);
-  const readsSecrets = job.readsSecrets === true || run.readsSecrets === true || isEscaped;
+  const readsSecrets = job.readsSecrets === true || (change !== undefined && overridesMentionSecrets(change));
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
   return {
     execution,
