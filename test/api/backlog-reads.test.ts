@@ -207,7 +207,7 @@ test('delayed runs of several jobs are listed soonest first and each once, and t
   const names = ['mail', 'last', 'first', 'mail', 'first'];
   const delayed = names.map((name, turn) => enqueue(name, 140, { delayMs: (9 - turn) * MINUTE_MS }));
   const behind = ['first', 'last'].flatMap((name) => enqueue(name, 140, { concurrencyKey: 'a' }).slice(1));
-  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: machine.timers().flatMap(({ id, atMs }) => atMs <= machine.nowMs && !id.includes('.') ? [id] : []) });
+  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: machine.timers().flatMap(([id, atMs]) => atMs <= machine.nowMs && !id.includes('.') ? [id] : []) });
 
   const listed = await idsOfAllPages(diskOf(machine), filterOf({ state: 'delayed', limit: '33' }));
 

@@ -28,6 +28,13 @@ export interface ApiRequest {
   readonly headers?: Record<string, string>;
 }
 
+export interface ClusterOptions {
+  /** Agents in addition to `agent`. */
+  readonly moreAgents?: number;
+  /** Replaces the simulated `shell` executor of each node. */
+  readonly executors?: Required<Pick<Surroundings, 'executor' | 'executorKinds'>>;
+}
+
 const SERVER_ID = '1'.padStart(32, '0');
 export const AGENT_ID = '2'.padStart(32, '0');
 const WAIT_MS_MAX = 120_000;
@@ -42,14 +49,17 @@ export class VirtualCluster {
   readonly #clock = new VirtualClock(NOON_MS);
   readonly #turns = new VirtualTurns();
   readonly #random: Random;
+  readonly #agents: SimNode[];
+  readonly #executorKinds: readonly string[];
   readonly #failures: unknown[] = [];
   #http: Setup | undefined;
   #requestIds = 0;
   #boots = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, { moreAgents = 0, executors }: ClusterOptions = {}) {
     this.#random = seededRandom(seed);
-    const world = this.#surroundings();
+    const world = { ...this.#surroundings(), ...executors };
+    this.#executorKinds = [...(executors?.executorKinds ?? ['shell', 'http']), 'worker'];
     const node = (id: string, nodeName: string) => {
       const config = {
         ...{ nodeName, cluster: 'test', isServer: id === SERVER_ID, tags: { role: nodeName }, slots: 3 },
@@ -64,6 +74,12 @@ export class VirtualCluster {
     };
     this.server = node(SERVER_ID, 's1');
     this.agent = node(AGENT_ID, 'a1');
+    this.#agents = [this.agent];
+    for (let nth = 2; nth <= 1 + moreAgents; nth += 1) this.#agents.push(node(String(nth + 1).padStart(32, '0'), `a${nth}`));
+  }
+
+  get context(): Setup['context'] {
+    return this.#http?.context ?? assert.fail('the cluster has not been started');
   }
 
   get nowMs(): number {
@@ -78,9 +94,9 @@ export class VirtualCluster {
   async start(): Promise<void> {
     const isServerNew = !this.server.isUp;
     this.server.start();
-    this.agent.start();
-    await this.#until(() => this.agent.running !== undefined && this.server.running?.progress()?.isReady === true);
-    this.agent.recordBoot(this.server);
+    for (const agent of this.#agents) agent.start();
+    await this.#until(() => this.#agents.every(({ running }) => running !== undefined) && this.server.running?.progress()?.isReady === true);
+    for (const agent of this.#agents) agent.recordBoot(this.server);
     await this.#until(() => this.state.meta.featureLevel === this.server.knownLevel);
     await this.#until(() => this.state.get(keys.node(SERVER_ID)) !== undefined);
     if (!isServerNew) return;
@@ -89,7 +105,7 @@ export class VirtualCluster {
     this.#http = setup({
       backend,
       clock: system.clock,
-      executors: ['shell', 'http', 'worker'],
+      executors: this.#executorKinds,
       workers: work.workers,
       log: new SimLog({}, (level, message, fields) => this.#noteLine(level, message, fields)),
       joinTerms: () => ({ pin: undefined, flags: '--join s1' }),
@@ -123,7 +139,7 @@ export class VirtualCluster {
 
   /** Sets all wall clocks forward, which is much cheaper than running the timers in between. */
   jump(wallMs: number): void {
-    for (const node of [this.server, this.agent]) node.skewMs += wallMs;
+    for (const node of [this.server, ...this.#agents]) node.skewMs += wallMs;
   }
 
   /** Advances the virtual clock until the promise has settled. */

@@ -6,7 +6,7 @@ import { handleWorkerPoll } from '../../src/api/workers/handlers.ts';
 import { type Clock, pauseOn } from '../../src/base/clock.ts';
 import type { WorkerPort } from '../../src/client/work/port.ts';
 import { type Work, Worker } from '../../src/client/worker.ts';
-import { VirtualCluster } from '../api/virtual-cluster.ts';
+import { type ClusterOptions, VirtualCluster } from '../api/virtual-cluster.ts';
 
 const STEP_MS = 50;
 const WAIT_MS_MAX = 600_000;
@@ -18,8 +18,12 @@ export interface RunSummary {
 }
 
 export class WorkerCluster {
-  readonly cluster = new VirtualCluster(1);
+  readonly cluster: VirtualCluster;
   #ids = 0;
+
+  constructor(options?: ClusterOptions) {
+    this.cluster = new VirtualCluster(1, options);
+  }
 
   /** Starts a cluster with the worker job `mail`. */
   static async start(job: object = {}): Promise<WorkerCluster> {
@@ -54,9 +58,9 @@ export class WorkerCluster {
     for (let ms = 0; ms < virtualMs; ms += STEP_MS) await this.cluster.runFor(STEP_MS);
   }
 
-  async until(isTrue: () => boolean): Promise<void> {
+  async until(isTrue: () => boolean, waitMsMax = WAIT_MS_MAX): Promise<void> {
     for (let ms = 0; !isTrue(); ms += STEP_MS) {
-      assert.ok(ms < WAIT_MS_MAX, `timed out waiting for ${isTrue}`);
+      assert.ok(ms < waitMsMax, `timed out waiting for ${isTrue}`);
       await this.cluster.runFor(STEP_MS);
     }
   }

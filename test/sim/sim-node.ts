@@ -40,6 +40,8 @@ export interface Surroundings {
   /** Whether it starts with a newer build than last time. */
   readonly isNewer: (node: SimNode) => boolean;
   readonly executor: (node: SimNode, life: Life) => Executor;
+  /** Default: only `shell`. */
+  readonly executorKinds?: readonly string[];
   readonly messenger: (node: SimNode, clock: Clock) => Notifier;
   readonly probes: (node: SimNode) => NonNullable<Platform['probes']>;
   readonly onLine: (node: SimNode, level: string, message: string, fields: LogFields) => void;
@@ -201,7 +203,7 @@ export class SimNode {
       metrics: noMetrics,
       disk,
       zones: world.zonesOf(this),
-      executors: new Map([['shell', world.executor(this, life)]]),
+      executors: new Map((world.executorKinds ?? ['shell']).map((kind) => [kind, world.executor(this, life)])),
       messenger: () => world.messenger(this, clock),
       mint: () => this.id,
       connect: (self) => {

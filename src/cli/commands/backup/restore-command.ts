@@ -122,6 +122,6 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
 /** In data format 2, a run's row holds one of its attempts. */
 function holdsOpenAttempt(key: string, value: string): boolean {
   if (!/^(run|execution)\//.test(key) || !value.includes('"assigned"')) return false;
-  const row = JSON.parse(value) as { readonly state?: string; readonly attempt?: { readonly state?: string } };
+  const [, row] = JSON.parse(value) as [number, { state?: string; attempt?: { state?: string } }];
   return (row.attempt?.state ?? row.state) === 'assigned';
 }

@@ -1,0 +1,106 @@
+/** A virtual cluster of three nodes, or three workers, in which each attempt of the job `mail` lasts until the test ends it. */
+import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
+import { partsOfRun } from '../../src/jobs/ids.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { NameRow } from '../../src/scheduler/state/model/rows.ts';
+import { findRun, hasEnded } from '../../src/scheduler/state/model/run-row.ts';
+import { WorkerCluster } from '../node/worker-cluster.ts';
+import { inputOf } from './webhook-job.ts';
+
+export const NODES = 3;
+
+type Outcome = 'succeeded' | 'failed' | 'cancelled';
+
+export interface Attempt {
+  readonly run: string;
+  readonly node: string;
+  /** As the executor or handler gets it. Empty if there is none. */
+  readonly payload: string;
+  outcome?: Outcome;
+  end(outcome: Outcome): void;
+}
+
+const PAYLOAD_OF: Readonly<Record<string, (task: Task) => string>> = {
+  shell: ({ config }) => Buffer.from(String(config['payload'] ?? ''), 'base64').toString(),
+  function: (task) => inputOf(task).replace(/^null$/, ''),
+  http: ({ config }) => String(config['body'] ?? ''),
+  nats: ({ config }) => String(config['message'] ?? ''),
+};
+const NO_OUTPUT: Omit<Ending, 'outcome'> = {
+  ...{ reason: '', exitCode: null, signal: null },
+  ...{ result: null, output: new Uint8Array(0), outputBytes: 0 },
+};
+
+export class HeldAttempts {
+  /** The attempts of `mail`, in the order of their starts. */
+  readonly attempts: Attempt[] = [];
+  /** The attempts of other jobs, which succeed at once. */
+  readonly otherTasks: Task[] = [];
+  readonly world = new WorkerCluster({
+    moreAgents: NODES - 2,
+    executors: { executorKinds: Object.keys(PAYLOAD_OF), executor: ({ id }) => this.#executor(id) },
+  });
+
+  startWorkers(): void {
+    for (let nth = 0; nth < NODES; nth += 1)
+      this.world.work(async (_process, input, { run, signal }) => {
+        const outcome = await new Promise<Outcome>((resolve) => {
+          const attempt = this.#hold(run, `w${nth}`, input === null ? '' : JSON.stringify(input), resolve);
+          signal.addEventListener('abort', () => attempt.end('cancelled'));
+        });
+        if (outcome !== 'succeeded') throw new Error(outcome);
+      });
+  }
+
+  /** The runs of `mail`, in the order of their creation. */
+  runs(): string[] {
+    const { state, replica } = this.world.cluster;
+    const uid = state.get<NameRow>(keys.name('mail'))?.uid;
+    return replica.runIds.filter((id) => partsOfRun(id)[0] === uid);
+  }
+
+  running(): Attempt[] {
+    return this.attempts.filter(({ outcome }) => outcome === undefined);
+  }
+
+  /** Ends each attempt of the run with `outcome`, until the run has ended. */
+  finish(id: string, outcome?: Outcome): Promise<void> {
+    return this.world.until(() => {
+      for (const attempt of this.running()) if (attempt.run === id && outcome !== undefined) attempt.end(outcome);
+      const run = findRun(this.world.cluster.state, id);
+      return run !== undefined && hasEnded(run);
+    }, 20_000);
+  }
+
+  #hold(run: string, node: string, payload: string, ended: (outcome: Outcome) => void): Attempt {
+    const attempt: Attempt = {
+      ...{ run, node, payload },
+      end(outcome) {
+        if (attempt.outcome === undefined) queueMicrotask(() => ended(outcome));
+        attempt.outcome ??= outcome;
+      },
+    };
+    this.attempts.push(attempt);
+    return attempt;
+  }
+
+  #executor(node: string): Executor {
+    const held = new Map<string, Attempt>();
+    return {
+      start: (task, ended) => {
+        const end = (outcome: Outcome): void => {
+          held.delete(task.execution);
+          ended({ ...NO_OUTPUT, outcome });
+        };
+        if (task.job === 'mail') {
+          held.set(task.execution, this.#hold(task.run, node, PAYLOAD_OF[task.executor]?.(task) ?? '', end));
+          return;
+        }
+        this.otherTasks.push(task);
+        queueMicrotask(() => end('succeeded'));
+      },
+      cancel: (execution) => held.get(execution)?.end('cancelled'),
+      close: () => Promise.resolve(),
+    };
+  }
+}

@@ -1,0 +1,102 @@
+/** Every source of a run keeps the same promises, with every executor, payload size and number of targets. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bySize } from '../helpers/size.ts';
+import { HeldAttempts, NODES } from './held-attempts.ts';
+import { at } from './http-transport.ts';
+import { SOURCES, type Source } from './run-sources.ts';
+import { noise } from './webhook-job.ts';
+
+/** The options of each executor. No attempt is really executed. */
+const EXECUTORS = {
+  shell: { command: 'cat' },
+  function: { module: 'mail.mjs' },
+  worker: {},
+  http: { method: 'POST', url: 'http://mail.invalid/' },
+  nats: { url: 'nats://mail.invalid', subject: 'out' },
+};
+const PAYLOAD_BYTES = [0, 100, 64 * 1024 + 1, 1024 * 1024];
+const TARGETS = [1, 2, 'all'] as const;
+/** Every nth combination runs. Up to 5, every pair of values still occurs. */
+const STRIDE = bySize({ quick: 5, all: 1, long: 1 });
+
+for (const [first, [name, source]] of Object.entries(SOURCES).entries())
+  for (const [second, [executor, executor_config]] of Object.entries(EXECUTORS).entries())
+    for (const [third, bytes] of (source.hasNoPayload ? [0] : PAYLOAD_BYTES).entries())
+      for (const [fourth, targets] of TARGETS.entries())
+        if (source.hasNoPayload || (first + second + third + fourth) % STRIDE === 0)
+          test(`the promises hold for ${name}, ${executor}, ${bytes} bytes, targets ${targets}`, async () => {
+            const held = await clusterWith({ ...source.job, executor, executor_config, targets });
+            await checkPromises(held, source, bytes, targets === 'all' ? NODES : targets);
+          });
+
+/** Of four runs, one fails and is retried later, one succeeds, and two are cancelled: a waiting and a running one. */
+async function checkPromises(held: HeldAttempts, source: Source, bytes: number, nodes: number): Promise<void> {
+  const { world } = held;
+  const payloads = [0, 1, 2, 3].map((position) => payloadOf(position, position % 2 === 0 ? bytes : Math.min(bytes, 100)));
+  const keptFailures = async () =>
+    (at(await world.call('GET', '/v1/queues/mail/failures'), 'items') as { run: string }[]).map(({ run }) => run);
+  await source.create(held, payloads);
+  const [failing = '', waiting = '', succeeding = '', running = ''] = held.runs().slice(-4);
+
+  await world.call('POST', `/v1/runs/${waiting}/stop`);
+  await held.finish(failing, 'failed');
+  await held.finish(succeeding, 'succeeded');
+  await world.until(() => held.running().length === nodes, 20_000);
+  await world.call('POST', `/v1/runs/${running}/stop`);
+  const kept = await keptFailures();
+  await world.call('POST', `/v1/queues/mail/failures/retry?run=${failing}`);
+  const retry = String(at(await world.call('GET', `/v1/runs/${failing}`), 'retried_as'));
+  await held.finish(retry, 'succeeded');
+  await world.runFor(200);
+
+  const onEachNode = (run: string, payload: number, outcome: string) =>
+    Array.from({ length: nodes }, () => ({ run, payload: bytes === 0 ? 0 : payload, outcome }));
+  assert.deepEqual(
+    held.attempts.map(({ run, payload, outcome }) => ({ run, payload: payloads.indexOf(payload), outcome })),
+    [
+      ...onEachNode(failing, 0, 'failed'),
+      ...onEachNode(failing, 0, 'failed'),
+      ...onEachNode(succeeding, 2, 'succeeded'),
+      ...onEachNode(running, 3, 'cancelled'),
+      ...onEachNode(retry, 0, 'succeeded'),
+    ],
+  );
+  assert.equal(new Set(held.attempts.slice(-nodes).map(({ node }) => node)).size, nodes);
+  assert.deepEqual(
+    (await world.summaries([failing, waiting, succeeding, running, retry])).map(({ state }) => state),
+    ['failed', 'cancelled', 'succeeded', 'cancelled', 'succeeded'],
+  );
+  assert.deepEqual(
+    { kept, afterRetry: await keptFailures() },
+    { kept: source.keepsOnlyPayloads && bytes === 0 ? [] : [failing], afterRetry: [] },
+  );
+  assert.deepEqual(
+    held.otherTasks.filter(({ job }) => job === 'child').map(({ parents }) => parents?.[0]?.run),
+    [succeeding, retry],
+  );
+  assert.ok(world.cluster.replica.check());
+}
+
+/** A shared limit lets `mail` execute one run at a time, so that its other runs wait and their order shows. */
+async function clusterWith(mail: Readonly<Record<string, unknown>>): Promise<HeldAttempts> {
+  const held = new HeldAttempts();
+  const { world } = held;
+  const put = (job: object) => world.call('POST', '/v1/jobs', { schedule: '@manually', ...job });
+  await world.cluster.start();
+  await world.call('PUT', '/v1/limits/one?units=1');
+  await put({ name: 'upstream', command: 'true', targets: 1 });
+  await put({ name: 'mail', limits: { one: 1 }, retries: 1, retry: { delay: '100ms' }, ...mail });
+  await put({ name: 'child', command: 'true', targets: 1, parent_job: 'mail' });
+  if (mail['executor'] === 'worker') held.startWorkers();
+  await world.runFor(1_000);
+  return held;
+}
+
+/** Returns JSON of exactly this size. The largest compresses to more than one stored part. */
+function payloadOf(position: number, bytes: number): string {
+  if (bytes === 0) return '';
+  const json = (padding: string): string => JSON.stringify({ position, text: 'é "$HOME" \\ {{.Job}}\n', padding });
+  const room = bytes - Buffer.byteLength(json(''));
+  return json(noise(Math.min(room, 200_000)).padEnd(room, '.'));
+}
