@@ -2,7 +2,8 @@
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { RunOutcome } from '../../src/scheduler/state/model/intent.ts';
-import { listedRuns } from './vain-waits.ts';
+import { stateOf } from '../../src/scheduler/state/model/run-row.ts';
+import { activeRunsOf } from './active-runs.ts';
 import { check } from './violation.ts';
 
 /** The share of `pendingRunsMax` at which a job without `max_backlog` rejects runs. */
@@ -12,7 +13,7 @@ const DEFAULT_SHARE = 0.9;
 export function checkBacklogCap(state: State, uid: string, outcomes: readonly RunOutcome[]): void {
   const job = jobRow(state, uid)?.job;
   if (job === undefined) return;
-  const active = [...listedRuns(state, uid, 'openHead'), ...listedRuns(state, uid, 'delayedHead')];
+  const active = activeRunsOf(state, uid);
   const cap = job.maxBacklog ?? Math.ceil(DEFAULT_SHARE * state.meta.settings.pendingRunsMax);
   for (const outcome of outcomes) {
     if (outcome.type === 'refused') {
@@ -23,7 +24,7 @@ export function checkBacklogCap(state: State, uid: string, outcomes: readonly Ru
         () => `${job.name} rejects a run with ${active.length} of ${cap} runs`,
       );
     } else if (job.maxBacklog !== null && outcome.isRepeated !== true && outcome.run.state !== 'running') {
-      const unstarted = active.filter((run) => run.state !== 'running').length;
+      const unstarted = active.filter((run) => stateOf(run) !== 'running').length;
       check(unstarted <= cap, () => `${job.name} accepts ${outcome.run.id}, and has ${unstarted} of ${cap} runs`);
     }
   }

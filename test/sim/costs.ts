@@ -14,10 +14,10 @@ import { check } from './violation.ts';
 import type { World } from './world.ts';
 
 /** Of a row that changes: it is encoded and hashed. Most of those that are read were read before. */
-const SHARES = { get: 0.1, has: 0.1, put: 1, create: 1, delete: 1 } as const;
+const SHARES = { get: 0.1, has: 0.1, put: 1, create: 1, replace: 1, delete: 1, removeUnread: 1 } as const;
 
 /** Hears of each row that a state looks at or changes. */
-type Watcher = (what: keyof typeof SHARES, key: string, row?: StateRow) => void;
+type Watcher = (what: keyof typeof SHARES, key: string, row?: StateRow | null) => void;
 
 /** By state. States without one are those of the checks. */
 const WATCHERS = new WeakMap<State, Watcher>();
@@ -84,7 +84,7 @@ export class Costs {
         rows.steps.clear();
       }
       rows.count += 1;
-      if (what === 'delete') rows.deleted += 1;
+      if (what === 'delete' || what === 'removeUnread' || row === null) rows.deleted += 1;
       if (row?.type === 'step') rows.steps.add(key);
       node.compute(SHARES[what] * this.#world.plan.rowMs);
     });

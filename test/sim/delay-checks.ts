@@ -1,18 +1,16 @@
 /**
  * Delayed runs begin at their time and not before it, and of those with the same key there is one. Runs with the same
- * concurrency key get their turns in the order in which they came, and start within the key's limits.
+ * concurrency key start within the key's limits; `key-order-checks.ts` checks their order.
  */
-import { hashKey, parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
+import { hashKey, parseExecutionId, parseRunId, partsOfRun } from '../../src/jobs/ids.ts';
 import { queuesAllRuns } from '../../src/jobs/job.ts';
-import { isFinished } from '../../src/jobs/run.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import type { SerialQueueRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
-import { isBatch } from '../../src/scheduler/state/queue/batches.ts';
-import { openRuns } from '../../src/scheduler/state/queue/long-waits.ts';
+import { type RunRow, stateOf } from '../../src/scheduler/state/model/run-row.ts';
+import { openRunsOf } from './active-runs.ts';
 import { check } from './violation.ts';
 
 /** For an entry, and for a leader that has just begun. */
@@ -25,9 +23,6 @@ export class DelayChecks {
   /** Gathering runs that lost their key to a newer run after an edit of `gather_payloads`. They keep their events. */
   readonly #superseded = new Set<string>();
 
-  /** By job and concurrency key: who waited behind it when last seen, the oldest first. */
-  readonly #lines = new Map<string, readonly string[]>();
-
   /** By job, generation and concurrency key: the start times of its runs. */
   readonly #starts = new Map<string, readonly number[]>();
 
@@ -35,9 +30,7 @@ export class DelayChecks {
     const execution = event.type === 'assigned' ? parseExecutionId(event.execution) : undefined;
     if (execution !== undefined) this.#checkBegin(state, execution.run);
     if (execution?.ordinal === 0 && execution.attempt === 1) this.#checkLimits(state, execution.run);
-    if (event.type === 'waiting') this.#checkOrder(state, event.wait.run);
-    if (event.type === 'run-ended') this.#checkOrder(state, event.run);
-    if (event.type !== 'later' || isKey(event.id) || isBatch(event.id)) return;
+    if (event.type !== 'later' || parseRunId(event.id) === undefined) return;
     const run = state.get<RunRow>(keys.run(...partsOfRun(event.id)));
     if (run?.key === undefined || this.#superseded.has(event.id)) return;
     const key = `${partsOfRun(event.id)[0]} ${run.key}`;
@@ -48,7 +41,7 @@ export class DelayChecks {
     }
     const earlier = other === undefined ? undefined : state.get<RunRow>(keys.run(...partsOfRun(other)));
     const isList = (one: RunRow | undefined): boolean => one?.change?.storedPayload?.count !== undefined;
-    if (earlier?.state === 'delayed' && other !== event.id) {
+    if (earlier !== undefined && stateOf(earlier) === 'delayed' && other !== event.id) {
       const isEdited = run.key === '' && isList(earlier) !== isList(run);
       check(isEdited, () => `${event.id} is delayed beside ${other}, which has the same key`);
       this.#superseded.add(earlier.id);
@@ -56,33 +49,13 @@ export class DelayChecks {
     this.#delayed.set(key, event.id);
   }
 
-  /** Those that still wait behind the key are the newest of those that did, in the same order. */
-  #checkOrder(state: State, id: string): void {
-    const [uid] = partsOfRun(id);
-    const runOf = (own: string) => state.get<RunRow>(keys.run(uid, own));
-    const line = runOf(partsOfRun(id)[1])?.line;
-    if (line === undefined) return;
-    const now: string[] = [];
-    for (let own = queueOf(state, uid, line)?.first; own !== undefined; own = runOf(own)?.behind) now.push(own);
-    const behind = now.filter((own) => runOf(own)?.state === 'delayed');
-    const isActive = (own: string) => !isFinished(runOf(own)?.state ?? 'cancelled');
-    const before = (this.#lines.get(`${uid} ${line}`) ?? []).filter(isActive);
-    const left = before.filter((own) => behind.includes(own));
-    // A run that no node takes lets a later run for other nodes go first.
-    const isPassing = now.length > behind.length;
-    const isInOrder = left.every((own, at) => own === behind[at] && own === before.at(at - left.length));
-    check(isInOrder || isPassing, () => `${behind} wait behind key '${line}' of ${uid}, and before it was ${before}`);
-    for (const own of behind) check(isBehindKey(runOf(own) as RunRow), () => `${own} is linked, and not behind`);
-    this.#lines.set(`${uid} ${line}`, behind);
-  }
-
   #checkLimits(state: State, id: string): void {
     const [uid, key] = partsOfRun(id);
     const { loggedMs } = state.meta;
     const { job, generation } = state.get<JobRow>(keys.job(uid)) ?? {};
     const run = state.get<RunRow>(keys.run(uid, key));
-    if (job === undefined || run?.state !== 'running') return;
-    const running = [...openRuns(state, uid)].filter((other) => other.state === 'running');
+    if (job === undefined || run === undefined || stateOf(run) !== 'running') return;
+    const running = openRunsOf(state, uid).filter((other) => stateOf(other) === 'running');
     check(!queuesAllRuns(job) || running.length <= 1, () => `${id} of a job with queue-all does not start alone`);
     if (run.line === undefined || run.line === '') return;
     const same = running.filter(({ line }) => line === run.line).length;
@@ -98,7 +71,7 @@ export class DelayChecks {
   #checkBegin(state: State, id: string): void {
     const [uid, key] = partsOfRun(id);
     const { beginsMs = 0, line } = state.get<RunRow>(keys.run(uid, key)) ?? {};
-    const turns = line === undefined ? [key] : turnsOf(queueOf(state, uid, line) ?? { type: 'line' });
+    const turns = line === undefined ? [key] : (queueOf(state, uid, line)?.turns ?? []);
     check(turns.includes(key), () => `${id} begins, and it is the turn of ${turns}`);
     check(
       beginsMs <= state.meta.loggedMs,

@@ -1,12 +1,11 @@
 /** The job that a batch names starts once, after the batch's last run, with its counts, and finds the results. */
 import { partsOfRun } from '../../src/jobs/ids.ts';
-import { isFinished } from '../../src/jobs/run.ts';
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import type { BatchPartRow, BatchRow, FollowUp } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { hasEnded, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { check } from './violation.ts';
 
 export class FollowUpChecks {
@@ -47,12 +46,12 @@ export class FollowUpChecks {
     const rows = runs.map((run) => state.get<RunRow>(keys.run(...partsOfRun(run))));
     check(afterBatch?.id === id && afterBatch.runs === runs.length, () => `the follow-up of ${id} has another batch`);
     check(
-      rows.every((row) => row === undefined || isFinished(row.state)),
+      rows.every((row) => row === undefined || hasEnded(row)),
       () => `the follow-up of ${id} starts before its runs have ended`,
     );
     const isDeleted = runs.some((run) => jobRow(state, partsOfRun(run)[0]) === undefined);
     if (rows.includes(undefined)) return check(isDeleted || !this.keepsAllResults, () => `${id} has lost results`);
-    const succeeded = rows.filter((row) => row?.state === 'succeeded').length;
+    const succeeded = rows.filter((row) => row?.phase === 'succeeded').length;
     check(afterBatch.succeeded === succeeded, () => `${id} has ${succeeded} successes, not ${afterBatch.succeeded}`);
   }
 }

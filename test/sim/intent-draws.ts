@@ -20,11 +20,13 @@ import type {
 } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordChange, RecordKind, Records } from '../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { FinishedRow, JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import type { JobRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
+import { historyEntry } from '../../src/scheduler/state/model/run-history.ts';
+import { findRun } from '../../src/scheduler/state/model/run-row.ts';
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { findWorkflow, stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
+import { openRunsOf } from './active-runs.ts';
 import { drawAgentChange } from './agent-draws.ts';
 import { chance, pick } from './draw.ts';
 import {
@@ -139,8 +141,8 @@ const INTENTS: IntentDraws = {
     weight: 6,
     draw: ({ random, state }) => {
       const uid = state.get<NameRow>(keys.name(drawName(random)))?.uid;
-      const run = uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid))?.openHead;
-      return run == null ? undefined : { type: 'stop-run', run: `${uid}-${run}` };
+      const run = uid === undefined ? undefined : openRunsOf(state, uid)[0]?.id;
+      return run === undefined ? undefined : { type: 'stop-run', run };
     },
   },
   /** Kept failures from both ends of the list, and the newest finished run. */
@@ -152,9 +154,11 @@ const INTENTS: IntentDraws = {
       const status = uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid));
       if (uid === undefined || status === undefined) return undefined;
       const { oldestFailure, newestFailure, finishedNext } = status;
-      const listed = [oldestFailure, newestFailure].map((number) => keys.failure(uid, number ?? 0));
-      const runs = [...listed, keys.finished(uid, Math.max(0, finishedNext - 1))]
-        .flatMap((key) => state.get<FailureRow | FinishedRow>(key)?.run ?? [])
+      const listed = [oldestFailure, newestFailure].map((number) =>
+        state.get<FailureRow>(keys.failure(uid, number ?? 0)),
+      );
+      const runs = [...listed, historyEntry(state, uid, Math.max(0, finishedNext - 1))]
+        .flatMap((entry) => entry?.run ?? [])
         .filter(() => chance(random, 0.7))
         .map((run) => `${uid}-${run}`);
       return { type: 'settle-failures', name, action: pick(random, ['retry', 'discard', 'replay'] as const), runs };
@@ -374,10 +378,9 @@ function drawWorkflow({ random, state }: Drawing): string | undefined {
     const uid = state.get<NameRow>(keys.name(name))?.uid;
     const status = uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid));
     if (uid === undefined || status === undefined) return [];
-    const finished = state.get<FinishedRow>(keys.finished(uid, Math.max(0, status.finishedNext - 1)));
-    return [status.openHead, finished?.run].flatMap((run) =>
-      run == null ? [] : (state.get<RunRow>(keys.run(uid, run))?.workflow?.id ?? []),
-    );
+    const finished = historyEntry(state, uid, Math.max(0, status.finishedNext - 1));
+    const runs = [openRunsOf(state, uid)[0], finished && findRun(state, `${uid}-${finished.run}`)];
+    return runs.flatMap((run) => run?.workflow?.id ?? []);
   });
   return ids.length === 0 ? undefined : pick(random, ids);
 }

@@ -12,6 +12,7 @@ import type { Entry } from '../../src/raft/model/raft-protocol.ts';
 import type { EntryId } from '../../src/raft/model/types.ts';
 import { SKEW_MS_MAX } from '../../src/scheduler/leader/cluster-time.ts';
 import { idIndex } from '../../src/scheduler/state/cluster/id-index.ts';
+import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { type Command, decodeCommand } from '../../src/scheduler/state/model/command.ts';
@@ -20,7 +21,7 @@ import type { Result } from '../../src/scheduler/state/model/intent.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow, NameRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { stateOfRun } from '../../src/scheduler/state/model/run-row.ts';
 import type { JobView, RunView } from '../../src/scheduler/state/model/views.ts';
 import { AfterChecks } from './after-checks.ts';
 import { checkNoted } from './audit-checks.ts';
@@ -29,6 +30,7 @@ import { DelayChecks } from './delay-checks.ts';
 import { commandsOf } from './entry-commands.ts';
 import { EventChecks } from './event-checks.ts';
 import { FollowUpChecks } from './follow-up-checks.ts';
+import { KeyOrderChecks } from './key-order-checks.ts';
 import { Ledger } from './ledger.ts';
 import { OrderChecks } from './order-checks.ts';
 import { PayloadChecks } from './payload-checks.ts';
@@ -109,6 +111,7 @@ export class Invariants {
   readonly #delays = new DelayChecks();
   readonly followUps = new FollowUpChecks();
   readonly #orders = new OrderChecks();
+  readonly #keyOrder = new KeyOrderChecks();
   readonly #runs: RunChecks;
   readonly #after: AfterChecks;
   readonly #terms = new TermChecks();
@@ -129,14 +132,12 @@ export class Invariants {
   constructor({
     zones,
     nameOf,
-    onExpectedFailure,
   }: {
     readonly zones: Zones;
     readonly nameOf: (id: string) => string;
-    readonly onExpectedFailure: (run: string) => void;
   }) {
     this.ledger = new Ledger(zones);
-    this.#runs = new RunChecks(this.ledger, onExpectedFailure);
+    this.#runs = new RunChecks(this.ledger);
     this.#after = new AfterChecks(this.ledger);
     this.#policies = new PolicyChecks(zones);
     this.#nameOf = nameOf;
@@ -214,6 +215,7 @@ export class Invariants {
       const isByItself = event.type === 'job-deleted' && command?.type !== 'delete-job';
       if (isByItself) this.payloads.deletedItself(event.uid);
     }
+    this.#keyOrder.applied(writes, meta.loggedMs, (uid) => jobRow(state, uid)?.job);
     this.#orders.record(state, events, (row) => this.#policies.isHeld(state, row));
     if (command?.type === 'renew-zones')
       for (const { closing } of command.jobs) this.ledger.planAnew(state, closing.uid);
@@ -470,7 +472,7 @@ export class Invariants {
 /** A run under a request id that has begun one before, which may not have succeeded. */
 function isAnotherRun(state: State, before: Result, now: Result): boolean {
   if (before.type !== 'run' || now.type !== 'run' || before.run.id === now.run.id) return false;
-  const end = state.get<RunRow>(keys.run(...partsOfRun(before.run.id)))?.state;
+  const end = stateOfRun(state, before.run.id);
   check(
     end === undefined || (isFinished(end) && end !== 'succeeded'),
     () => `${now.run.id} begins under the request id of ${before.run.id}, which is ${end}`,

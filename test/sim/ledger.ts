@@ -16,7 +16,7 @@ import { fireTimeOf } from '../../src/scheduler/state/history/fires.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow, StateRow } from '../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
-import { listedRuns } from './vain-waits.ts';
+import { delayedRunsOf } from './active-runs.ts';
 import { check } from './violation.ts';
 
 interface Stretch {
@@ -158,7 +158,7 @@ export class Ledger {
       account.cursorMs = cursorMs;
       account.started = startedRuns;
       // A run that waits for its turn is ended when that comes.
-      const timesInLine = listedRuns(state, uid, 'delayedHead').map(fireTimeOf);
+      const timesInLine = delayedRunsOf(state, uid).map(fireTimeOf);
       for (let key = fireHead; key !== null; ) {
         const { generation, firstMs, lastMs, count, outcome, older } = state.get<FireRow>(
           keys.fire(uid, key),

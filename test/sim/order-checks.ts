@@ -8,7 +8,7 @@ import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow, WaitRow } from '../../src/scheduler/state/model/run-row.ts';
+import { findRun, type RunRow, type Wait } from '../../src/scheduler/state/model/run-row.ts';
 import { check } from './violation.ts';
 
 const STEP_MS = 60_000;
@@ -17,7 +17,8 @@ const STRICT_STEP_MS = 1e13;
 /** By then a leader has heard of a run that waits. */
 const KNOWN_MS = 10_000;
 
-interface Waiting extends WaitRow {
+interface Waiting extends Wait {
+  readonly priority: number | undefined;
   readonly cameMs: number;
 }
 
@@ -31,7 +32,11 @@ export class OrderChecks {
     const begun = new Map<string, Waiting>();
     for (const event of events) {
       if (event.type === 'waiting' && event.wait.ordinal === null)
-        this.#waits.set(event.wait.run, { ...event.wait, cameMs: loggedMs });
+        this.#waits.set(event.wait.run, {
+          ...event.wait,
+          priority: findRun(state, event.wait.run)?.priority,
+          cameMs: loggedMs,
+        });
       const run = event.type === 'assigned' ? (parseExecutionId(event.execution)?.run ?? '') : undefined;
       const wait = run === undefined ? undefined : this.#waits.get(run);
       if (wait !== undefined) begun.set(wait.run, wait);
@@ -72,6 +77,6 @@ function priorityOf(run: string): number {
   return priorityOfCause(causeOfRun(run));
 }
 
-function rankOf({ job }: JobRow, { fromMs, priority = 0 }: WaitRow): number {
+function rankOf({ job }: JobRow, { fromMs, priority = 0 }: Waiting): number {
   return fromMs - priority * (job.priorityOrder === 'strict' ? STRICT_STEP_MS : STEP_MS);
 }

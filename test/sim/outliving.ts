@@ -115,7 +115,7 @@ async function runInTrouble(stage: Stage, name: string): Promise<void> {
   const outcome = world.invariants.finished.get(attempts[0] ?? '')?.outcome;
   const though = `though ${node.name} was back after ${awayMs} ms`;
   check(attempts.length === 1, () => `${run} was run ${attempts.length} times, ${though}`);
-  check(row()?.state === 'succeeded', () => `${run} is ${row()?.state}, its attempt ${outcome}, ${though}`);
+  check(row()?.phase === 'succeeded', () => `${run} is ${row()?.phase}, its attempt ${outcome}, ${though}`);
 }
 
 /** Until the first attempt has begun, which takes `runMs`. Further ones are short, and join `attempts`. */

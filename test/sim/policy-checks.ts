@@ -10,9 +10,10 @@ import { currentVersions } from '../../src/scheduler/state/cluster/records.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, OpenRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
+import { findAttempt, type RunRow, stateOf, stateOfRun } from '../../src/scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
+import { openRunsOf } from './active-runs.ts';
 import { check } from './violation.ts';
 
 /** By then a leader has heard of an entry. */
@@ -104,17 +105,14 @@ export class PolicyChecks {
   /** Runs by hand always start. A job that allowed several at once may still have them when it is put anew. */
   #checkOverlap(state: State, { uid, job, openedMs }: JobRow, run: RunRow): void {
     if (job.concurrency === 'allow' || 'hb'.includes(run.cause) || run.createdMs <= openedMs) return;
-    const { openHead = null } = state.get<StatusRow>(keys.status(uid)) ?? {};
     // Events still started the job when this one came to a server. Without a line it counts as a run by hand.
     const isLateEvent = ({ cause, line }: RunRow) =>
       cause === CAUSE.event && job.concurrency === 'queue' && line === undefined;
-    for (let key = openHead; key !== null; ) {
-      const other = state.get<RunRow>(keys.run(uid, key)) as RunRow;
+    for (const other of openRunsOf(state, uid)) {
       // A put may give the job a line, or take it away: runs of before go on as they were made.
       const isApart = other.line !== run.line || isLateEvent(run) || isLateEvent(other);
-      const isBeside = other.id !== run.id && other.state === 'running' && !'hb'.includes(other.cause) && !isApart;
+      const isBeside = other.id !== run.id && stateOf(other) === 'running' && !'hb'.includes(other.cause) && !isApart;
       check(!isBeside, () => `${run.id} begins beside ${other.id}, and concurrency is ${job.concurrency}`);
-      key = other.older;
     }
   }
 
@@ -123,7 +121,8 @@ export class PolicyChecks {
     for (const [other, attempts] of this.#attempts) {
       if (other === id || partsOfRun(other)[0] !== partsOfRun(id)[0]) continue;
       for (const attempt of attempts) {
-        const isThere = state.get<OpenRow>(keys.open(attempt))?.node === node;
+        const row = findAttempt(state, attempt)?.row;
+        const isThere = row?.state === 'assigned' && row.node === node;
         check(!isThere, () => `${id} begins on ${node} beside ${attempt}`);
       }
     }
@@ -172,7 +171,8 @@ export class PolicyChecks {
     const job = state.get<JobRow>(keys.job(partsOfRun(run)[0]))?.job;
     const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
     // Until its next attempt a run keeps its units, unless its job releases them or the run is queued again.
-    const releases = (job?.releaseLimits === 'after-attempt' && row?.targets === 1) || row?.state === 'pending';
+    const releases =
+      (job?.releaseLimits === 'after-attempt' && row?.targets === 1) || stateOfRun(state, run) === 'pending';
     if (releases) this.#released.add(run);
     if (releases || job === undefined) this.#held.delete(run);
   }

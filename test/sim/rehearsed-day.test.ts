@@ -99,14 +99,14 @@ function lineOf(job: string, kind: string, atMs: number): string {
 function runsOf(state: State, name: string) {
   const { uid } = state.get<NameRow>(keys.name(name)) as NameRow;
   const runs = [...retainedRuns(state, uid, statusRow(state, uid))].flatMap(({ run }) => run ?? []);
-  return runs.map((run) => ({ run, attempts: executionsOf(state, uid, run) }));
+  return runs.map((run) => ({ run, attempts: executionsOf(state, run) }));
 }
 
 /** As the list of runs has them. */
 function lengthsOf(state: State) {
   return JOBS.flatMap(({ name }) =>
     runsOf(state, name).flatMap(({ run, attempts: [first] }) => {
-      if (run.state !== 'succeeded' || first?.startedMs == null || first.finishedMs === null) return [];
+      if (run.phase !== 'succeeded' || first?.startedMs == null || first.finishedMs === null) return [];
       const scheduledAt = new Date(run.scheduledAtMs ?? 0).toISOString();
       return [{ job: name, scheduled_at: scheduledAt, took_ms: first.finishedMs - first.startedMs }];
     }),

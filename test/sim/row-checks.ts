@@ -12,9 +12,12 @@ import { stateOf } from './standing.ts';
 import { Violation } from './violation.ts';
 import type { World } from './world.ts';
 
-const QUEUE_TABLES: ReadonlySet<string> = new Set([keys.meta, 'status', 'run', 'wait', 'lane', 'deadline']);
+const QUEUE_TABLES: ReadonlySet<string> = new Set([
+  keys.meta,
+  ...'job status run execution wait line runs history ended timers later page deadline'.split(' '),
+]);
 
-/** Only lanes, deadlines and counters: cheap enough to check while the backlog from the faults is still there. */
+/** Only runs, their indexes and counters: cheap enough to check while the backlog from the faults is still there. */
 export async function checkQueueRows(world: World): Promise<void> {
   const stored = await rowsOnDisk(world);
   const own = stored.filter(({ key }) => QUEUE_TABLES.has(key.split('/', 1)[0] ?? ''));

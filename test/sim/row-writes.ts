@@ -10,12 +10,13 @@ export interface Write {
   readonly row: StateRow;
 }
 
-for (const name of ['put', 'create'] as const) {
-  const method = State.prototype[name];
-  State.prototype[name] = function (this: State, key: string, row: StateRow, isUnique?: boolean): void {
-    if (TYPES.has(row.type)) WRITES.get(this)?.push({ key, row }) ?? WRITES.set(this, [{ key, row }]);
-    method.call(this, key, row, isUnique);
+for (const name of ['put', 'create', 'replace'] as const) {
+  const method = State.prototype[name] as (key: string, row: StateRow | null, isUnique?: boolean) => unknown;
+  const watched = function (this: State, key: string, row: StateRow | null, isUnique?: boolean): unknown {
+    if (row !== null && TYPES.has(row.type)) WRITES.get(this)?.push({ key, row }) ?? WRITES.set(this, [{ key, row }]);
+    return method.call(this, key, row, isUnique);
   };
+  Object.assign(State.prototype, { [name]: watched });
 }
 
 /** Returns the jobs, runs, workflow runs and steps that were written since the last call. */

@@ -8,15 +8,11 @@ import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { forbidsOverlapPerNode } from '../../src/scheduler/state/queue/busy-nodes.ts';
-import { isExpectedFailure } from './expected-failure.ts';
 import type { Ledger } from './ledger.ts';
 import { check } from './violation.ts';
 
 export class RunChecks {
   readonly #ledger: Ledger;
-  readonly #onExpectedFailure: (run: string) => void;
-  /** By active run: the logged time of its latest refused attempt. */
-  readonly #refusedMs = new Map<string, number>();
   /** Of runs that wait as a whole, whose jobs say nothing of it: how long they do so at least, logged time. */
   readonly #patientUntilMs = new Map<string, number>();
   /** Runs of jobs that never have two at once. */
@@ -26,30 +22,23 @@ export class RunChecks {
   /** By job that never has two runs at once. */
   readonly #newest = new Map<string, { readonly run: string; readonly fence: number }>();
 
-  constructor(ledger: Ledger, onExpectedFailure: (run: string) => void) {
+  constructor(ledger: Ledger) {
     this.#ledger = ledger;
-    this.#onExpectedFailure = onExpectedFailure;
   }
 
   record(state: State, event: StateEvent): void {
     if (event.type === 'waiting' && event.wait.ordinal === null) this.#waits(state, event.wait.run);
     if (event.type === 'assigned') this.#assigned(state, parseExecutionId(event.execution)?.run ?? '');
-    if (event.type === 'finished' && event.outcome === 'refused')
-      this.#refusedMs.set(parseExecutionId(event.execution)?.run ?? '', state.meta.loggedMs);
     if (event.type !== 'run-ended') return;
     const { run, state: end } = event;
     // Its job may have got another schedule.
     const untilMs = Math.min(this.#patientUntilMs.get(run) ?? 0, this.#patienceOf(run));
     this.#patientUntilMs.delete(run);
-    const refusedMs = this.#refusedMs.get(run);
-    this.#refusedMs.delete(run);
-    if (end !== 'missed' || state.meta.loggedMs >= untilMs) return;
     check(
-      isExpectedFailure(state, event, refusedMs),
+      end !== 'missed' || state.meta.loggedMs >= untilMs,
       () =>
         `${run} of ${event.job} was accepted, and is missed at ${state.meta.loggedMs}: it had time until ${untilMs}`,
     );
-    this.#onExpectedFailure(run);
   }
 
   started(execution: string, run: string, fence: number): void {

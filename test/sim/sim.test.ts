@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { bySize } from '../helpers/size.ts';
-import { EXPECTED_FAILURE } from './expected-failure.ts';
 import { flagsOf, optionsOf, REPLAY_FLAGS, type ReplayOptions, replayCommand } from './replay.ts';
 import { EVENTS_DEFAULT, type SimulationReport, simulate } from './simulate.ts';
 
@@ -17,20 +16,16 @@ const optionsFor = (seed: number): ReplayOptions => ({
 });
 const reports = new Map<number, SimulationReport>();
 
-test('simulated clusters keep their invariants under faults', async (context) => {
-  let expectedFailures = 0;
-
+test('simulated clusters keep their invariants under faults', async () => {
   for (const seed of SEEDS) {
     const report = await reportOf(seed);
     const { failure } = report;
     const replay = replayCommand(seed, optionsFor(seed));
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}\n${failure?.lastLines}\nreplay: ${replay}`);
-    expectedFailures += report.expectedFailures;
   }
 
   const digests = new Set([...reports.values()].map(({ digest }) => digest));
   assert.equal(digests.size, SEEDS.length, 'each seed has its own trace');
-  context.diagnostic(`${EXPECTED_FAILURE}: ${expectedFailures} in total`);
 });
 
 test('the replay command reproduces the trace of its seed in another process', async () => {

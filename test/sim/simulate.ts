@@ -51,8 +51,6 @@ export interface SimulationReport {
   readonly membership: MembershipCounts;
   readonly reads: ReadCounts;
   readonly workflows: WorkflowCounts;
-  /** The number of runs that hit the bug in `expected-failure.ts`. */
-  readonly expectedFailures: number;
   readonly digest: string;
   readonly failure: { readonly message: string; readonly lastLines: string } | null;
 }
@@ -114,7 +112,6 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     membership: membership.counts,
     reads: reads.counts,
     workflows: world.invariants.workflows.counts,
-    expectedFailures: world.trace.expectedFailures,
     digest: world.trace.digest(),
     failure,
   };

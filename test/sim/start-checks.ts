@@ -13,8 +13,8 @@ import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { type JobRow, NEVER_MS } from '../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { activeRunsOf } from './active-runs.ts';
 import type { SimWorker } from './sim-worker.ts';
-import { listedRuns } from './vain-waits.ts';
 import { check } from './violation.ts';
 import type { World } from './world.ts';
 
@@ -83,10 +83,7 @@ export class StartChecks {
   /** After each entry, and every second. */
   judge(state: State): void {
     const nowMs = this.#world.clock.monotonic();
-    const runs = [...this.#world.invariants.ledger.uids].flatMap((uid) => [
-      ...listedRuns(state, uid, 'openHead'),
-      ...listedRuns(state, uid, 'delayedHead'),
-    ]);
+    const runs = [...this.#world.invariants.ledger.uids].flatMap((uid) => activeRunsOf(state, uid));
     this.activeRuns = runs.length;
     const holders = runs.filter(({ holds }) => holds !== undefined).length;
     this.#waiting = runs
@@ -204,8 +201,8 @@ export class StartChecks {
   }
 }
 
-function isDelayed({ state, beginsMs = 0 }: RunRow, nowMs: number): boolean {
-  return state === 'delayed' && beginsMs > nowMs;
+function isDelayed({ phase, beginsMs = 0 }: RunRow, nowMs: number): boolean {
+  return phase === 'delayed' && beginsMs > nowMs;
 }
 
 function areRivals({ concurrency }: Job, run: RunRow, other: RunRow): boolean {

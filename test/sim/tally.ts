@@ -1,6 +1,5 @@
 /** What came of all seeds so far: failures and the sum on stdout, progress on stderr. */
 import { spawnSync } from 'node:child_process';
-import { EXPECTED_FAILURE } from './expected-failure.ts';
 import { type ReplayOptions, replayCommand } from './replay.ts';
 import type { SimulationReport } from './simulate.ts';
 import { addCounts, NO_WORKFLOW_COUNTS } from './workflow-records.ts';
@@ -12,7 +11,6 @@ export class Tally {
   readonly #startedMs = performance.now();
   #done = 0;
   #events = 0;
-  #expectedFailures = 0;
   readonly #sums = { hints: 0, lostHints: 0, wrongHints: 0, transfers: 0, transferred: 0, stops: 0, drained: 0 };
   readonly #workflows = { ...NO_WORKFLOW_COUNTS };
 
@@ -34,7 +32,6 @@ export class Tally {
     sums.stops += operator.stops;
     sums.drained += operator.drained;
     addCounts(this.#workflows, report.workflows);
-    if (report.expectedFailures > 0) this.#printExpectedFailures(report);
     if (report.failure !== null) this.#tellFailure(report.seed, report.failure);
     this.#tellProgress(report);
   }
@@ -46,7 +43,6 @@ export class Tally {
     console.log(
       `${this.#done}${early} seeds from ${from}, ${this.#events} events, ${this.failures} failed, ${this.#rate()}`,
     );
-    console.log(`${EXPECTED_FAILURE}: ${this.#expectedFailures} in total`);
     console.log(
       `${sums.hints} hints reached raft, ${sums.lostHints} were lost, ${sums.wrongHints} were wrong; ` +
         `${sums.transferred} of ${sums.transfers} transfers succeeded; ` +
@@ -57,12 +53,6 @@ export class Tally {
         .map(([name, count]) => `${count} ${name}`)
         .join(', '),
     );
-  }
-
-  #printExpectedFailures({ seed, expectedFailures }: SimulationReport): void {
-    this.#expectedFailures += expectedFailures;
-    console.log(`\n${EXPECTED_FAILURE}: ${expectedFailures} in seed ${seed}`);
-    console.log(`replay: ${replayCommand(seed, this.#options)}\n`);
   }
 
   #tellFailure(seed: number, { message, lastLines }: NonNullable<SimulationReport['failure']>): void {

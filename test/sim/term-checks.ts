@@ -9,7 +9,7 @@ import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { type RunRow, stateOf } from '../../src/scheduler/state/model/run-row.ts';
 import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 
@@ -42,7 +42,7 @@ export class TermChecks {
     // After an edit of `gather_payloads`, events no longer fit the waiting run.
     const isSameForm = (earlier?.change?.storedPayload === undefined) === (own?.change?.storedPayload === undefined);
     check(
-      earlier?.state !== 'delayed' || !isSameForm,
+      earlier === undefined || stateOf(earlier) !== 'delayed' || !isSameForm,
       () => `an event starts ${id} while ${other} still gathers events`,
     );
     this.#gathering.set(uid, id);

@@ -1,5 +1,4 @@
 import { createHash, type Hash } from 'node:crypto';
-import { EXPECTED_FAILURE } from './expected-failure.ts';
 
 /** Lines kept for the report of a failure. */
 const KEPT_LINES = 40;
@@ -11,7 +10,6 @@ const HASH_LENGTH = 16 * 1024;
  */
 export class Trace {
   /** Counted here because a seed's trace includes those of its trials and successor clusters. */
-  expectedFailures = 0;
   readonly #nowMs: () => number;
   readonly #sink: ((line: string) => void) | undefined;
   readonly #hash: Hash = createHash('sha256');
@@ -39,7 +37,6 @@ export class Trace {
 
   /** A line of another world, whose story belongs to this one. */
   append(line: string): void {
-    if (line.includes(EXPECTED_FAILURE)) this.expectedFailures += 1;
     this.#unhashed += line;
     if (this.#unhashed.length >= HASH_LENGTH) this.#hashRest();
     this.#kept[this.#next % KEPT_LINES] = line;

@@ -7,8 +7,9 @@ import type { Random } from '../../src/base/random.ts';
 import { statusRow } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, FinishedRow, FireRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import type { ExecutionRow, FireRow } from '../../src/scheduler/state/model/rows.ts';
+import { type HistoryEntry, historyEntry } from '../../src/scheduler/state/model/run-history.ts';
+import { attemptOf, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { pick, SOURCES, sourceFor } from './draw.ts';
 import { PLAIN_JOB } from './job-draws.ts';
 import { pause } from './pause.ts';
@@ -146,12 +147,12 @@ function checkFires(state: State, uid: string): void {
 function checkRuns(state: State, uid: string, stays: readonly Stay[]): void {
   const { finishedFirst, finishedNext } = statusRow(state, uid);
   for (let number = finishedFirst; number < finishedNext; number += 1) {
-    const { run: key } = state.get<FinishedRow>(keys.finished(uid, number)) as FinishedRow;
+    const { run: key } = historyEntry(state, uid, number) as HistoryEntry;
     const run = state.get<RunRow>(keys.run(uid, key)) as RunRow;
-    check(run.state === 'succeeded', () => `${run.id} is ${run.state} ${run.reason} by an upgrade`);
+    check(run.phase === 'succeeded', () => `${run.id} is ${run.phase} ${run.reason} by an upgrade`);
     const first: ExecutionRow[] = [];
     for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
-      const attempts = attemptsOf(state, uid, key, ordinal);
+      const attempts = attemptsOf(state, run, ordinal);
       const [assigned] = attempts;
       const last = attempts.at(-1);
       if (assigned !== undefined) first.push(assigned);
@@ -171,10 +172,10 @@ function checkRuns(state: State, uid: string, stays: readonly Stay[]): void {
   }
 }
 
-function attemptsOf(state: State, uid: string, key: string, ordinal: number): readonly ExecutionRow[] {
+function attemptsOf(state: State, run: RunRow, ordinal: number): readonly ExecutionRow[] {
   const attempts: ExecutionRow[] = [];
   for (;;) {
-    const row = state.get<ExecutionRow>(keys.execution(uid, key, ordinal, attempts.length + 1));
+    const row = attemptOf(state, run, ordinal, attempts.length + 1);
     if (row === undefined) return attempts;
     attempts.push(row);
   }

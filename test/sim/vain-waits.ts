@@ -2,15 +2,14 @@
  * What was accepted happens, late rather than never. So once all is well and nothing runs, only that waits for which there is no place,
  * and an operator has to stop it.
  */
-import { partsOfRun } from '../../src/jobs/ids.ts';
 import { hasUnits } from '../../src/jobs/placement/concurrency-limit.ts';
 import { isCandidate } from '../../src/jobs/placement/placement.ts';
 import { jobOfRun } from '../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, NodeRow, OpenRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow, WaitRow } from '../../src/scheduler/state/model/run-row.ts';
-import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
+import type { ExecutionRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import { attemptOf, type RunRow, stateOfRun, type Wait, waitOf } from '../../src/scheduler/state/model/run-row.ts';
+import { delayedRunsOf, openRunsOf } from './active-runs.ts';
 import { stateOf } from './standing.ts';
 import { check } from './violation.ts';
 import type { Workload } from './workload.ts';
@@ -21,11 +20,11 @@ const PLACED_MS = 20_000;
 
 export async function stopHopeless(world: World, workload: Workload): Promise<void> {
   const state = stateOf(world.steadyLeader);
-  const runs = [...world.invariants.ledger.uids].flatMap((uid) => listedRuns(state, uid, 'openHead'));
+  const runs = [...world.invariants.ledger.uids].flatMap((uid) => openRunsOf(state, uid));
   if (runs.some((run) => isRunning(state, run))) return;
   const { appliedIndex } = state.meta;
   const waits = runs.map((run) => ({ run, waiting: waitsOf(state, run) }));
-  const isOld = ({ fromMs }: WaitRow) => fromMs + PLACED_MS <= world.clock.now();
+  const isOld = ({ fromMs }: Wait) => fromMs + PLACED_MS <= world.clock.now();
   const vain = waits.filter(({ waiting }) => waiting.length > 0 && waiting.every(isOld));
   if (vain.length === 0) return;
   // They may have waited for what has just ended.
@@ -42,40 +41,31 @@ export async function stopHopeless(world: World, workload: Workload): Promise<vo
 
 /** Whether another run of the job is between attempts, and the job lets no run start beside it. */
 function waitsForOverlap(state: State, run: RunRow, runs: readonly RunRow[]): boolean {
-  if (run.state !== 'pending' || jobOfRun(state, run.id)?.concurrency === 'allow') return false;
-  return runs.some((other) => other.job === run.job && other.state === 'running');
+  if (stateOfRun(state, run.id) !== 'pending' || jobOfRun(state, run.id)?.concurrency === 'allow') return false;
+  return runs.some((other) => other.job === run.job && stateOfRun(state, other.id) === 'running');
 }
 
 /** They may have days until their time. */
 export function stopDelayed(world: World, workload: Workload): void {
   const state = stateOf(world.steadyLeader);
-  const runs = [...world.invariants.ledger.uids].flatMap((uid) => listedRuns(state, uid, 'delayedHead'));
+  const runs = [...world.invariants.ledger.uids].flatMap((uid) => delayedRunsOf(state, uid));
   for (const { id } of runs) workload.submit(world.steadyLeader, workload.make({ type: 'stop-run', run: id }));
 }
 
-export function listedRuns(state: State, uid: string, head: 'openHead' | 'delayedHead'): readonly RunRow[] {
-  const runs: RunRow[] = [];
-  for (let key = state.get<StatusRow>(keys.status(uid))?.[head] ?? null; key !== null; ) {
-    const run = state.get<RunRow>(keys.run(uid, key)) as RunRow;
-    runs.push(run);
-    key = run.older;
-  }
-  return runs;
-}
-
-function waitsOf(state: State, { id, targets }: RunRow): readonly WaitRow[] {
-  const ordinals = [null, ...Array.from({ length: targets }, (_, ordinal) => ordinal)];
-  return ordinals.flatMap((ordinal) => state.get<WaitRow>(keys.wait(id, ordinal)) ?? []);
+function waitsOf(state: State, run: RunRow): readonly Wait[] {
+  const ordinals = [null, ...Array.from({ length: run.targets }, (_, ordinal) => ordinal)];
+  return ordinals.flatMap((ordinal) => waitOf(state, run, ordinal) ?? []);
 }
 
 function isRunning(state: State, run: RunRow): boolean {
-  return lastAttempts(state, run).some(({ id }) => state.get<OpenRow>(keys.open(id)) !== undefined);
+  return lastAttempts(state, run).some((row) => row.state === 'assigned');
 }
 
-function lastAttempts(state: State, { id, targets, attempts }: RunRow): readonly ExecutionRow[] {
+function lastAttempts(state: State, run: RunRow): readonly ExecutionRow[] {
+  const { targets, attempts } = run;
   return Array.from({ length: targets }).flatMap((_, ordinal) => {
     for (let attempt = attempts; attempt > 0; attempt -= 1) {
-      const row = state.get<ExecutionRow>(keys.execution(...partsOfRun(id), ordinal, attempt));
+      const row = attemptOf(state, run, ordinal, attempt);
       if (row !== undefined) return [row];
     }
     return [];
@@ -83,10 +73,11 @@ function lastAttempts(state: State, { id, targets, attempts }: RunRow): readonly
 }
 
 /** A node that may have done one part of a run gets no other. */
-function begunAttempts(state: State, { id, targets, attempts }: RunRow): readonly ExecutionRow[] {
+function begunAttempts(state: State, run: RunRow): readonly ExecutionRow[] {
+  const { targets, attempts } = run;
   return Array.from({ length: targets * attempts }).flatMap((_, place) => {
     const [ordinal, attempt] = [Math.floor(place / attempts), (place % attempts) + 1];
-    const row = state.get<ExecutionRow>(keys.execution(...partsOfRun(id), ordinal, attempt));
+    const row = attemptOf(state, run, ordinal, attempt);
     return row === undefined || row.state === 'refused' ? [] : [row];
   });
 }

@@ -7,7 +7,7 @@ import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { hasEnded, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import type { StepRow, WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { JobGraph } from './job-graph.ts';
 import { JoinChecks } from './join-checks.ts';
@@ -136,7 +136,7 @@ export class WorkflowChecks {
     const workflow = this.#find(row.workflow.id);
     if (workflow === undefined) return;
     const run = this.#runs.get(row.id) ?? this.#addRun(workflow, row, row.workflow);
-    if (row.finishedMs !== null && run.end === null) Object.assign(run, { end: row.state, isVoid });
+    if (hasEnded(row) && run.end === null) Object.assign(run, { end: row.phase, isVoid });
   }
 
   #checkHasNoChildren(state: State, { id, job, finishedMs }: RunRow): void {

@@ -26,7 +26,6 @@ import { Costs } from './costs.ts';
 import { Damage } from './damage.ts';
 import { between, chance, SOURCES, sourceFor } from './draw.ts';
 import { payloadIn } from './event-checks.ts';
-import { EXPECTED_FAILURE } from './expected-failure.ts';
 import { checkHeirs } from './heirs.ts';
 import { Hints } from './hints.ts';
 import { Invariants } from './invariants.ts';
@@ -95,8 +94,7 @@ export class World {
     this.seed = seed;
     this.plan = plan;
     this.trace = new Trace(() => this.clock.monotonic(), sink);
-    const onExpectedFailure = (run: string): void => this.trace.add(run, EXPECTED_FAILURE);
-    this.invariants = new Invariants({ zones: ZONES, nameOf, onExpectedFailure });
+    this.invariants = new Invariants({ zones: ZONES, nameOf });
     this.promises = new Promises(this.invariants.voters, cluster);
     this.hints = new Hints(this);
     this.damage = new Damage(this);
