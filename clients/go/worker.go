@@ -133,7 +133,7 @@ func (w *worker[P, R]) execute(ctx context.Context, task assignment, e *executio
 			fail(err)
 		} else {
 			end = &ending{}
-			end.Result, output = attempt.EncodeResult(result)
+			end.Result, output = attempt.EncodeResult(result, task.MaxResultBytes)
 		}
 		return nil
 	})
@@ -154,6 +154,7 @@ func (w *worker[P, R]) call(ctx context.Context, task assignment, e *execution) 
 		ScheduledAt: task.ScheduledAt,
 		Parents:     task.Parents,
 		Workflow:    task.Workflow,
+		Headers:     task.Headers,
 		Batch:       task.Batch,
 		Event:       task.Event,
 		Output:      outputWriter{w.session, e},

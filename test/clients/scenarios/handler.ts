@@ -58,6 +58,31 @@ export const HANDLER_SCENARIOS: Scenarios = {
     assert.equal(driver.events({ event: 'started', run: failed }).length, 1);
   },
 
+  async 'a handler receives the headers of its run'(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker();
+    const run = { payload: { do: 'headers' }, headers: { tenant: 'größe 🔔', 'X-Trace.id': '' } };
+
+    const single = await driver.call('enqueue', { queue, run });
+    const many = await driver.call('enqueue_many', { queue, runs: [run] });
+
+    for (const id of [single, many].flat()) assert.deepEqual(await driver.result(queue, String(id)), run.headers);
+  },
+
+  async "a run's own timeout and retries replace those of its queue"(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker({ retries: 3 });
+
+    const run = String(
+      await driver.call('enqueue', { queue, run: { payload: { do: 'wait' }, timeout_ms: 300, retries: 0 } }),
+    );
+
+    await driver.untilEvent({ event: 'aborted', run });
+    const { error } = await driver.try('result', { queue, run });
+    assert.deepEqual([error?.code, error?.state], ['run-failed', 'failed']);
+    assert.equal(driver.events({ event: 'started', run }).length, 1);
+  },
+
   async 'a panic fails its run and no other'(scene) {
     const { queue } = scene;
     const driver = await scene.worker({ slots: 2, retries: 0 });
@@ -90,7 +115,7 @@ export const HANDLER_SCENARIOS: Scenarios = {
   async 'a result that is too large or not JSON is omitted with a note, and its run succeeds'(scene) {
     const { queue } = scene;
     const driver = await scene.worker({ retries: 0 });
-    const payloads = [{ do: 'big', bytes: 70_000 }, { do: 'big', bytes: 2_000_000 }, { do: 'unserializable' }];
+    const payloads = [{ do: 'big', bytes: 1_100_000 }, { do: 'big', bytes: 2_000_000 }, { do: 'unserializable' }];
 
     const runs = await driver.enqueueEach(queue, payloads);
 
@@ -98,6 +123,7 @@ export const HANDLER_SCENARIOS: Scenarios = {
       assert.equal(await driver.result(queue, run), null);
       assert.match((await scene.run(run)).executions[0]?.output ?? '', /carillon: the result/);
     }
-    assert.equal(await driver.run(queue, { do: 'big', bytes: 65_534 }), 'x'.repeat(65_534));
+    for (const bytes of [65_534, 1_048_574])
+      assert.ok((await driver.run(queue, { do: 'big', bytes })) === 'x'.repeat(bytes), `${bytes} bytes`);
   },
 };
