@@ -170,6 +170,8 @@ function isBelow(path: string, imported: string): boolean {
 }
 
 function folderOf(path: string): string {
+  // `apply` converts the rows of old backups, so the row converters are in the scheduler's layer.
+  if (path.startsWith('src/format-1/rows/')) return 'scheduler';
   const [, folder, ...rest] = path.split('/');
   return rest.length === 0 ? '' : (folder ?? '');
 }

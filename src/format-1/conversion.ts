@@ -2,71 +2,139 @@
  * Converts a state from data format 1 to format 2. The result depends only on the old rows, so it is the same on every
  * server. The pointer file is the only commit point: until it changes, a restart discards the new state and begins again.
  *
- *   old rows ──page by page──► new storage ──reopen, rehash──► later changes, if any ──► pointer file
+ *   old rows ──page by page──► new storage ──reopen, rehash──► later changes, if any ──► settled keys ──► pointer file
  */
 
 import { CodedError } from '../base/errors.ts';
-import { HASH_KEY, hashRow, readRowHash } from '../scheduler/state/core/state.ts';
-import { decodeRow, encodeRow } from '../scheduler/state/model/row-bytes.ts';
-import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../scheduler/state/model/rows.ts';
+import { readRowHash } from '../scheduler/state/core/state.ts';
 import { FIRST_NAME, pointToState, readStateNames, replaceWithEmptyState } from '../scheduler/storage/state-names.ts';
 import { findCorruption, recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
-import type { PutWrite, Row, Storage, Write } from '../store/storage.ts';
+import type { Storage } from '../store/storage.ts';
+import { BatchWriter } from './batch-writer.ts';
 import type { OldState } from './contract.ts';
+import { type OldRow, prefixOf } from './rows/old-rows.ts';
+import { settleKey, unsettledKeyOf } from './settle-keys.ts';
+import { SourceHashes } from './source-hashes.ts';
+import { ownersOf, syncRow } from './sync-rows.ts';
 
 export interface ConversionProgress {
   readonly stage: 'writing' | 'verifying';
   readonly rows: number;
 }
 
-/** One batch is written while the next one is filled, which bounds the memory. */
-const BATCH_BYTES = 1024 * 1024;
-/** A row can have half a megabyte. */
-const KEYS_PER_BATCH = 200;
+export type OnProgress = (progress: ConversionProgress) => void;
 
-/** Writes and verifies the new state, and returns the name of its storage. After a failure, the storage is removed. */
-export async function convertState(
-  old: OldState,
-  disk: Disk,
-  onProgress: (progress: ConversionProgress) => void,
-): Promise<string> {
-  const name = `${FIRST_NAME}-converted-${old.index}`;
+/** More than a run has targets. */
+const OPEN_ROWS_MAX = 100_000;
+
+/** Converts a halted state, and returns the name of the new storage. After a failure, the storage is removed. */
+export async function convertState(old: OldState, disk: Disk, onProgress: OnProgress): Promise<string> {
+  const draft = new Draft(disk, old.index);
   try {
-    await disk.removeStorage(name);
-    const rows = await withStorage(disk, name, (storage) => writeRows(old, storage, onProgress));
-    onProgress({ stage: 'verifying', rows });
-    const corruption = await withStorage(disk, name, (storage) => findCorruption(disk, name, storage));
-    if (corruption !== null) throw new CodedError('storage-failed', `the converted state is corrupt: ${corruption}`);
-    return name;
+    await draft.write(old, onProgress, { isHalted: true });
+    return await draft.finish(old);
   } catch (error) {
     // If this fails too, the next start removes it.
-    await disk.removeStorage(name).catch(() => {});
+    await draft.discard().catch(() => {});
     throw error;
   }
 }
 
-/**
- * Converts the rows with these keys again. Returns true if the new state now matches the old one, which can be expected
- * only after the old one has halted.
- */
-export async function updateState(old: OldState, storage: Storage, changed: readonly string[]): Promise<boolean> {
-  let rowHash = readRowHash(storage);
-  for (let from = 0; from < changed.length; from += KEYS_PER_BATCH) {
-    const batch: Write[] = [];
-    for (const key of changed.slice(from, from + KEYS_PER_BATCH)) {
-      const source = old.get(key);
-      const value = source && convertRow({ key, value: source }).value;
-      rowHash = (rowHash + hashOf(key, value) - hashOf(key, storage.get(key))) >>> 0;
-      batch.push(value === undefined ? { type: 'delete', key } : { type: 'put', key, value });
-    }
-    batch.push({ type: 'put', key: HASH_KEY, value: Buffer.from(String(rowHash)) });
-    const error = await new Promise<Error | null>((resolve) => storage.write(batch, resolve));
-    if (error !== null) throw error;
+/** A new state in the making. Call `write`, then `update` any number of times, and then `finish` or `discard`. */
+export class Draft {
+  readonly #disk: Disk;
+  readonly #name: string;
+  #storage: Storage | undefined;
+  #hashes: SourceHashes | undefined;
+  /** At most one entry per concurrency key. */
+  readonly #unsettled = new Set<string>();
+
+  constructor(disk: Disk, index: number) {
+    this.#disk = disk;
+    this.#name = `${FIRST_NAME}-converted-${index}`;
   }
-  // Both formats have the same hashed rows.
-  return rowHash === readRowHash(old);
+
+  /** Converts a snapshot, and verifies what was written. */
+  async write(old: OldState, onProgress: OnProgress, { isHalted = false } = {}): Promise<void> {
+    await this.discard();
+    this.#storage = await this.#disk.openStorage(this.#name);
+    if (!isHalted) this.#hashes = new SourceHashes(await this.#disk.openStorage(`${this.#name}-hashes`));
+    const writer = new BatchWriter(old, this.#storage);
+    let rows = 0;
+    for await (const page of old.pages()) {
+      for (const { key, value } of page) {
+        this.#hashes?.add(key, value);
+        if (ownersOf(key).includes(key)) this.#sync(writer, key, writer.decode(value));
+        if (writer.isFull) await writer.flush();
+      }
+      if (this.#hashes?.isFull === true) await this.#hashes.flush();
+      rows += page.length;
+      onProgress({ stage: 'writing', rows });
+    }
+    await writer.flush();
+    await this.#hashes?.flush();
+    onProgress({ stage: 'verifying', rows });
+    await this.#storage.close();
+    this.#storage = await this.#disk.openStorage(this.#name);
+    const corruption = await findCorruption(this.#disk, this.#name, this.#storage);
+    if (corruption !== null) throw new CodedError('storage-failed', `the converted state is corrupt: ${corruption}`);
+  }
+
+  /**
+   * Converts the rows with these keys again. Returns true if the draft has now seen exactly the old state's rows, which
+   * can be expected only after that has halted.
+   */
+  async update(old: OldState, changed: readonly string[]): Promise<boolean> {
+    const hashes = this.#hashes as SourceHashes;
+    const owners = new Set<string>();
+    // Hash first, so that no row is converted from an older version than the recorded one.
+    for (const key of new Set(changed)) {
+      hashes.replace(key, old.get(key));
+      if (hashes.isFull) await hashes.flush();
+      for (const owner of ownersOf(key)) owners.add(owner);
+      if (prefixOf(key) !== 'held') continue;
+      const open = key.replace('held', 'open');
+      for (const row of await old.scan({ from: `${open}-`, to: `${open}.`, limit: OPEN_ROWS_MAX })) owners.add(row.key);
+    }
+    await hashes.flush();
+    const writer = new BatchWriter(old, this.#storage as Storage);
+    for (const key of [...owners].sort()) {
+      this.#sync(writer, key, writer.read(key));
+      if (writer.isFull) await writer.flush();
+    }
+    await writer.flush();
+    return hashes.sum === readRowHash(old);
+  }
+
+  /** The old state must have halted, and the draft must match it. Returns the name of the closed storage. */
+  async finish(old: OldState): Promise<string> {
+    const writer = new BatchWriter(old, this.#storage as Storage);
+    for (const key of this.#unsettled) {
+      for (const _step of settleKey(writer, key)) if (writer.isFull) await writer.flush();
+      if (writer.isFull) await writer.flush();
+    }
+    await writer.flush();
+    await this.#close();
+    return this.#name;
+  }
+
+  async discard(): Promise<void> {
+    await this.#close();
+    await this.#disk.removeStorage(this.#name);
+  }
+
+  async #close(): Promise<void> {
+    await this.#storage?.close();
+    await this.#hashes?.storage.close();
+    await this.#disk.removeStorage(`${this.#name}-hashes`);
+  }
+
+  #sync(writer: BatchWriter, key: string, row: OldRow | undefined): void {
+    syncRow(writer, key, row);
+    const unsettled = unsettledKeyOf(writer, key, row);
+    if (unsettled !== undefined) this.#unsettled.add(unsettled);
+  }
 }
 
 /**
@@ -79,66 +147,7 @@ export async function commitConversion(disk: Disk, name: string | null): Promise
   if (!(await disk.storageNames()).includes(name))
     throw new CodedError('storage-failed', `another process has removed the converted state from ${disk.label}`);
   // Saves the next server a second verification.
-  await withStorage(disk, name, (storage) => recordCleanStop(disk, name, storage));
-  await pointToState(disk, name);
-}
-
-/** Returns the number of old rows. */
-async function writeRows(
-  old: OldState,
-  storage: Storage,
-  onProgress: (progress: ConversionProgress) => void,
-): Promise<number> {
-  let writing: Promise<Error | null> = Promise.resolve(null);
-  const finishWrite = async (): Promise<void> => {
-    const error = await writing;
-    if (error !== null) throw error;
-  };
-  const batch: PutWrite[] = [];
-  const startWrite = async (): Promise<void> => {
-    await finishWrite();
-    writing = new Promise((resolve) => storage.write(batch.splice(0), resolve));
-  };
-  let [rows, bytes, rowHash] = [0, 0, 0];
-  for await (const page of old.pages()) {
-    for (const row of page) {
-      const { key, value } = convertRow(row);
-      rowHash = (rowHash + hashOf(key, value)) >>> 0;
-      batch.push({ type: 'put', key, value });
-      bytes += key.length + value.length;
-    }
-    rows += page.length;
-    if (bytes < BATCH_BYTES) continue;
-    bytes = 0;
-    await startWrite();
-    onProgress({ stage: 'writing', rows });
-  }
-  batch.push({ type: 'put', key: HASH_KEY, value: Buffer.from(String(rowHash)) });
-  await startWrite();
-  await finishWrite();
-  return rows;
-}
-
-function hashOf(key: string, value: Uint8Array | undefined): number {
-  return value === undefined || key === keys.meta ? 0 : hashRow(key, value);
-}
-
-/** The formats differ only in the `meta` row. */
-function convertRow(row: Row): Row {
-  if (row.key !== keys.meta) return row;
-  const { indexedWaits: _indexedWaits, ...meta } = decodeRow<MetaRow & { readonly indexedWaits?: number }>(row.value);
-  return { key: row.key, value: encodeRow(meta) };
-}
-
-async function withStorage<Result>(
-  disk: Disk,
-  name: string,
-  use: (storage: Storage) => Promise<Result>,
-): Promise<Result> {
   const storage = await disk.openStorage(name);
-  try {
-    return await use(storage);
-  } finally {
-    await storage.close();
-  }
+  await recordCleanStop(disk, name, storage).finally(() => storage.close());
+  await pointToState(disk, name);
 }

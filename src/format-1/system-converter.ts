@@ -8,11 +8,10 @@ import type { Log } from '../base/telemetry.ts';
 import { readStateNames } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import { formatFreeSpace } from '../store/disk-space.ts';
-import type { Storage } from '../store/storage.ts';
 import { openSystemDisk } from '../store/system-disk.ts';
 import { SystemDiskSpace, sizeOfFolder } from '../store/system-disk-space.ts';
 import type { Converter, OldState } from './contract.ts';
-import { type ConversionProgress, commitConversion, convertState, updateState } from './conversion.ts';
+import { type ConversionProgress, commitConversion, convertState, Draft, type OnProgress } from './conversion.ts';
 
 /** A smaller state takes less than a second, and needs no draft. */
 const LARGE = { rows: 40_000, bytes: 32 * 1024 * 1024 } as const;
@@ -26,10 +25,11 @@ export class DirectoryConverter implements Converter {
   /** Shares the frozen server's lock. */
   #sharedDisk: Promise<Disk> | undefined;
   #isLarge: boolean | undefined;
-  #draft: { readonly name: string; readonly storage: Storage } | null = null;
+  #draft: Draft | null = null;
   #isDrafting = false;
   #failure: { readonly reason: string; readonly untilMs: number } | null = null;
-  #isConverted = false;
+  /** The name of the complete new storage. */
+  #converted: string | null = null;
 
   constructor(directory: string, minFreeBytes = 0) {
     this.#directory = directory;
@@ -58,12 +58,16 @@ export class DirectoryConverter implements Converter {
     this.#isLarge ??= await isLarge(state);
     if (!this.#isLarge) return;
     const changed = state.takeChangedKeys();
-    if (changed !== null && this.#draft !== null) return void (await updateState(state, this.#draft.storage, changed));
+    if (changed !== null && this.#draft !== null) return void (await this.#draft.update(state, changed));
     const startedMs = performance.now();
     log.info('preparing the switch to data format 2');
-    const { storage, rows } = await this.#writeDraft(state, log);
+    const draft = new Draft(await this.#disk(), state.index);
+    const rows = await this.#startOver(log, (onProgress) => {
+      this.#draft = draft;
+      return draft.write(state, onProgress);
+    });
     // If these keys are unknown, the check at the switch fails and everything is converted again.
-    await updateState(state, storage, state.takeChangedKeys() ?? []);
+    await draft.update(state, state.takeChangedKeys() ?? []);
     log.info('prepared the switch to data format 2', { rows, ms: Math.round(performance.now() - startedMs) });
   }
 
@@ -71,10 +75,13 @@ export class DirectoryConverter implements Converter {
     const startedMs = performance.now();
     log.info('converting the state to data format 2', { index: state.index });
     const changed = state.takeChangedKeys();
-    const isUpdated =
-      changed !== null && this.#draft !== null && (await updateState(state, this.#draft.storage, changed));
-    const rows = isUpdated ? changed.length : (await this.#writeDraft(state, log)).rows;
-    this.#isConverted = true;
+    let rows = changed?.length ?? 0;
+    if (changed !== null && this.#draft !== null && (await this.#draft.update(state, changed)))
+      this.#converted = await this.#draft.finish(state);
+    else
+      rows = await this.#startOver(log, async (onProgress) => {
+        this.#converted = await convertState(state, await this.#disk(), onProgress);
+      });
     log.info('converted the state to data format 2', { rows, ms: Math.round(performance.now() - startedMs) });
   }
 
@@ -83,7 +90,7 @@ export class DirectoryConverter implements Converter {
     await this.close();
     const disk = await openSystemDisk(this.#directory);
     try {
-      await commitConversion(disk, this.#isConverted ? (this.#draft?.name ?? null) : null);
+      await commitConversion(disk, this.#converted);
     } finally {
       await disk.close();
     }
@@ -98,19 +105,17 @@ export class DirectoryConverter implements Converter {
     const draft = this.#draft;
     this.#draft = null;
     this.#isDrafting = false;
-    await draft?.storage.close();
-    if (draft !== null) await (await this.#disk()).removeStorage(draft.name);
+    await draft?.discard();
   }
 
-  async #writeDraft(state: OldState, log: Log): Promise<{ readonly storage: Storage; readonly rows: number }> {
+  /** Discards any draft, and logs the progress of `write`. Returns the number of old rows. */
+  async #startOver(log: Log, write: (onProgress: OnProgress) => Promise<void>): Promise<number> {
     await this.#discardDraft();
     this.#isDrafting = true;
-    const disk = await this.#disk();
     let progress: ConversionProgress = { stage: 'writing', rows: 0 };
     const timer = setInterval(() => log.info('the conversion continues', { ...progress }), PROGRESS_MS);
-    const name = await convertState(state, disk, (latest) => (progress = latest)).finally(() => clearInterval(timer));
-    this.#draft = { name, storage: await disk.openStorage(name) };
-    return { ...this.#draft, rows: progress.rows };
+    await write((latest) => (progress = latest)).finally(() => clearInterval(timer));
+    return progress.rows;
   }
 
   async #findShortage(): Promise<string | null> {

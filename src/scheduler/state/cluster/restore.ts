@@ -7,6 +7,10 @@
  * Until then nothing runs and other changes are refused. An interrupted restore resumes after the last row received.
  */
 
+import { convertMeta } from '../../../format-1/rows/convert-rows.ts';
+import { OLD_TYPES, type OldRow } from '../../../format-1/rows/old-rows.ts';
+import { restoreOldRow } from '../../../format-1/rows/restore-rows.ts';
+import { FORMAT_2_LEVEL } from '../model/feature-level.ts';
 import { restoreAgentRow } from '../agents/apply-agents.ts';
 import { addAuditNotes } from '../audit/audit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
@@ -82,11 +86,11 @@ const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
 };
 
 export function isKnownKind({ type }: StateRow): boolean {
-  return Object.hasOwn(RESTORED_TYPES, type);
+  return Object.hasOwn(RESTORED_TYPES, type) || OLD_TYPES.some((old: string) => old === type);
 }
 
 export function isRestoredKind({ type }: StateRow): boolean {
-  return RESTORED_TYPES[type];
+  return RESTORED_TYPES[type] === true;
 }
 
 /** For each cluster-wide field: whether a restore takes the backup's value or keeps this cluster's own. */
@@ -152,7 +156,7 @@ export function restore(applying: ApplyContext, command: RestoreStep): Applied {
       const isNew = restoring?.backup !== backup;
       const refusal = isNew ? refusalOf(state, command) : undefined;
       if (refusal !== undefined) return refused('conflict', refusal);
-      if (isNew) startRestore(state, backup);
+      if (isNew) startRestore(state, backup, command.level);
       break;
     }
     case 'rows':
@@ -172,14 +176,14 @@ function isOfPartialState([key, written]: RestoredRow): boolean {
   return key === keys.meta && isPartial(readRow<MetaRow>(written));
 }
 
-function startRestore(state: State, backup: string): void {
+function startRestore(state: State, backup: string, level: number): void {
   const { audit, ...meta } = state.meta;
   // Delete this cluster's audit rows, because the backup's use the same keys.
   for (const list of AUDIT_LISTS) {
     const { first, next } = audit?.[list] ?? { first: 0, next: 0 };
     for (let number = first; number < next; number += 1) state.delete(keys.audit(list, number));
   }
-  state.meta = { ...meta, restoring: { backup, after: '', rows: 0 } };
+  state.meta = { ...meta, restoring: { backup, after: '', rows: 0, ...(level < FORMAT_2_LEVEL && { isFormat1: true }) } };
 }
 
 function refusalOf(
@@ -205,9 +209,11 @@ function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
   const { restoring } = state.meta;
   if (restoring === undefined || restoring.isComplete === true || key <= restoring.after) return;
   const row = readRow(written);
-  if (row.type === 'meta') restoreMeta(applying, row);
+  const { isFormat1 = false } = restoring;
+  if (row.type === 'meta') restoreMeta(applying, isFormat1 ? convertMeta({ state, events: [] }, row) : row);
   else if (row.type === 'record') restoreRecord(applying, key, row);
   else if (row.type === 'agent' || row.type === 'join-token') restoreAgentRow(applying, row);
+  else if (isRestoredKind(row) && isFormat1) restoreOldRow(state, key, row as OldRow);
   else if (isRestoredKind(row)) state.put(key, row);
   state.meta = { ...state.meta, restoring: { ...restoring, after: key, rows: restoring.rows + 1 } };
 }

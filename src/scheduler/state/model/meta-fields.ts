@@ -9,6 +9,8 @@ export interface Restoring {
   /** Key of the last row received; rows arrive in key order. */
   readonly after: string;
   readonly rows: number;
+  /** The rows are in data format 1, and are converted as they arrive. */
+  readonly isFormat1?: true;
   /** All rows have arrived, and the leader is ending the backup's active runs. */
   readonly isComplete?: true;
 }

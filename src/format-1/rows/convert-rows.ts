@@ -1,0 +1,102 @@
+/**
+ * Converts the format-1 rows that need no other row, for the switch and for restores. The result never depends on the
+ * order of the calls, or on earlier versions of a row. Counters are not copied: `storeRun` and `addTimer` keep them.
+ */
+import { parseRunId, uidFromKey } from '../../jobs/ids.ts';
+import type { RunEnd } from '../../jobs/run.ts';
+import type { Writing } from '../../scheduler/state/core/apply-context.ts';
+import type { State } from '../../scheduler/state/core/state.ts';
+import { addTimer, removeTimer } from '../../scheduler/state/core/timers.ts';
+import type { SerialQueueRow } from '../../scheduler/state/model/queue-rows.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { FinishedRow, MetaRow, StateRow } from '../../scheduler/state/model/rows.ts';
+import { historyEntry, historyText } from '../../scheduler/state/model/run-history.ts';
+import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { convertAttempt } from './convert-runs.ts';
+import { type OldLine, type OldMeta, type OldRow, type OldStatus, prefixOf } from './old-rows.ts';
+
+/** Old indexes, whose replacements follow from the runs. */
+export const DERIVED: ReadonlySet<string> = new Set(['lane', 'behind', 'ended', 'deadline']);
+
+/** Stores what becomes of a row other than `meta`, a run or a wait. Without `old`, removes that again. */
+export function storeOldRow(writing: Writing, key: string, old: OldRow | undefined): void {
+  const { state } = writing;
+  const prefix = prefixOf(key);
+  if (DERIVED.has(prefix)) return;
+  if (prefix === 'later') storeTimer(writing, key, old !== undefined);
+  else if (prefix === 'finished') storeInHistory(state, key, old as FinishedRow | undefined);
+  else if (old === undefined) state.delete(key);
+  else if (old.type === 'status') state.put(key, convertStatus(old, state.get<StatusRow>(key) ?? NEW_STATUS));
+  else state.put(key, convertRow(old));
+}
+
+/** Returns the new `meta` row, with the counters of the rows converted so far. */
+export function convertMeta({ state }: Writing, { indexedWaits: _indexedWaits, ...old }: OldMeta): MetaRow {
+  const { waits, lanes = 0, later = 0 } = state.meta;
+  return { ...old, waits, lanes, later };
+}
+
+/** Call before storing a run of an existing job: its status row comes later in key order, and must count the run. */
+export function reserveStatus(state: State, uid: string): void {
+  if (!state.has(keys.status(uid))) state.put(keys.status(uid), NEW_STATUS);
+}
+
+/** Returns the uid in a key of the form `<prefix>/<uid>/…`. */
+export function uidInKey(key: string): string {
+  return uidFromKey(key.split('/')[1] as string) as string;
+}
+
+function storeTimer(writing: Writing, key: string, exists: boolean): void {
+  const [, atMs, ...parts] = key.split('/');
+  const id = parts.join('/');
+  if (parseRunId(id) === undefined) (exists ? addTimer : removeTimer)(writing, id, Number(atMs));
+}
+
+function storeInHistory(state: State, key: string, old: FinishedRow | undefined): void {
+  const [uid, number] = [uidInKey(key), Number(key.slice(key.lastIndexOf('/') + 1))];
+  const before = historyEntry(state, uid, number);
+  if (before !== undefined) state.index(keys.history(uid)).delete(historyText(before));
+  if (old !== undefined) state.index(keys.history(uid)).add(historyText({ number, run: old.run }));
+}
+
+function convertStatus(old: OldStatus, counted: StatusRow): StatusRow {
+  const { openHead: _open, delayedHead: _delayed, keysHead: _keys, pendingRuns: _pending, purge, ...status } = old;
+  const { openRuns, delayedRuns, behindRuns, waitingRuns, backoffRuns, backfills, queued } = counted;
+  return {
+    ...NEW_STATUS,
+    ...status,
+    ...{ openRuns, delayedRuns, behindRuns, waitingRuns, backoffRuns, backfills, queued },
+    // A purge in progress starts again, and selects the same runs.
+    purge: purge && { ...purge, cursor: purge.cursor && (purge.only === 'delayed' ? 'timers ' : 'runs ') },
+  };
+}
+
+function convertRow(old: OldRow): StateRow {
+  switch (old.type) {
+    case 'execution':
+      return convertAttempt(old);
+    case 'line':
+      return convertLine(old);
+    case 'key': {
+      const { ended, ...row } = old;
+      return ended === undefined ? row : { ...row, ended: { ...ended, phase: ended.state as RunEnd } };
+    }
+    case 'purge': {
+      const { openHead: _openHead, delayedHead: _delayedHead, ...row } = old;
+      return row;
+    }
+    default:
+      return old as StateRow;
+  }
+}
+
+/** Format 1 did not record whether the runs behind a key need other nodes, so any of them may. */
+export function convertLine({ turn, others = [], first, started, timerMs }: OldLine): SerialQueueRow {
+  return {
+    type: 'line',
+    turns: turn === undefined ? [] : [turn, ...others],
+    ...(first !== undefined && { isMixed: true }),
+    ...(started !== undefined && { started }),
+    ...(timerMs !== undefined && { timerMs }),
+  };
+}

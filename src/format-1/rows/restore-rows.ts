@@ -1,0 +1,45 @@
+/**
+ * Converts the rows of a format-1 backup inside `apply`. They arrive in key order, so a run is built in steps, and the
+ * state itself has all that a later step needs:
+ *
+ *   execution/ ──► held/ ──► job/ ──► open/ ──► run/ (takes its attempt) ──► status/ (queues it) ──► wait/
+ */
+import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
+import type { Writing } from '../../scheduler/state/core/apply-context.ts';
+import { storeRun, storeTargetWait } from '../../scheduler/state/core/run-store.ts';
+import type { State } from '../../scheduler/state/core/state.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
+import { findRun } from '../../scheduler/state/model/run-row.ts';
+import { reserveStatus, storeOldRow, uidInKey } from './convert-rows.ts';
+import { asQueued, convertRun, convertWait, ordinalOfWait, withWait } from './convert-runs.ts';
+import type { OldRow, OldRun, OldWait } from './old-rows.ts';
+
+/** Emits no events, because the leader reads the whole state after a restore. */
+export function restoreOldRow(state: State, key: string, old: OldRow): void {
+  const writing: Writing = { state, events: [] };
+  if (old.type === 'run') return storeRun(writing, convertRun(old, takeLatestAttempt(state, old)));
+  if (old.type === 'wait') return restoreWait(writing, old);
+  if (old.type === 'open' && !state.has(keys.held(parseExecutionId(key.slice('open/'.length))?.run ?? ''))) return;
+  storeOldRow(writing, key, old);
+  if (old.type === 'job') reserveStatus(state, old.uid);
+  if (old.type !== 'status' || old.queued === null) return;
+  const queued = findRun(state, `${uidInKey(key)}-${old.queued}`);
+  if (queued !== undefined && ordinalOfWait(queued) === null) storeRun(writing, asQueued(queued));
+}
+
+function takeLatestAttempt(state: State, { id, targets, attempts }: OldRun): ExecutionRow | undefined {
+  for (let attempt = targets === 0 ? 0 : attempts; attempt > 0; attempt -= 1) {
+    const key = keys.execution(...partsOfRun(id), 0, attempt);
+    if (state.has(key)) return state.replace<ExecutionRow>(key, null);
+  }
+  return undefined;
+}
+
+function restoreWait(writing: Writing, old: OldWait): void {
+  const run = findRun(writing.state, old.run);
+  if (run === undefined) return;
+  if (old.ordinal === ordinalOfWait(run)) storeRun(writing, withWait(run, old));
+  else if (run.tally !== undefined && old.ordinal !== null && old.ordinal < run.targets)
+    storeTargetWait(writing, run, old.ordinal, convertWait(old));
+}
