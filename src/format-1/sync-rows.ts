@@ -8,7 +8,7 @@ import { findStatus, type Writing } from '../scheduler/state/core/apply-context.
 import { deleteRun, storeRun, storeTargetWait } from '../scheduler/state/core/run-store.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../scheduler/state/model/rows.ts';
-import { findRun, numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
+import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import { convertMeta, DERIVED, reserveStatus, storeOldRow, uidInKey } from './rows/convert-rows.ts';
 import { asQueued, convertAttempt, convertRun, convertWait, ordinalOfWait, withWait } from './rows/convert-runs.ts';
 import { type OldRow, type OldRun, type OldStatus, type OldWait, prefixOf } from './rows/old-rows.ts';
