@@ -23,9 +23,7 @@ export function ownersOf(key: string): readonly string[] {
   const [prefix = '', first = '', run, ordinal] = key.split('/');
   if (prefix === 'wait') return [keys.run(...partsOfRun(first))];
   if (prefix === 'execution' && Number(ordinal) === 0) return [`run/${first}/${run}`];
-  if (prefix !== 'open') return DERIVED.has(prefix) ? [] : [key];
-  const parts = attemptOfOpen(key);
-  return [key, ...ownersOf(keys.execution(...partsOfRun(parts.run), parts.ordinal, parts.attempt))];
+  return DERIVED.has(prefix) ? [] : [key];
 }
 
 /** `old` is undefined if the row has been deleted. */
@@ -34,7 +32,7 @@ export function syncRow(syncing: Syncing, key: string, old: OldRow | undefined):
   if (prefixOf(key) === 'run') syncRun(syncing, key, old as OldRun | undefined);
   else if (old?.type === 'meta') state.meta = convertMeta(syncing, old);
   else if (old?.type === 'open') storeOldRow(syncing, key, read(keys.held(attemptOfOpen(key).run)) && old);
-  else storeOldRow(syncing, key, old?.type === 'execution' ? withOrphanEnded(syncing, old) : old);
+  else storeOldRow(syncing, key, old);
   if (old?.type !== 'status') return;
   const uid = uidInKey(key);
   const before = findStatus(state, uid)?.queued ?? null;
@@ -72,7 +70,7 @@ function storeEarlierAttempts(syncing: Syncing, { id, targets, attempts }: OldRu
     const old = syncing.read<ExecutionRow>(keys.execution(...partsOfRun(id), 0, attempt));
     if (old === undefined) break;
     if (latest !== undefined) syncing.state.put(keys.execution(...partsOfRun(id), 0, attempt - 1), latest);
-    latest = convertAttempt(withOrphanEnded(syncing, old));
+    latest = convertAttempt(old);
   }
   return latest;
 }
@@ -83,11 +81,6 @@ function removeFurtherRows(syncing: Syncing, run: RunRow): void {
     state.delete(keys.execution(...partsOfRun(run.id), 0, attempt));
   for (let ordinal = 0; run.tally !== undefined && ordinal < run.targets; ordinal += 1)
     if (state.has(keys.wait(run.id, ordinal))) storeTargetWait(syncing, run, ordinal, undefined);
-}
-
-/** The end of a deleted job's attempt removed only its `open/` row. It must not hold units of a shared limit again. */
-function withOrphanEnded({ read }: Syncing, old: ExecutionRow): ExecutionRow {
-  return old.state === 'assigned' && read(keys.open(old.id)) === undefined ? { ...old, state: 'lost' } : old;
 }
 
 function attemptOfOpen(key: string): ExecutionIdParts {

@@ -8,6 +8,7 @@ import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
+import { executorTraits } from '../../../jobs/runs/run-executor.ts';
 import { statusRow } from '../core/apply-context.ts';
 import { purgeTrait } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
@@ -16,11 +17,10 @@ import type { Run, Wait } from '../model/run-row.ts';
 import { mayPassPause, pausesOfJob } from './pauses.ts';
 
 export function laneOf(state: State, row: JobRow, run: Run, wait: Wait): string {
-  const { executor, executorConfig, node, tags, targets } = run.change ?? {};
-  // A run's options decide whether it follows a change of the job's executor (`follow-executor.ts`).
-  const options = executorConfig && Object.keys(executorConfig);
+  const { node, tags, targets } = run.change ?? {};
+  const executor = executorTraits(run.change);
   const own = wait.ordinal === null ? run.leftOut && 'free nodes' : retryTraits(row.job, run, wait);
-  const traits = [executor, options, node, tags, targets, latestPauseMs(state, row, run), own, purgeTrait(state, run)];
+  const traits = [executor, node, tags, targets, latestPauseMs(state, row, run), own, purgeTrait(state, run)];
   const hash = traits.every((trait) => trait === undefined) ? '' : hashOfTraits(JSON.stringify(traits));
   return `${run.cause}${run.priority ?? 0}${hash}`;
 }
