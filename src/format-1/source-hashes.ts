@@ -2,7 +2,7 @@
  * The hash of each old row as a draft has seen it, in a scratch storage. If their sum is the halted state's row hash, the
  * draft has missed no change.
  */
-import { hashRow as hashBytes } from '../scheduler/state/core/state.ts';
+import { hashBytes } from '../scheduler/state/core/row-hash.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { Storage, Write } from '../store/storage.ts';
 

@@ -13,7 +13,7 @@ import type { Storage } from '../../src/store/storage.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryDrive } from '../store/memory-disk.ts';
 
-const META = { ...EMPTY_META, appliedIndex: 70, appliedTerm: 3, featureLevel: 11, cluster: 'shop' };
+const META = { ...EMPTY_META, appliedIndex: 70, appliedTerm: 3, featureLevel: 11, cluster: 'shop', lanes: 0, later: 0 };
 const rowOf = (key: string, row: object) => ({ key, value: Buffer.from(JSON.stringify([2, row])) });
 /** Enough for several batches. */
 const PAYLOADS = ['a', 'b', 'c', 'd', 'e'].map((id) =>
@@ -66,8 +66,8 @@ class Directory {
   }
 }
 
-async function convert(disk: Disk, old = OLD) {
-  await commitConversion(disk, await convertState(old, disk, () => {}));
+async function convert(disk: Disk) {
+  await commitConversion(disk, await convertState(OLD, disk, () => {}));
 }
 
 function assertWhole(storage: Storage) {
@@ -126,14 +126,14 @@ for (const fault of ['crash', 'full disk']) {
 
 test('a conversion whose rows do not read back as written fails, and frees its space', async () => {
   const directory = await Directory.inFormat1();
-  const overwriting = {
-    ...OLD,
-    async *pages() {
-      yield [...ROWS, rowOf('payload/e', { type: 'payload', text: '' })];
-    },
+  const openStorage = directory.disk.openStorage.bind(directory.disk);
+  directory.disk.openStorage = async (name) => {
+    const storage = await openStorage(name);
+    await new Promise((resolve) => storage.write([{ type: 'delete', key: 'payload/e' }], resolve));
+    return storage;
   };
 
-  await assert.rejects(directory.run(convert(directory.disk, overwriting)), /the converted state is corrupt/);
+  await assert.rejects(directory.run(convert(directory.disk)), /the converted state is corrupt/);
 
   assert.equal(directory.isFormat2, false);
   assert.deepEqual(await directory.disk.storageNames(), ['state']);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { convertOverrides } from '../../src/format-1/convert-overrides.ts';
+import { convertOverrides } from '../../src/format-1/rows/convert-overrides.ts';
 import type { ExecutorConfig } from '../../src/jobs/options/option-reader.ts';
 import { secretsOfCaller } from '../../src/jobs/secrets/referenced-secrets.ts';
 import { overrides } from '../api/run-overrides.ts';

@@ -7,13 +7,14 @@ import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
 import type { OldState } from '../../src/format-1/contract.ts';
 import { DirectoryConverter } from '../../src/format-1/system-converter.ts';
-import { hashRow } from '../../src/scheduler/state/core/row-hash.ts';
+import { hashBytes } from '../../src/scheduler/state/core/row-hash.ts';
 import { EMPTY_META, readMeta } from '../../src/scheduler/state/core/state.ts';
 import { openCurrentState } from '../../src/scheduler/storage/state-names.ts';
 import { findCorruption } from '../../src/scheduler/storage/verify.ts';
 import { openSystemDisk } from '../../src/store/system-disk.ts';
 
-const PADDING = Buffer.alloc(512 * 1024);
+const rowOf = (data: string) => Buffer.from(JSON.stringify([2, { type: 'payload', data }]));
+const PADDING = rowOf('x'.repeat(512 * 1024));
 const metaAt = (appliedIndex: number) => Buffer.from(JSON.stringify([2, { ...EMPTY_META, appliedIndex }]));
 
 const CASES = [
@@ -30,7 +31,7 @@ for (const { title, changed, scans } of CASES) {
     const converter = new DirectoryConverter(directory);
     await converter.prepare(stateOf(rows, 5, null), silentLog);
 
-    rows.set('meta', metaAt(9)).set('new', Buffer.from('added')).set('row/1', Buffer.from('changed')).delete('row/2');
+    rows.set('meta', metaAt(9)).set('new', rowOf('added')).set('row/1', rowOf('changed')).delete('row/2');
     const halted = stateOf(rows, 9, changed);
     const pages = context.mock.method(halted, 'pages');
     await converter.convert(halted, silentLog);
@@ -39,7 +40,7 @@ for (const { title, changed, scans } of CASES) {
     const disk = await openSystemDisk(directory);
     const { name, storage } = await openCurrentState(disk);
     const found = ['new', 'row/1', 'row/2', 'row/3'].map((key) => storage.get(key)?.length);
-    assert.deepEqual(found, ['added'.length, 'changed'.length, undefined, PADDING.length]);
+    assert.deepEqual(found, [rowOf('added').length, rowOf('changed').length, undefined, PADDING.length]);
     assert.equal(readMeta(storage).appliedIndex, 9);
     assert.equal(await findCorruption(disk, 'not cleanly stopped', storage), null);
     assert.deepEqual(await disk.storageNames(), [name]);
@@ -69,7 +70,7 @@ test('a failed draft is removed, and postpones the switch with its reason', asyn
 
 function stateOf(rows: ReadonlyMap<string, Buffer>, index: number, changed: readonly string[] | null): OldState {
   const rowHash = [...rows].reduce(
-    (sum, [key, value]) => (key === 'meta' ? sum : (sum + hashRow(key, value)) >>> 0),
+    (sum, [key, value]) => (key === 'meta' ? sum : (sum + hashBytes(key, value)) >>> 0),
     0,
   );
   return {

@@ -1,6 +1,9 @@
 /** Produces real rows of old feature levels, with the frozen server's `apply`. */
 import { packageFile } from '../../src/base/process/system-package.ts';
-import { State } from '../../src/scheduler/state/core/state.ts';
+import { BatchWriter } from '../../src/format-1/batch-writer.ts';
+import { settleKey } from '../../src/format-1/settle-keys.ts';
+import { ownersOf, syncRow } from '../../src/format-1/sync-rows.ts';
+import { HASH_KEY, State } from '../../src/scheduler/state/core/state.ts';
 import type { Command } from '../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { FORMAT_2_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
@@ -42,8 +45,8 @@ export class FrozenMachine extends Machine {
     return rows;
   }
 
-  /** Applies what the frozen leader proposes before the switch, and opens the stored rows with the current code. */
-  upgrade(): void {
+  /** Applies what the frozen leader proposes before the switch. */
+  raiseToLevel10(): void {
     const rows = [...this.rows().values()];
     const waits = rows.filter((row) => row.type === 'wait').sort((left, right) => right.fromMs - left.fromMs);
     const ids = rows.flatMap((row) => (row.type === 'run' && row.beginsMs === NEVER_MS ? [row.id] : []));
@@ -51,9 +54,39 @@ export class FrozenMachine extends Machine {
     this.#applyFrozen({ type: 'index-waits', waits });
     this.#applyFrozen({ type: 'index-waits', waits: [] });
     this.#applyFrozen({ type: 'end-delays', ids });
+  }
+
+  /** The stored bytes of all rows, in key order, including `meta` and the row hash. */
+  stored(): Map<string, Uint8Array> {
+    const stored = new Map<string, Uint8Array>();
     this.flush();
-    this.state = new State(this.state.storage);
+    this.state.storage.scan({ from: '', to: '\x7f', limit: 10_000_000 }, (_, rows) => {
+      for (const { key, value } of rows) stored.set(key, value);
+    });
+    this.clock.advance(0);
+    return stored;
+  }
+
+  upgrade(): void {
+    this.raiseToLevel10();
+    this.convert();
+  }
+
+  /** Like `convertState`, but synchronous and in place. */
+  convert(): void {
+    const [old, { storage }] = [this.stored(), this.state];
+    storage.write(
+      [...old.keys()].map((key) => ({ type: 'delete', key })),
+      () => {},
+    );
+    this.clock.advance(0);
+    old.delete(HASH_KEY);
+    const writer = new BatchWriter(old, storage);
+    for (const key of old.keys()) if (ownersOf(key).includes(key)) syncRow(writer, key, writer.read(key));
+    for (const key of old.keys()) if (key.startsWith('line/')) Array.from(settleKey(writer, key));
+    this.state = writer.state;
     this.state.meta = { ...this.state.meta, featureLevel: FORMAT_2_LEVEL };
+    this.flush();
   }
 
   #applyFrozen(command: object): readonly StateEvent[] {

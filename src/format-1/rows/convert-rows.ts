@@ -12,6 +12,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FinishedRow, MetaRow, StateRow } from '../../scheduler/state/model/rows.ts';
 import { historyEntry, historyText } from '../../scheduler/state/model/run-history.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { convertOverrides, type OldOverrides } from './convert-overrides.ts';
 import { convertAttempt } from './convert-runs.ts';
 import { type OldLine, type OldMeta, type OldRow, type OldStatus, prefixOf } from './old-rows.ts';
 
@@ -75,11 +76,15 @@ function convertRow(old: OldRow): StateRow {
   switch (old.type) {
     case 'execution':
       return convertAttempt(old);
+    case 'batch-part':
+      return withNewOverrides(old);
     case 'line':
       return convertLine(old);
     case 'key': {
       const { ended, ...row } = old;
-      return ended === undefined ? row : { ...row, ended: { ...ended, phase: ended.state as RunEnd } };
+      return ended === undefined
+        ? row
+        : { ...row, ended: { ...withNewOverrides(ended), phase: ended.state as RunEnd } };
     }
     case 'purge': {
       const { openHead: _openHead, delayedHead: _delayedHead, ...row } = old;
@@ -88,6 +93,10 @@ function convertRow(old: OldRow): StateRow {
     default:
       return old as StateRow;
   }
+}
+
+function withNewOverrides<Row extends { readonly change?: OldOverrides }>(old: Row): Row {
+  return old.change === undefined ? old : { ...old, change: convertOverrides(old.change) };
 }
 
 /** Format 1 did not record whether the runs behind a key need other nodes, so any of them may. */

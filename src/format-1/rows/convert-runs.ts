@@ -1,6 +1,9 @@
 /** Builds a run's one row from its format-1 rows: the run, the latest attempt of its first target, and its wait. */
+
+import { reasonCodeOf } from '../../jobs/runs/reason-code.ts';
 import { type ExecutionRow, NEVER_MS } from '../../scheduler/state/model/rows.ts';
 import { isBackoff, type Phase, type RunRow, type Wait } from '../../scheduler/state/model/run-row.ts';
+import { convertOverrides } from './convert-overrides.ts';
 import type { OldRun, OldWait } from './old-rows.ts';
 
 /** `attempt` is already converted. Follow with `withWait` if the run has a wait, or `asQueued` if it is queued. */
@@ -18,12 +21,15 @@ export function convertRun(old: OldRun, attempt: ExecutionRow | undefined): RunR
     behind: _behind,
     newer: _newer,
     older: _older,
+    readsSecrets: _readsSecrets,
+    change,
     startByMs,
     hasStarted,
     beginsMs,
     ...run
   } = old;
   const optional = {
+    ...(change !== undefined && { change: convertOverrides(change, old) }),
     ...(beginsMs !== undefined && !isBehindKey(old) && { beginsMs }),
     ...(startByMs < NEVER_MS && state !== 'delayed' && { startByMs }),
     ...(hasStarted && { hasStarted }),
@@ -80,8 +86,10 @@ export function convertWait(old: OldWait): Wait {
 }
 
 export function convertAttempt(old: ExecutionRow): ExecutionRow {
-  if (old.attempts === undefined || !old.id.endsWith('-0-1')) return old;
+  const reasonCode = reasonCodeOf({ outcome: old.state, reason: old.reason });
+  const row = reasonCode === undefined ? old : { ...old, reasonCode };
+  if (row.attempts === undefined || !row.id.endsWith('-0-1')) return row;
   // Only further targets count their attempts.
-  const { attempts: _attempts, ...first } = old;
+  const { attempts: _attempts, ...first } = row;
   return first;
 }

@@ -6,6 +6,7 @@ import type { MetaRow, PurgeRow, StateRow } from '../../scheduler/state/model/ro
 import type { Ending, Run, WaitRow } from '../../scheduler/state/model/run-row.ts';
 import type { QueuePurge, StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
+import type { OldOverrides } from './convert-overrides.ts';
 
 export type OldRow = Changed | Exclude<StateRow, Pick<Changed, 'type'>> | { readonly type: (typeof OLD_TYPES)[number] };
 type Changed = OldRun | OldWait | OldLine | OldKey | OldStatus | OldPurge | OldMeta;
@@ -20,10 +21,12 @@ interface Links {
 }
 
 export interface OldRun
-  extends Omit<Run, 'hasStarted' | 'attempt'>,
+  extends Omit<Run, 'hasStarted' | 'attempt' | 'change'>,
     Pick<Ending, 'failure' | 'retriedAs' | 'isDiscarded'>,
     Links {
   readonly state: RunState;
+  readonly change?: OldOverrides;
+  readonly readsSecrets?: true;
   readonly reason: FireReason;
   readonly finishedMs: number | null;
   readonly startByMs: number;

@@ -10,12 +10,12 @@
 import { convertMeta } from '../../../format-1/rows/convert-rows.ts';
 import { OLD_TYPES, type OldRow } from '../../../format-1/rows/old-rows.ts';
 import { restoreOldRow } from '../../../format-1/rows/restore-rows.ts';
-import { FORMAT_2_LEVEL } from '../model/feature-level.ts';
 import { restoreAgentRow } from '../agents/apply-agents.ts';
 import { addAuditNotes } from '../audit/audit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
+import { FORMAT_2_LEVEL } from '../model/feature-level.ts';
 import {
   isPartial,
   PARTIAL_BACKUP_MESSAGE,
@@ -183,7 +183,10 @@ function startRestore(state: State, backup: string, level: number): void {
     const { first, next } = audit?.[list] ?? { first: 0, next: 0 };
     for (let number = first; number < next; number += 1) state.delete(keys.audit(list, number));
   }
-  state.meta = { ...meta, restoring: { backup, after: '', rows: 0, ...(level < FORMAT_2_LEVEL && { isFormat1: true }) } };
+  state.meta = {
+    ...meta,
+    restoring: { backup, after: '', rows: 0, ...(level < FORMAT_2_LEVEL && { isFormat1: true }) },
+  };
 }
 
 function refusalOf(
