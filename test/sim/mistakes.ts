@@ -107,8 +107,8 @@ export const MISTAKES: readonly Mistake[] = [
     name: 'request ids are not looked up',
     reference: 11,
     file: 'scheduler/state/core/idempotency.js',
-    find: 'if (row === undefined)\n        return undefined;\n    if (row.bodyHash',
-    replace: 'return undefined;\n    if (row.bodyHash',
+    find: 'if (row === undefined)\n        return undefined;\n    return row.bodyHash',
+    replace: 'return undefined;\n    return row.bodyHash',
     seedsMax: 3,
   },
   {
@@ -187,8 +187,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'the state of one server depends on who it is',
     file: 'scheduler/state/runs/apply-finishes.js',
-    find: 'state.delete(keys.open(finish.execution));',
-    replace: 'if (Math.random() > 0.01) state.delete(keys.open(finish.execution));',
+    find: 'outputBytes: finish.outputBytes,',
+    replace: 'outputBytes: finish.outputBytes + Number(Math.random() < 0.01),',
     seedsMax: 3,
   },
   {
@@ -355,9 +355,9 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a paused job goes on',
-    file: 'scheduler/state/runs/apply-fires.js',
-    find: "return 'paused';",
-    replace: "return '';",
+    file: 'scheduler/state/runs/admission.js',
+    find: "return skipped('paused');",
+    replace: 'return undefined;',
     // The leader does not plan them either.
     also: [
       {
@@ -370,9 +370,13 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a run that is queued does not wait for the others',
-    file: 'scheduler/state/runs/apply-ends.js',
-    find: 'if (!forbidsOverlap(job) ||',
-    replace: 'if (true ||',
+    file: 'scheduler/state/runs/overlaps.js',
+    find: 'return hasBlockingRun(state, uid, {});',
+    replace: 'return false;',
+    // Admission asks again before it starts the run.
+    also: [
+      { file: 'scheduler/state/queue/blocker.js', find: 'mustStartAlone(source, job, run) &&', replace: 'false &&' },
+    ],
     seedsMax: 20,
   },
   {
@@ -385,8 +389,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a deleted job gives back the units of runs that go on',
     file: 'scheduler/state/runs/purge.js',
-    find: 'orphanUnits(state, run, attempts);',
-    replace: 'orphanUnits(state, run, 0);',
+    find: 'orphanUnits(state, run, run.holds === undefined ?',
+    replace: 'orphanUnits(state, run, true ?',
     seedsMax: 40,
   },
   {
@@ -485,8 +489,8 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a run host forgets a result once it has told its node',
     file: 'executors/hosts/retained-runs.js',
-    find: 'if (!hasNode && ending.reason === NODE_STALLED_STOP.reason)',
-    replace: 'if (hasNode || ending.reason === NODE_STALLED_STOP.reason)',
+    find: 'if (!hasNode && ending.reasonCode === NODE_STALLED_STOP.reasonCode)',
+    replace: 'if (hasNode || ending.reasonCode === NODE_STALLED_STOP.reasonCode)',
     seedsMax: 40,
   },
   {

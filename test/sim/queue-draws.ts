@@ -55,11 +55,17 @@ export function drawLimit(random: Random): Intent {
 export function drawEnqueue(random: Random): Intent {
   const name = pick(random, QUEUES);
   if (chance(random, 0.7)) return { type: 'run-job', name, ...drawRun(random) };
-  const runs = Array.from({ length: randomInteger(random, 1, 8) }, () => drawRun(random));
+  const draw = chance(random, 0.3) ? drawOrderedRun : drawRun;
+  const runs = Array.from({ length: randomInteger(random, 1, 8) }, () => draw(random));
   const kind = chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};
   const isFollowed = !('isUnbatched' in kind) && chance(random, 0.7);
   const next = isFollowed ? { followUp: { name: pick(random, QUEUES), invalidRuns: 0 } } : {};
   return { type: 'run-jobs', name, runs, isLast: true, ...kind, ...next };
+}
+
+/** Runs of one key that become due together, or in another order than that of their creation. */
+function drawOrderedRun(random: Random): ManyRuns['runs'][number] {
+  return { terms: { concurrencyKey: 'customer-1', delayMs: pick(random, [500, 600]) } };
 }
 
 function drawRun(random: Random): ManyRuns['runs'][number] {

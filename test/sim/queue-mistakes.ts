@@ -30,9 +30,27 @@ const WITHOUT_BUDGET: readonly Omit<Mistake, 'seedsMax'>[] = [
   },
   {
     name: 'a backoff ends a minute late',
-    file: 'scheduler/state/queue/job-queue.js',
-    find: 'return fromMs;',
-    replace: 'return fromMs + 60_000;',
+    file: 'scheduler/state/model/run-index.js',
+    find: '`, fromMs) }];',
+    replace: '`, fromMs + 60_000) }];',
+  },
+  {
+    name: 'the newest run behind a concurrency key gets the next turn',
+    file: 'scheduler/state/model/run-index.js',
+    find: 'timeText(linedUpMs)',
+    replace: 'timeText(1e14 - linedUpMs)',
+  },
+  {
+    name: 'delayed runs of a concurrency key line up by their creation, not their due time',
+    file: 'scheduler/state/runs/apply-timers.js',
+    find: 'linedUpMs: beginsMs',
+    replace: 'linedUpMs: run.createdMs',
+  },
+  {
+    name: 'delayed runs of a concurrency key that are due together are released in reverse',
+    file: 'scheduler/state/runs/apply-timers.js',
+    find: 'for (const id of ids)',
+    replace: 'for (const id of [...ids].reverse())',
   },
   {
     name: 'blocked_by confuses a pause with a disabled job',
