@@ -6,7 +6,7 @@
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
-import { hasOwnInput, isOwed, isProblem, isRequestedCause } from '../../../jobs/run.ts';
+import { CAUSE, hasOwnInput, isOwed, isProblem, isRequestedCause } from '../../../jobs/run.ts';
 import { isRepeatKey } from '../../../jobs/runs/repeat-key.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
@@ -29,6 +29,7 @@ export function isWorthKeeping({ ephemeral }: Job, run: EndedRun): boolean {
   if (!isProblem(run.phase) || run.isStopped === true || !isOwed(run) || !isOwnWork(run.change)) return false;
   // A child run has its parents' results. An ephemeral job needs only one of them to succeed.
   if (run.parents !== undefined && !ephemeral) return true;
+  if (run.cause === CAUSE.event || run.retriesFailure === true) return true;
   const hasInput = hasOwnInput(run.change) || run.afterBatch !== undefined;
   return hasInput || Object.keys(keysOfRun(run)).length > 0 || (run.batch !== undefined && run.scheduledAtMs === null);
 }

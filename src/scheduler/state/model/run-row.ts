@@ -60,6 +60,8 @@ export interface RunNotes {
   readonly lack?: NodeShortage;
   /** How many rows may hold parts of a large result. */
   readonly resultRows?: number;
+  /** It retries a kept failure, so its own failure is kept too. */
+  readonly retriesFailure?: true;
   /** A `slow` notification has been sent. */
   readonly isSlow?: true;
   /** The run was cancelled: its attempts are being killed, and no retries or children follow. */

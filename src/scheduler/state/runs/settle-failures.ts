@@ -12,7 +12,7 @@ import type { FailureAction, SettleFailures, SettleOutcome } from '../model/inte
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { type Ending, hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
+import { type Ending, findRun, hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 import type { Lineage } from '../workflows/membership.ts';
 import { resetSteps, stepsToRetry } from '../workflows/reset-steps.ts';
@@ -73,6 +73,9 @@ function settle(applying: ApplyContext, row: JobRow, run: RunRow, action: Failur
 }
 
 export function markRetried(applying: ApplyContext, run: string, retriedAs: string): void {
+  const { state } = applying;
+  if (findRun(state, run)?.failure !== undefined && findRun(state, retriedAs) !== undefined)
+    patchRun(state, ...partsOfRun(retriedAs), { retriesFailure: true });
   markSettled(applying, run, { retriedAs });
 }
 
