@@ -13,6 +13,7 @@ import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { UTC } from '../../src/jobs/schedule/time/zone.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import { patchStatus } from '../../src/scheduler/state/core/apply-context.ts';
 import type { Storage } from '../../src/store/storage.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from '../scheduler/machine.ts';
@@ -51,10 +52,11 @@ function world(waiting: number, retries = 1) {
   machine.nowMs += MINUTE_MS;
   machine.endBackoffs([{ run: ready, ordinal: 0 }]);
   const storage = storageOf(machine);
-  const meter = { rows: 0 };
+  const meter = { rows: 0, indexRows: 0 };
   const counting: Pick<Storage, 'get' | 'scan'> = {
     get(key) {
-      meter.rows += 1;
+      // The pages of an index, and the version checks around them, depend on its depth.
+      meter[/^(page\/|runs\/|meta$)/.test(key) ? 'indexRows' : 'rows'] += 1;
       return storage.get(key);
     },
     scan: (range, done) =>
@@ -69,7 +71,18 @@ function world(waiting: number, retries = 1) {
   const filterOf = (query: Record<string, string>) => readRunsQuery(query, { nowMs: machine.nowMs, zone: UTC });
   const allIds = (query: Record<string, string>) => idsOfAllPages(reader, filterOf(query));
   const runs = { running, ready, backoff, keyed, backlog, others };
-  return { machine, uid, enqueue, reader, meter, jobs, filterOf, allIds, clock: new VirtualClock(machine.nowMs), ...runs };
+  return {
+    machine,
+    uid,
+    enqueue,
+    reader,
+    meter,
+    jobs,
+    filterOf,
+    allIds,
+    clock: new VirtualClock(machine.nowMs),
+    ...runs,
+  };
 }
 
 type World = ReturnType<typeof world>;
@@ -102,8 +115,9 @@ test('no read gets more expensive as a backlog grows', async () => {
   const costsOf = async (given: World) => {
     const costs: Record<string, number> = {};
     for (const [name, read] of Object.entries(READS)) {
-      given.meter.rows = 0;
+      Object.assign(given.meter, { rows: 0, indexRows: 0 });
       await read(given);
+      assert.ok(given.meter.indexRows < 100, `${name}: ${given.meter.indexRows} index rows`);
       costs[name] = given.meter.rows;
     }
     return costs;
@@ -199,7 +213,10 @@ test('a backlog with several priorities is listed newest first', async () => {
   const sample = await listJobRuns(reader, uid, { end: 500, isSample: true });
 
   assert.deepEqual(listed.slice(0, -1), newest);
-  assert.deepEqual(sample.items.map(({ id }) => id), newest.slice(0, 500));
+  assert.deepEqual(
+    sample.items.map(({ id }) => id),
+    newest.slice(0, 500),
+  );
 });
 
 test('delayed runs of several jobs are listed soonest first and each once, and then the runs behind keys', async () => {
@@ -207,7 +224,11 @@ test('delayed runs of several jobs are listed soonest first and each once, and t
   const names = ['mail', 'last', 'first', 'mail', 'first'];
   const delayed = names.map((name, turn) => enqueue(name, 140, { delayMs: (9 - turn) * MINUTE_MS }));
   const behind = ['first', 'last'].flatMap((name) => enqueue(name, 140, { concurrencyKey: 'a' }).slice(1));
-  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: machine.timers().flatMap(([id, atMs]) => atMs <= machine.nowMs && !id.includes('.') ? [id] : []) });
+  machine.apply({
+    type: 'end-delays',
+    nowMs: machine.nowMs,
+    ids: machine.timers().flatMap(([id, atMs]) => (atMs <= machine.nowMs && !id.includes('.') ? [id] : [])),
+  });
 
   const listed = await idsOfAllPages(diskOf(machine), filterOf({ state: 'delayed', limit: '33' }));
 
@@ -228,6 +249,15 @@ test('a list yields to the event loop while it passes over runs that do not matc
 
   assert.deepEqual(page?.items, []);
   assert.ok(turns >= 9, `${turns} turns`);
+});
+
+test('a job with too many running runs to sort is listed page by page, after the other jobs', async () => {
+  const { machine, uid, filterOf, others, backlog, keyed, backoff, ready, running } = world(1);
+  patchStatus(machine.state, uid, { openRuns: 1_000_000 });
+
+  const listed = await idsOfAllPages(diskOf(machine), filterOf({ limit: '1' }));
+
+  assert.deepEqual(listed, [...others.toReversed(), ...backlog, keyed, ...backoff, ready, running]);
 });
 
 async function idsOfAllPages(reader: DiskReader, filter: RunFilter): Promise<string[]> {

@@ -45,7 +45,7 @@ export class HeldAttempts {
     for (let nth = 0; nth < NODES; nth += 1)
       this.world.work(async (_process, input, { run, signal }) => {
         const outcome = await new Promise<Outcome>((resolve) => {
-          const attempt = this.#hold(run, `w${nth}`, input === null ? '' : JSON.stringify(input), resolve);
+          const attempt = this.#hold(run, `w${nth}`, input === undefined ? '' : JSON.stringify(input), resolve);
           signal.addEventListener('abort', () => attempt.end('cancelled'));
         });
         if (outcome !== 'succeeded') throw new Error(outcome);

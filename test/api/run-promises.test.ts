@@ -17,23 +17,28 @@ const EXECUTORS = {
 };
 const PAYLOAD_BYTES = [0, 100, 64 * 1024 + 1, 1024 * 1024];
 const TARGETS = [1, 2, 'all'] as const;
-/** Every nth combination runs. Up to 5, every pair of values still occurs. */
-const STRIDE = bySize({ quick: 5, all: 1, long: 1 });
+const IS_EXHAUSTIVE = bySize({ quick: false, all: false, long: true });
 
-for (const [first, [name, source]] of Object.entries(SOURCES).entries())
-  for (const [second, [executor, executor_config]] of Object.entries(EXECUTORS).entries())
-    for (const [third, bytes] of (source.hasNoPayload ? [0] : PAYLOAD_BYTES).entries())
-      for (const [fourth, targets] of TARGETS.entries())
-        if (source.hasNoPayload || (first + second + third + fourth) % STRIDE === 0)
-          test(`the promises hold for ${name}, ${executor}, ${bytes} bytes, targets ${targets}`, async () => {
-            const held = await clusterWith({ ...source.job, executor, executor_config, targets });
-            await checkPromises(held, source, bytes, targets === 'all' ? NODES : targets);
-          });
+for (const [row, [name, source]] of Object.entries(SOURCES).entries())
+  for (const [column, [executor, executor_config]] of Object.entries(EXECUTORS).entries())
+    for (const bytes of source.hasNoPayload ? [0] : inTurn(PAYLOAD_BYTES, row + column))
+      for (const targets of inTurn(TARGETS, row + column))
+        test(`the promises hold for ${name}, ${executor}, ${bytes} bytes, targets ${targets}`, async () => {
+          const held = await clusterWith({ ...source.job, executor, executor_config, targets });
+          await checkPromises(held, source, bytes, targets === 'all' ? NODES : targets);
+        });
 
-/** Of four runs, one fails and is retried later, one succeeds, and two are cancelled: a waiting and a running one. */
+/** With `--long`, all combinations run. Otherwise the values take turns, so that every pair of values still occurs. */
+function inTurn<Value>(values: readonly Value[], turn: number): readonly Value[] {
+  return values.filter((_, position) => IS_EXHAUSTIVE || position === turn % values.length);
+}
+
+/** Of four runs, one fails and is retried later, and one succeeds. Two small ones are cancelled, waiting and running. */
 async function checkPromises(held: HeldAttempts, source: Source, bytes: number, nodes: number): Promise<void> {
   const { world } = held;
-  const payloads = [0, 1, 2, 3].map((position) => payloadOf(position, position % 2 === 0 ? bytes : Math.min(bytes, 100)));
+  const payloads = [0, 1, 2, 3].map((position) =>
+    payloadOf(position, position % 2 === 0 ? bytes : Math.min(bytes, 100)),
+  );
   const keptFailures = async () =>
     (at(await world.call('GET', '/v1/queues/mail/failures'), 'items') as { run: string }[]).map(({ run }) => run);
   await source.create(held, payloads);

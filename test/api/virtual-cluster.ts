@@ -75,7 +75,8 @@ export class VirtualCluster {
     this.server = node(SERVER_ID, 's1');
     this.agent = node(AGENT_ID, 'a1');
     this.#agents = [this.agent];
-    for (let nth = 2; nth <= 1 + moreAgents; nth += 1) this.#agents.push(node(String(nth + 1).padStart(32, '0'), `a${nth}`));
+    for (let nth = 2; nth <= 1 + moreAgents; nth += 1)
+      this.#agents.push(node(String(nth + 1).padStart(32, '0'), `a${nth}`));
   }
 
   get context(): Setup['context'] {
@@ -95,7 +96,10 @@ export class VirtualCluster {
     const isServerNew = !this.server.isUp;
     this.server.start();
     for (const agent of this.#agents) agent.start();
-    await this.#until(() => this.#agents.every(({ running }) => running !== undefined) && this.server.running?.progress()?.isReady === true);
+    await this.#until(
+      () =>
+        this.#agents.every(({ running }) => running !== undefined) && this.server.running?.progress()?.isReady === true,
+    );
     for (const agent of this.#agents) agent.recordBoot(this.server);
     await this.#until(() => this.state.meta.featureLevel === this.server.knownLevel);
     await this.#until(() => this.state.get(keys.node(SERVER_ID)) !== undefined);

@@ -8,12 +8,12 @@ import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { padded } from '../../scheduler/state/model/row-keys.ts';
+import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import { openRunIds, SECTION, waitIdOfEntry } from '../../scheduler/state/model/run-index.ts';
 import { findRun, hasEnded, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { LAST } from '../../scheduler/state/model/sorted-index.ts';
 import { type FoundRunId, hashesOf, runsWithKey } from './delayed-runs.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import { newestEntries } from './merged-indexes.ts';
 import { cursorAtEntry, entryOfCursor, type RunCursor } from './run-cursor.ts';
 

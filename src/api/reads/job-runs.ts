@@ -6,20 +6,15 @@ import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
 import { historyOf, retainedRuns } from '../../scheduler/state/model/run-history.ts';
-import {
-  groupOfEntry,
-  OPEN_SECTIONS,
-  SECTION,
-  waitIdOfEntry,
-} from '../../scheduler/state/model/run-index.ts';
+import { groupOfEntry, OPEN_SECTIONS, SECTION, waitIdOfEntry } from '../../scheduler/state/model/run-index.ts';
 import { findRun, type RunRow, type WaitRow } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { newestEntries } from './merged-indexes.ts';
 import { failureRows } from './kept-failures.ts';
 import { type ExecutionOrder, LIST_MAX, listExecutions } from './list-executions.ts';
 import type { Page } from './list-jobs.ts';
+import { newestEntries } from './merged-indexes.ts';
 
 const ROWS_PER_TURN = 200;
 const ENTRIES_PER_TURN = 2_000;

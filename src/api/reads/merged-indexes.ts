@@ -4,8 +4,8 @@ import { pause } from '../../base/system-clock.ts';
 import { parseUid } from '../../jobs/ids.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { headsOf, lanePrefix, type QueueHead, SECTION, timerEntry } from '../../scheduler/state/model/run-index.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
+import { headsOf, lanePrefix, type QueueHead, SECTION, timerEntry } from '../../scheduler/state/model/run-index.ts';
 import { entriesOf, LAST, positionOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { DiskReader } from './disk-reader.ts';
 

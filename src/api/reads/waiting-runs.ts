@@ -13,8 +13,8 @@ import { findRun, type RunRow, type Wait } from '../../scheduler/state/model/run
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from './disk-reader.ts';
-import { laneHeads } from './merged-indexes.ts';
 import { nextTryMs } from './job-runs.ts';
+import { laneHeads } from './merged-indexes.ts';
 
 /**
  * One response may cover many jobs, so the oldest waiting time of each job is cached until a log entry is applied. The

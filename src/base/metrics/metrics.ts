@@ -123,7 +123,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   carillon_delayed_runs: gauge('Delayed runs of all jobs.', 'their start time has not come yet'),
   carillon_timers: gauge(
     'Stored timers.',
-    'one for each delayed run, reserved deduplication key (`key_for`) and recently finished batch',
+    'one for each delayed run, backoff, reserved deduplication key (`key_for`) and recently finished batch',
   ),
   carillon_oldest_pending_run_seconds: gauge(
     'How long the oldest pending run has waited for a slot.',

@@ -14,8 +14,8 @@ import { jobRow, statusRow } from '../../scheduler/state/core/apply-context.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { firstIn, groupOfEntry, SECTION } from '../../scheduler/state/model/run-index.ts';
+import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { Deadlines } from './deadlines.ts';
 
 export const FINDING_KINDS = ['missed', 'skipped', 'late', 'overlapping', 'cut-off', 'missed-deadline'] as const;

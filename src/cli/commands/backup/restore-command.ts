@@ -68,10 +68,10 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   const counts = { jobs: 0, runs: 0, open: 0 };
   let reportedMs = startedMs;
   for await (const part of restoreSteps(rows())) {
-    for (const { key, value } of part) {
+    for (const { key } of part) {
       if (key.startsWith('job/')) counts.jobs += 1;
       else if (key.startsWith('run/')) counts.runs += 1;
-      if (holdsOpenAttempt(key, value)) counts.open += 1;
+      else if (key.startsWith('open/')) counts.open += 1;
     }
     if ((part.at(-1)?.key ?? '') <= progress.after) continue;
     progress = await send({ step: 'rows', rows: part.map(({ key, value }) => [key, JSON.parse(value)]) });
@@ -117,11 +117,4 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
   }
-}
-
-/** In data format 2, a run's row holds one of its attempts. */
-function holdsOpenAttempt(key: string, value: string): boolean {
-  if (!/^(run|execution)\//.test(key) || !value.includes('"assigned"')) return false;
-  const [, row] = JSON.parse(value) as [number, { state?: string; attempt?: { state?: string } }];
-  return (row.attempt?.state ?? row.state) === 'assigned';
 }
