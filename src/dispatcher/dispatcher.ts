@@ -20,7 +20,6 @@ import { isAppended } from '../scheduler/leader/client-requests.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { pendingTriggers } from '../scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
 import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts';
@@ -56,8 +55,6 @@ const INITIAL_BEACONS = 4;
 const REVIEW_MS = 20;
 /** Base interval of the exponential backoff for resending orders. */
 const REPEAT_MS = 5_000;
-/** Backpressure: results are held back while this many ended runs still have child jobs to start. */
-const TRIGGERS_LEFT_MAX = 100;
 /** How long results may be deferred in favour of a burst of due jobs. */
 const DEFER_RESULTS_MS_MAX = 1_000;
 const DEFER_RECHECK_MS = 10;
@@ -143,8 +140,6 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'finish-deferred':
         // Send no acknowledgement, so that the node resends the finish.
         return void this.#finishes.applied(event.execution);
-      case 'children-started':
-        return this.#flushSoon();
       case 'session-opened':
         this.#sessions.opened(event);
         raiseLevel(this.#options, this.#sessions, this.#leader);
@@ -222,7 +217,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     // Refill freed slots now, so that the new assignments share a log batch with the finishes that freed them.
     if (this.#hasFreedSlots) this.#leader.fillSlots();
     this.#hasFreedSlots = false;
-    if (pendingTriggers(this.#options.state) >= TRIGGERS_LEFT_MAX || this.#shouldDeferResults()) return;
+    if (this.#shouldDeferResults()) return;
     for (const finishes of this.#finishes.toPropose()) {
       this.#leader.propose({ type: 'finish', nowMs: this.#leader.nowMs, finishes }, (outcome) => {
         if (!isAppended(outcome)) this.#finishes.notAppended(finishes);

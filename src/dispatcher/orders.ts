@@ -212,9 +212,10 @@ function parentRuns(state: State, arrivals: readonly ParentRunEnd[]): readonly P
   let left = RESULT_BYTES_MAX;
   return arrivals
     .toSorted((one, other) => other.atMs - one.atMs)
-    .map(({ job, run, state: end, workflow }) => {
+    .map((parent) => {
+      const { job, run, state: end } = parent;
       // A scheduled time that was missed has no run.
-      const result = run === '' ? null : (resultOf(state, run) ?? stepResultOf(state, job, run, workflow));
+      const result = run === '' ? null : (resultOf(state, run) ?? stepResultOf(state, parent));
       if (result !== null) left -= Buffer.byteLength(result);
       return { job, run, state: end, result: left < 0 ? null : result };
     })
@@ -230,8 +231,8 @@ function resultOf(state: State, run: string): string | null {
 }
 
 /** A step keeps its run's result after the run has left the history. */
-function stepResultOf(state: State, job: string, run: string, workflow: string | undefined): string | null {
-  const step = workflow === undefined ? undefined : state.get<StepRow>(keys.step(workflow, job));
+function stepResultOf(state: State, { job, run, workflow, branch }: ParentRunEnd): string | null {
+  const step = workflow === undefined ? undefined : state.get<StepRow>(keys.step(workflow, job, branch));
   return step?.run === run ? (step.result ?? null) : null;
 }
 

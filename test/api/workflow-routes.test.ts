@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WholeWorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { sortSteps } from '../../src/api/workflows/step-order.ts';
+import { workflowText } from '../../src/cli/commands/workflow/workflow-text.ts';
 import { at } from './http-transport.ts';
 import { DIAMOND, statesOf, workflowWorld } from './workflow-world.ts';
 
@@ -251,4 +252,30 @@ test('a scoped token cannot repeat a root run that was given a secret outside it
   const { status, text } = await ask('POST', `/v1/workflows/${id}/retry`);
 
   assert.deepEqual([status, text.includes('secret web')], [403, true], text);
+});
+
+test('a job with several runs is one step with a history, which workflow show lists', async () => {
+  const jobs = { ...DIAMOND, d: { after: 'b, c', after_any: true }, 'd-2': { after: 'd' } };
+  const { run, get, list, failing, ok } = await workflowWorld(jobs);
+  failing.add('d');
+  const { id } = await run('a');
+  failing.clear();
+
+  await ok('POST', `/v1/workflows/${id}/retry`);
+  const ended = await get(id, 'wait=2s');
+
+  assert.equal(statesOf(ended), 'a succeeded, b succeeded, c succeeded, d succeeded, d-2 succeeded');
+  const history = ended.steps[3]?.history ?? [];
+  assert.deepEqual(
+    history.map(({ state }) => state),
+    ['failed', 'failed', 'succeeded', 'succeeded'],
+  );
+  assert.deepEqual(
+    (await list()).items.map(({ counts }) => counts.succeeded),
+    [5],
+  );
+  assert.equal(statesOf(await get(id, 'cursor=d')), 'd-2 succeeded');
+  for (const { run: one } of history) assert.equal(workflowText(ended, 0).split(one).length, 2);
+  const fromOlderServer = { ...ended, steps: ended.steps.map(({ history: _history, ...step }) => step) };
+  assert.doesNotMatch(workflowText(fromOlderServer, 0), /OTHER RUN/);
 });

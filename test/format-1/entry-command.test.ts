@@ -4,7 +4,7 @@ import { type Command, encodeCommand } from '../../src/scheduler/state/model/com
 import { commandOf } from '../../src/scheduler/storage/entry-command.ts';
 import { Machine } from '../scheduler/machine.ts';
 
-const COMMAND: Command = { type: 'start-children', nowMs: 1 };
+const COMMAND: Command = { type: 'end-restore', nowMs: 1 };
 const OLD = { index: 2, term: 1, kind: 'command', data: Buffer.from(JSON.stringify([2, COMMAND])) } as const;
 
 test('a format-1 command after the switch entry is skipped', () => {

@@ -12,7 +12,7 @@ const CHILDREN = 300;
 function setup(runs: number) {
   const machine = new Machine();
   machine.node('n1', { slots: runs });
-  machine.put({ name: 'parent' });
+  const parent = machine.put({ name: 'parent' });
   const children = Array.from({ length: CHILDREN }, (_, place) =>
     machine.put({ name: `child-${place}`, schedule: '', parentJob: 'parent', concurrency: 'allow' }),
   );
@@ -21,11 +21,11 @@ function setup(runs: number) {
     return makeFinish(`${made.type === 'run' && made.run.id}-0-1`, 'succeeded');
   });
   const finish = () => void machine.apply({ type: 'finish', nowMs: machine.nowMs, finishes });
-  const startSome = () => void machine.apply({ type: 'start-children', nowMs: machine.nowMs });
+  const startSome = () => void machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [`${parent}-t`] });
   const startAll = () => {
     while ([...machine.rows().values()].some(({ type }) => type === 'trigger')) startSome();
   };
-  return { machine, children, finish, startSome, startAll };
+  return { machine, children, finishes, finish, startSome, startAll };
 }
 
 test('each child starts once for each success, and no entry looks at many rows', () => {
@@ -34,8 +34,7 @@ test('each child starts once for each success, and no entry looks at many rows',
   assertBounded(machine, 'the successes', finish);
   for (let entries = 0; entries < 20; entries += 1) assertBounded(machine, 'some children', startSome);
 
-  const { first = 0, next = 0 } = machine.state.meta.triggers ?? {};
-  assert.ok(first === next && first > 0, 'nothing is left');
+  assert.ok(![...machine.rows().keys()].some((key) => key.startsWith('trigger')), 'nothing is left');
   for (const uid of children) assert.equal(machine.openRuns(uid).length, 2, uid);
   checkState(machine);
 });
@@ -62,7 +61,7 @@ test('the next leader starts the children that are left', () => {
   );
   const [answer] = server.submit({ type: 'run-job', name: 'parent' });
   const run = answer?.type === 'done' && answer.result.type === 'run' ? answer.result.run.id : '';
-  server.refuse = ({ type }) => (type === 'start-children' ? 'overloaded' : null);
+  server.refuse = ({ type }) => (type === 'end-delays' ? 'overloaded' : null);
   server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(`${run}-0-1`, 'succeeded')] });
   server.advance(SECOND_MS, ['n1']);
   const started = () => children.filter((uid) => server.machine.fires(uid).length === 1).length;
@@ -91,4 +90,35 @@ test('a run that was missed starts none of its children, and each gets an outcom
   settle(machine);
   for (let place = 0; place < CHILDREN; place += 1)
     assert.deepEqual(machine.ledger(machine.uid(`child-${place}`) as string), ['skipped:upstream-failed 1 12:02:00']);
+});
+
+test('children start in the order in which the runs of their parent ended', () => {
+  const { machine, children, finishes, startAll } = setup(3);
+  const ends = finishes.toReversed();
+
+  for (const finish of ends) machine.apply({ type: 'finish', nowMs: machine.nowMs, finishes: [finish] });
+  startAll();
+
+  for (const uid of [children[0], children.at(-1)])
+    assert.deepEqual(
+      machine
+        .openRuns(uid as string)
+        .reverse()
+        .map((run) => `${run.parents?.[0]?.run}-0-1`),
+      ends.map(({ execution }) => execution),
+    );
+});
+
+test('the waiting children of one job do not delay those of another', () => {
+  const { machine, finish } = setup(2);
+  machine.put({ name: 'other' });
+  const child = machine.put({ name: 'after-other', after: ['other'] });
+  finish();
+  machine.node('n2', { slots: 1 });
+  const started = machine.submit({ type: 'run-job', name: 'other' });
+
+  machine.finish(`${started.type === 'run' && started.run.id}-0-1`, 'succeeded');
+
+  assert.equal(machine.openRuns(child).length, 1);
+  checkState(machine);
 });

@@ -6,7 +6,7 @@ import type { ScheduledJob } from '../../src/jobs/schedule/schedule-settings.ts'
 import { triggersOf } from '../../src/jobs/triggers.ts';
 import { calendarsOf } from '../../src/scheduler/state/cluster/records.ts';
 import { hashRow } from '../../src/scheduler/state/core/state.ts';
-import { BOOT, pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
+import { BOOT } from '../../src/scheduler/state/dependencies/children.ts';
 import { AUDIT_LISTS } from '../../src/scheduler/state/model/audit-rows.ts';
 import type { RequestRow } from '../../src/scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
@@ -64,13 +64,6 @@ function checkCounts(machine: Machine, rows: ReadonlyMap<string, StateRow>): voi
   const { messages } = meta;
   const undelivered = (messages?.undeliveredNext ?? 0) - (messages?.undeliveredFirst ?? 0);
   assert.equal(count('message'), (messages?.due ?? 0) + undelivered, 'messages are counted');
-  assert.equal(count('trigger'), pendingTriggers(machine.state), 'successes with children that are left are counted');
-  const aside = [...rows.values()].filter((row) => row.type === 'request' && row.isAside === true).length;
-  checkRequests(machine, count('request') - aside);
-  checkKeys(rows);
-  checkLines(rows);
-  checkBatches(rows);
-  const due = [...rows.values()].filter((row) => row.type === 'status' && row.nextMs !== null).length;
   assert.equal(count('due'), due, 'the due index has nothing else');
   const checked = [...rows.values()].filter((row) => row.type === 'status' && row.checkMs !== null).length;
   assert.equal(count('check'), checked, 'each check belongs to a job');

@@ -202,13 +202,6 @@ export const LARGEST: Entries = {
     machine.put({ name: 'job', keepRuns: 1 });
     return { type: 'finish', nowMs: machine.nowMs, finishes };
   },
-  'start-children': (machine) => {
-    family(machine);
-    nodes(machine, 1);
-    const made = machine.submit({ type: 'run-job', name: 'parent' });
-    machine.finish(`${made.type === 'run' && made.run.id}-0-1`, 'succeeded');
-    return { type: 'start-children', nowMs: machine.nowMs };
-  },
   'open-session': ({ nowMs }) => ({
     ...{ type: 'open-session', nowMs, node: 'n', boot: 1, name: 'n', isServer: false, slots: 1, version: '' },
     ...{ address: '', tags: Object.fromEntries(many(100, (place) => [`tag-${place}`, 'x'])) },

@@ -154,7 +154,7 @@ test('a new cluster takes over rows of every kind, but for nodes, answers to req
 
 test('a new cluster takes over settings and what is counted of jobs, and keeps what it knows of itself', () => {
   const taken: (keyof MetaRow)[] = [
-    ...(['settings', 'jobs', 'lanes', 'lateFinishes', 'orphans', 'triggers', 'later', 'zoneVersion'] as const),
+    ...(['settings', 'jobs', 'lanes', 'lateFinishes', 'orphans', 'later', 'zoneVersion'] as const),
     ...(['pauses', 'limits', 'goneLimits', 'calendarJobs', 'subjectsIndex', 'audit'] as const),
   ];
   const own: (keyof MetaRow)[] = [

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
+import { type MergedStep, mergeStep } from '../../src/api/reads/merge-steps.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import { COMMAND_ITEMS_MAX } from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
 import type { WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
-import { findWorkflow, stepViews, workflowView } from '../../src/scheduler/state/model/workflow-views.ts';
+import { findWorkflow, stepsOf, workflowView } from '../../src/scheduler/state/model/workflow-views.ts';
 import { checkState } from './invariants.ts';
 import { Machine } from './machine.ts';
 
@@ -16,7 +16,6 @@ export const DAY_MS = 24 * HOUR_MS;
 export function settle(machine: Machine): void {
   for (let rounds = 0; ; rounds += 1) {
     const { nowMs } = machine;
-    while (pendingTriggers(machine.state) > 0) machine.apply({ type: 'start-children', nowMs });
     const timers = [...machine.rows().keys()].filter((key) => key.startsWith('later/')).map((key) => key.split('/'));
     const ids = timers.filter(([, atMs]) => Number(atMs) <= nowMs).map(([, , id]) => id as string);
     if (ids.length === 0) return;
@@ -49,16 +48,25 @@ export function graph(jobs: Record<string, string | Partial<Job>>) {
       .filter((run) => workflow === undefined || run.workflow?.id === workflow || run.id === workflow)
       .reverse();
   const row = (id: string) => findWorkflow(machine.state, id) as WorkflowRow;
+  /** One step per job, as clients see them. */
+  const merged = (id: string) => {
+    const steps = new Map<string, MergedStep>();
+    const rows = [...stepsOf(machine.state, row(id))].reverse();
+    for (const step of [...rows.filter(({ branch }) => !branch), ...rows.filter(({ branch }) => branch)])
+      steps.set(step.job, mergeStep(steps.get(step.job), step));
+    return [...steps.values()].map((step) => ({
+      ...step,
+      state: step.state === 'active' ? machine.run(step.run as string)?.state : step.state,
+    }));
+  };
   const newest = (name: string) => active(name).at(-1)?.workflow?.id as string;
   return {
     ...{ machine, put, submit, uid, active, check },
     view: (id: string) => workflowView(machine.state, row(id)),
-    step: (id: string, name: string) => stepViews(machine.state, row(id)).find(({ job }) => job === name),
+    step: (id: string, name: string) => merged(id).find(({ job }) => job === name),
     /** Such as `{ a: 'succeeded', b: 'skipped paused' }`. */
     steps: (id: string) =>
-      Object.fromEntries(
-        stepViews(machine.state, row(id)).map(({ job, state, reason }) => [job, reason ? `${state} ${reason}` : state]),
-      ),
+      Object.fromEntries(merged(id).map(({ job, state, reason }) => [job, reason ? `${state} ${reason}` : state])),
     /** Returns the id of the workflow run. */
     start(name: string, request: Partial<Extract<Intent, { type: 'run-job' }>> = {}) {
       assert.equal(submit({ type: 'run-job', name, ...request }).type, 'run');

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import { isFinished } from '../../src/jobs/run.ts';
-import { NO_STEPS, stepKindOf } from '../../src/jobs/workflows/workflow.ts';
+import { NO_STEPS } from '../../src/jobs/workflows/workflow.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { countedKindOf, linkTo } from '../../src/scheduler/state/model/workflow-branches.ts';
 import { WORKFLOW_LISTS, type WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
 
@@ -17,16 +18,25 @@ export function checkWorkflows(rows: Rows): void {
   const notifying = all.flatMap((row) => (row.type === 'trigger' && 'step' in row.ended ? [row.ended] : []));
   let steps = 0;
   for (const workflow of workflows) {
-    const own = notifying.filter((ended) => ended.workflow === workflow.id).map(({ step }) => step);
+    const own = notifying.filter((ended) => ended.workflow === workflow.id).map(({ step }) => String(step));
     steps += checkWorkflow(rows, workflow, own);
   }
   assert.equal(count('step'), steps, 'each step belongs to a workflow run');
   assert.equal(count('workflow-start'), workflows.length, 'each workflow run is indexed');
+  let triggers = 0;
+  for (const [key, list] of rows) {
+    if (list.type !== 'triggers') continue;
+    const uid = keys.uidAtEnd(key);
+    assert.ok(list.first < list.next && rows.has(keys.later(list.timerMs ?? -1, `${uid}-t`)), `${key} will continue`);
+    for (let number = list.first; number < list.next; number += 1) assert.ok(rows.has(keys.trigger(uid, number)));
+    triggers += list.next - list.first;
+  }
+  assert.equal(count('trigger'), triggers, 'each trigger is in the list of a job');
   let listed = 0;
-  let timers = workflows.filter(({ timerMs }) => timerMs !== undefined).length + count('join');
+  let timers = workflows.filter(({ timerMs }) => timerMs !== undefined).length + count('join') + count('triggers');
   for (const row of all) {
     if (row.type === 'run' && row.workflow !== undefined && !isFinished(row.state)) {
-      const step = rows.get(keys.step(row.workflow.id, row.job));
+      const step = rows.get(keys.step(row.workflow.id, row.job, row.workflow.branch));
       assert.ok(step?.type === 'step' && step.run === row.id && step.state === 'active', `${row.id} is a step`);
     }
     if (row.type !== 'workflows') continue;
@@ -34,7 +44,7 @@ export function checkWorkflows(rows: Rows): void {
     if (row.timerMs !== undefined) timers += 1;
   }
   assert.equal(count('ended-workflow'), listed, 'the lists of ended workflow runs have no gaps');
-  const stored = [...rows.keys()].filter((key) => /^later\/.*-.*-(w\w{26}|x|d\w+)$/.test(key));
+  const stored = [...rows.keys()].filter((key) => /^later\/.*-.*-(w\w{26}|x|t|d\w+)$/.test(key));
   assert.equal(stored.length, timers, 'each timer belongs to a workflow run, a list or a join');
 }
 
@@ -46,7 +56,7 @@ function checkWorkflow(rows: Rows, workflow: WorkflowRow, notifying: readonly st
   if (workflow.isDropped === true) return steps.length;
   const counts = { ...NO_STEPS };
   for (const step of steps) {
-    counts[stepKindOf(step)] += 1;
+    counts[countedKindOf(step)] += 1;
     const run = step.state === 'active' ? rows.get(keys.run(...partsOfRun(step.run ?? ''))) : undefined;
     assert.equal(step.state === 'active', run?.type === 'run' && !isFinished(run.state), `${step.job} has its run`);
     assert.ok(step.match === undefined || step.untilMs !== undefined, `${step.job} does not wait for ever`);
@@ -54,7 +64,7 @@ function checkWorkflow(rows: Rows, workflow: WorkflowRow, notifying: readonly st
     assert.ok(workflow.cursor !== undefined || (timerMs ?? 0) <= (step.untilMs ?? Infinity), `${step.job} expires`);
   }
   assert.deepEqual(workflow.counts, counts, `${id} counts its steps`);
-  const marked = steps.filter(({ isNotifying }) => isNotifying).map(({ job }) => job);
+  const marked = steps.filter(({ isNotifying }) => isNotifying).map((step) => String(linkTo(step)));
   assert.deepEqual(marked.sort(), notifying.toSorted(), `${id} notifies the children of its steps`);
   const matching = steps.filter(({ match }) => match !== undefined).length;
   assert.deepEqual([workflow.notifying, workflow.matching], [marked.length, matching]);

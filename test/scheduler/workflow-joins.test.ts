@@ -135,7 +135,7 @@ test('missed scheduled times start the jobs that follow a miss, once, and block 
   });
 });
 
-test('with after_any a job runs after each parent, the second time in a workflow run with the same logical time', () => {
+test('with after_any a job runs after each parent, in the same workflow run', () => {
   const { start, end, active, advance } = graph({ ...DIAMOND, d: { after: ['b', 'c'], afterAny: true } });
   const id = start('a');
   advance(DAY_MS);
@@ -146,7 +146,7 @@ test('with after_any a job runs after each parent, the second time in a workflow
   assert.deepEqual(active('d').map(parentRuns), [[b.id], [c.id]]);
   assert.deepEqual(
     active('d').map(({ workflow }) => [workflow?.id === id, workflow?.logicalMs]),
-    [true, false].map((isSame) => [isSame, NOON_MS]),
+    Array(2).fill([true, NOON_MS]),
   );
 });
 

@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
+import { isOutdated } from '../../src/scheduler/state/model/workflow-branches.ts';
+import { stepRow } from '../../src/scheduler/state/workflows/steps.ts';
 import { pick, SEED } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
 import { makeJob } from './machine.ts';
@@ -18,7 +20,7 @@ function drawJob(random: Random, name: string, isEdited: boolean): Partial<Job> 
   const parents = NAMES.slice(0, NAMES.indexOf(name)).filter(() => random() < 0.45);
   const after = parents.map((parent) => parent + pick(random, ['', '', '', '', ' failed', ' ended', ' missed']));
   return {
-    ...(after.length === 0 ? {} : { after, afterAny: random() < 0.15 }),
+    ...(after.length === 0 ? {} : { after, afterAny: random() < 0.3 }),
     afterMatch: pick(random, ['newest', 'date']),
     afterTimeoutMs: pick(random, [null, null, HOUR_MS]),
     concurrency: pick(random, ['allow', 'allow', 'allow', 'forbid', 'replace']),
@@ -44,10 +46,17 @@ function play(random: Random, isEdited: boolean) {
     );
     if (run === undefined) return false;
     // The run's parents in its own workflow run are the current runs of their steps.
-    for (const { job, run: id, workflow } of run.cause === 'p' && !isEdited ? (run.parents ?? []) : []) {
-      const step = jobs.step(run.workflow?.id as string, job);
+    // A run in an outdated branch is by definition one whose parent has been retried since.
+    const { id: own = '', branch } = run.workflow ?? {};
+    const stepOf = (job: string, within?: string) => stepRow(machine.state, own, job, within);
+    for (const parent of run.cause === 'p' && !isEdited && !isOutdated({ branch }) ? (run.parents ?? []) : []) {
+      const step =
+        stepOf(parent.job, branch) ?? stepOf(parent.job, parent.workflow === own ? parent.branch : undefined);
       const isHere = step !== undefined && step.state !== 'continued';
-      assert.ok(!isHere || (workflow === run.workflow?.id && (step.run ?? '') === id), `${run.job} after ${job}`);
+      assert.ok(
+        !isHere || (parent.workflow === own && (step.run ?? '') === parent.run),
+        `${run.job} after ${parent.job}`,
+      );
     }
     const outcome = run.isStopped
       ? 'cancelled'

@@ -79,14 +79,14 @@ test('run again of a step continues its workflow run, and keeps its parents', ()
   assert.deepEqual([parentRuns(again), parentRuns(d), d.workflow?.id], [[a.id], [again.id, c.id].sort(), id]);
 });
 
-test('run again starts a workflow run with the same logical time if a descendant is still running', () => {
+test('run again stays in its workflow run even if a descendant is still running', () => {
   const { id, b, c, submit, end, advance } = failed({ alarm: 'b failed' });
   advance(HOUR_MS);
 
   submit({ type: 'settle-failures', name: 'b', action: 'replay', runs: [b.id] });
   const [again, d] = [end('b'), end('d')];
 
-  assert.notEqual(d.workflow?.id, id);
+  assert.equal(d.workflow?.id, id);
   assert.deepEqual([parentRuns(d), d.workflow?.logicalMs], [[again.id, c.id].sort(), NOON_MS]);
 });
 

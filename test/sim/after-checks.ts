@@ -7,12 +7,13 @@ import type { Job } from '../../src/jobs/job.ts';
 import { CAUSE, type RunState } from '../../src/jobs/run.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
+import { CONVERTED_LIST } from '../../src/scheduler/state/dependencies/trigger-lists.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import type { TriggerRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, RunRow } from '../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
-import { stepRow } from '../../src/scheduler/state/workflows/steps.ts';
+import type { TriggerListRow, TriggerRow } from '../../src/scheduler/state/model/workflow-rows.ts';
+import { linkedStep } from '../../src/scheduler/state/workflows/steps.ts';
 import { fits, parentsOf } from './job-graph.ts';
 import type { Ledger } from './ledger.ts';
 import { check } from './violation.ts';
@@ -39,10 +40,8 @@ export class AfterChecks {
       this.#ends.set(uid, new Map(arrived.map(({ job, state: end }) => [job, end])));
     }
     // Runs that ended before or during the restore, and whose children have not been notified yet.
-    const { first = 0, next = 0 } = state.meta.triggers ?? {};
-    for (let number = first; number < next; number += 1) {
-      const { ended, children } = state.get<TriggerRow>(keys.trigger(number)) as TriggerRow;
-      const end = 'step' in ended ? (stepRow(state, ended.workflow, ended.step) as End | undefined) : ended;
+    for (const { ended, children } of [CONVERTED_LIST, ...uids].flatMap((uid) => pendingTriggers(state, uid))) {
+      const end = 'step' in ended ? (linkedStep(state, ended.workflow, ended.step) as End | undefined) : ended;
       for (const uid of children) {
         const job = this.#ledger.jobOf(uid);
         if (end !== undefined && job !== undefined && triggersOf(job).isScheduled) this.#arrive(uid, job, end);
@@ -94,6 +93,11 @@ export class AfterChecks {
       () => `${execution} is assigned, and ${row.job.name} still waits for ${row.job.after?.join(', ')}`,
     );
   }
+}
+
+function pendingTriggers(state: State, uid: string): readonly TriggerRow[] {
+  const { first = 0, next = 0 } = state.get<TriggerListRow>(keys.triggers(uid)) ?? {};
+  return Array.from({ length: next - first }, (_, at) => state.get(keys.trigger(uid, first + at)) as TriggerRow);
 }
 
 function isRequired(job: Job, parent: string, end: RunState): boolean {

@@ -11,7 +11,7 @@ import type { ParentRunEnd } from '../../src/scheduler/state/model/status-row.ts
 import type { StepRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { fits, type GraphJob, type JobGraph } from './job-graph.ts';
 import { check } from './violation.ts';
-import type { RunRecord, WorkflowCounts, WorkflowRecord } from './workflow-records.ts';
+import { type RunRecord, stepName, type WorkflowCounts, type WorkflowRecord } from './workflow-records.ts';
 
 /** The reasons for which a job's parents, and not its own settings, keep it from running. */
 const PARENT_REASONS: ReadonlySet<string | undefined> = new Set([
@@ -45,14 +45,14 @@ export class JoinChecks {
   }
 
   /** Call for each new run. Returns its origins. */
-  checkParents(workflow: WorkflowRecord, { id, job, parents = [] }: RunRow): RunRecord['origins'] {
+  checkParents(workflow: WorkflowRecord, { id, job, parents = [], workflow: context }: RunRow): RunRecord['origins'] {
     const origins = new Map([[workflow.row.job, workflow.row.id]]);
     const child = this.#graph.get(job);
     const sources = [workflow, ...parents.flatMap((parent) => this.#workflowOf(parent) ?? [])];
     const isUnedited = this.#graph.isUnedited(job, Math.min(...sources.map(({ index }) => index)));
     const isTriggered = causeOfRun(id) === CAUSE.parent;
     if (child === undefined || !child.isStep || !isUnedited) return origins;
-    if (isTriggered) this.#checkTrigger(workflow, child, id, parents);
+    if (isTriggered) this.#checkTrigger(workflow, child, id, parents, context?.branch);
     const inherited = parents.flatMap(({ run }) => [...(this.#runs.get(run)?.origins ?? [])]);
     for (const [root, origin] of inherited) if (!origins.has(root)) origins.set(root, origin);
     if (isTriggered && inherited.some(([root, origin]) => origins.get(root) !== origin))
@@ -88,7 +88,13 @@ export class JoinChecks {
     return id === undefined ? undefined : this.#find(id);
   }
 
-  #checkTrigger(workflow: WorkflowRecord, child: GraphJob, id: string, parents: readonly ParentRunEnd[]): void {
+  #checkTrigger(
+    workflow: WorkflowRecord,
+    child: GraphJob,
+    id: string,
+    parents: readonly ParentRunEnd[],
+    branch?: string,
+  ): void {
     const { name } = child.job;
     const names = parents.map(({ job }) => job);
     check(
@@ -100,9 +106,11 @@ export class JoinChecks {
       const end = run === undefined ? parent.state : run.isVoid ? 'cancelled' : run.end;
       check(fits(child.parents.get(parent.job), end ?? ''), () => `${id} of ${name} starts after ${parent.job} ${end}`);
       if (end === 'missed') this.#counts['runs after a miss'] += 1;
+      const step =
+        workflow.steps.get(stepName(parent.job, { branch })) ?? workflow.steps.get(stepName(parent.job, parent));
       if (this.#graph.followsOnly(parent.job, workflow.row.job))
         check(
-          this.#workflowOf(parent) === workflow && parent.run === (workflow.steps.get(parent.job)?.run ?? ''),
+          this.#workflowOf(parent) === workflow && parent.run === (step?.run ?? ''),
           () => `${id} of ${name} in workflow run ${workflow.row.id} gets ${parent.run} from elsewhere`,
         );
       if (run !== undefined) this.#checkGivenOnce(workflow, name, run);
@@ -139,13 +147,19 @@ export class JoinChecks {
   }
 
   /** Call when the workflow run has ended. Judges the jobs that depend on nothing outside it. */
-  checkOutcome({ row, steps, index }: WorkflowRecord, { job, state, reason, sinceMs, endedMs = 0 }: StepRow): void {
+  checkOutcome({ row, steps, index }: WorkflowRecord, step: StepRow): void {
+    const { job, state, reason, sinceMs, endedMs = 0 } = step;
     const child = this.#graph.get(job);
     const hasExpired =
       reason === 'parents' || (state === 'skipped' && endedMs >= sinceMs + (child?.job.afterTimeoutMs ?? Infinity));
     if (child === undefined || job === row.job || state === 'cancelled' || hasExpired) return;
     if (!this.#graph.isUnedited(job, index) || !this.#graph.followsOnly(job, row.job)) return;
-    const ends = [...child.parents].map(([name, required]) => ({ required, end: steps.get(name)?.state }));
+    const ends = [...child.parents].map(([name, required]) => ({
+      required,
+      end: steps.get(stepName(name, step))?.state,
+    }));
+    // A further branch need not reach all parents.
+    if (step.opensBranch || (step.branch !== undefined && ends.some(({ end }) => end === undefined))) return;
     const met = ends.filter(({ required, end }) => fits(required, end));
     const isSatisfied = met.length >= (child.isJoin ? ends.length : 1);
     const isHeldBack = state === 'upstream-failed' || state === 'continued' || PARENT_REASONS.has(reason);

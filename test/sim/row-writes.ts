@@ -2,7 +2,7 @@
 import { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
 
-const TYPES: ReadonlySet<string> = new Set(['job', 'run', 'workflow', 'step']);
+const TYPES: ReadonlySet<string> = new Set(['job', 'run', 'workflow', 'step', 'triggers']);
 const WRITES = new WeakMap<State, Write[]>();
 
 export interface Write {
@@ -18,7 +18,7 @@ for (const name of ['put', 'create'] as const) {
   };
 }
 
-/** Returns the jobs, runs, workflow runs and steps that were written since the last call. */
+/** Returns the jobs, runs, workflow runs, steps and trigger lists that were written since the last call. */
 export function takeWrites(state: State): readonly Write[] {
   return WRITES.get(state)?.splice(0) ?? [];
 }

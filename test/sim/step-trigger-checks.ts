@@ -6,12 +6,11 @@ import { SKIP_REASONS } from '../../src/jobs/fire.ts';
 import { causeOfRun } from '../../src/jobs/ids.ts';
 import { CAUSE } from '../../src/jobs/run.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import { pendingTriggers } from '../../src/scheduler/state/dependencies/children.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import type { StepRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { fits, type JobGraph } from './job-graph.ts';
 import { check } from './violation.ts';
-import { isOpen, type WorkflowRecord } from './workflow-records.ts';
+import { isOpen, stepName, type WorkflowRecord } from './workflow-records.ts';
 
 /** All but `#graph` cover the entries since the last one that left no children to later entries. */
 export class StepTriggerChecks {
@@ -22,6 +21,8 @@ export class StepTriggerChecks {
   readonly #ends = new Set<string>();
   /** Children that a cancellation may have reached before their parent's end did. */
   readonly #excused = new Set<string>();
+  /** The keys of the trigger lists that may not be empty. */
+  readonly lists = new Set<string>();
   #isExcused = false;
   #firstIndex = 0;
 
@@ -30,7 +31,8 @@ export class StepTriggerChecks {
   }
 
   excuse({ steps }: WorkflowRecord): void {
-    for (const name of steps.keys()) for (const { uid } of this.#graph.childrenOf(name)) this.#excused.add(uid);
+    for (const { job: name } of steps.values())
+      for (const { uid } of this.#graph.childrenOf(name)) this.#excused.add(uid);
   }
 
   /** The triggers are those of a workflow run from before a restore. */
@@ -41,17 +43,18 @@ export class StepTriggerChecks {
   /** Call when a step has a new state. */
   record(workflow: WorkflowRecord, before: StepRow | undefined, step: StepRow): void {
     const { id, job: root, isCancelled } = workflow.row;
-    if (step.job !== root && before?.state !== 'active' && isInHistory(step)) {
-      const isOwed = isTriggered(step) && this.#ends.has(`${id} ${step.parents?.[0]?.job} ${step.job}`);
+    if (stepName(step.job, step) !== root && before?.state !== 'active' && isInHistory(step)) {
+      const [parent] = step.parents ?? [];
+      const isOwed = isTriggered(step) && this.#ends.has(`${id} ${parent && stepName(parent.job, parent)} ${step.job}`);
       if (!isOwed) this.#owe(step.uid, 1);
     }
     if (isOpen(step) || isCancelled === true || step.reason === 'restored') return;
     for (const { uid, job, parents, isStep, isJoin } of this.#graph.childrenOf(step.job)) {
       if (!isStep || isJoin || !fits(parents.get(step.job), step.state)) continue;
       // After an edit, the child may have had its outcome already.
-      const own = workflow.steps.get(job.name);
+      const own = workflow.steps.get(stepName(job.name, step));
       if (parents.size === 1 && own !== undefined && (own.state !== 'waiting' || own.match !== undefined)) continue;
-      this.#ends.add(`${id} ${step.job} ${job.name}`);
+      this.#ends.add(`${id} ${stepName(step.job, step)} ${job.name}`);
       this.#owe(uid, 1);
     }
   }
@@ -60,7 +63,8 @@ export class StepTriggerChecks {
   settle(state: State, events: readonly StateEvent[]): void {
     const index = state.meta.appliedIndex;
     for (const event of events) if (event.type === 'fired' && event.isTrigger === true) this.#owe(event.uid, -1);
-    if (pendingTriggers(state) > 0) return;
+    for (const key of this.lists) if (!state.has(key)) this.lists.delete(key);
+    if (this.lists.size > 0) return;
     for (const [uid, count] of this.#isExcused ? [] : this.#owed) {
       const child = count === 0 ? undefined : this.#graph.withUid(uid);
       check(

@@ -1,20 +1,22 @@
 /**
- * Every job has exactly one outcome per workflow run. The outcome is that of its run, only a retry changes it or adds a
+ * Every job has exactly one outcome per branch of a workflow run. The outcome is that of its run, only a retry changes it or adds a
  * run, and a workflow run ends only when every descendant of its root has one. Follows the rows that each entry writes.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { partsOfRun } from '../../src/jobs/ids.ts';
+import { causeOfRun, partsOfRun } from '../../src/jobs/ids.ts';
+import { CAUSE } from '../../src/jobs/run.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import { isOutdated } from '../../src/scheduler/state/model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { JobGraph } from './job-graph.ts';
 import { JoinChecks } from './join-checks.ts';
 import type { Write } from './row-writes.ts';
 import { StepTriggerChecks } from './step-trigger-checks.ts';
 import { check } from './violation.ts';
-import { isOpen, NO_WORKFLOW_COUNTS, type RunRecord, type WorkflowRecord } from './workflow-records.ts';
+import { isOpen, NO_WORKFLOW_COUNTS, type RunRecord, stepName, type WorkflowRecord } from './workflow-records.ts';
 
 /** What the current entry has done to one workflow run. */
 interface Change {
@@ -70,6 +72,7 @@ export class WorkflowChecks {
     }
     for (const { key, row } of writes) {
       if (row.type === 'job' && !this.#deletedJobs.has(row.uid)) this.#graph.put(row, index);
+      else if (row.type === 'triggers') this.#triggers.lists.add(key);
       else if (state.meta.restoring !== undefined) this.#triggers.excuseAll();
       else if (row.type === 'workflow') this.#recordWorkflow(row, index);
       else if (row.type === 'step') this.#recordStep(key, row);
@@ -107,8 +110,20 @@ export class WorkflowChecks {
   #recordStep(key: string, step: StepRow): void {
     const workflow = this.#workflows.get(pathOf(key));
     if (workflow === undefined) return this.#triggers.excuseAll();
-    const before = workflow.steps.get(step.job);
-    workflow.steps.set(step.job, step);
+    const name = stepName(step.job, step);
+    const before = workflow.steps.get(name);
+    if (step.isVacant === true) {
+      check(before?.state !== 'active', () => `workflow run ${workflow.row.id} has lost its run ${before?.run}`);
+      return this.#forgetStep(workflow, name);
+    }
+    workflow.steps.set(name, step);
+    // A retry moves an active run to an outdated branch.
+    const moved = before === undefined && isOutdated(step) ? this.#runs.get(step.run ?? '') : undefined;
+    if (moved !== undefined) {
+      const from = [...workflow.runs].find(([, run]) => run === moved)?.[0] ?? '';
+      workflow.runs.set(name, moved).delete(from);
+      return this.#forgetStep(workflow, from);
+    }
     if (before?.state === step.state && before.run === step.run) return;
     const what = `${step.job} in workflow run ${workflow.row.id}`;
     if (before !== undefined && !isOpen(before)) {
@@ -120,6 +135,11 @@ export class WorkflowChecks {
     if (step.state === 'upstream-failed') this.counts['upstream failures'] += 1;
     if (step.reason === 'parents' || step.reason === 'unmatched') this.counts['expired joins'] += 1;
     this.#triggers.record(workflow, before, step);
+  }
+
+  #forgetStep(workflow: WorkflowRecord, name: string): void {
+    workflow.steps.delete(name);
+    this.#changeOf(workflow).reopened.push(name);
   }
 
   #checkOutcomeOfRun(what: string, id: string, step: StepRow): void {
@@ -157,13 +177,19 @@ export class WorkflowChecks {
       isDeepStrictEqual(inherited(context), inherited(workflow.row)),
       () => `${id} does not have the logical time and inputs of its workflow run ${context.id}`,
     );
-    const step = workflow.steps.get(job);
+    const name = stepName(job, context);
+    const step = workflow.steps.get(name);
+    if (context.branch !== undefined) this.counts['runs in further branches'] += 1;
+    check(
+      name !== workflow.row.job || causeOfRun(id) !== CAUSE.parent || !row.parents?.some((parent) => parent.workflow),
+      () => `${id} has left the workflow run of its parent`,
+    );
     check(step?.run === id, () => `${id} is in workflow run ${context.id}, where the run of ${job} is ${step?.run}`);
     const origins = this.#joins.checkParents(workflow, row);
     const run: RunRecord = { id, job, context, origins, retries: 0, end: null, isVoid: false };
-    this.#changeOf(workflow).created.push({ run, earlier: workflow.runs.get(job) });
+    this.#changeOf(workflow).created.push({ run, earlier: workflow.runs.get(name) });
     this.#runs.set(id, run);
-    workflow.runs.set(job, run);
+    workflow.runs.set(name, run);
     return run;
   }
 
@@ -192,12 +218,13 @@ export class WorkflowChecks {
 
   #checkEnd(workflow: WorkflowRecord): void {
     const { row, steps, index } = workflow;
-    if ([...steps.keys()].some((job) => !this.#graph.isUnedited(job, index))) this.counts['edited while active'] += 1;
+    if ([...steps.values()].some(({ job }) => !this.#graph.isUnedited(job, index)))
+      this.counts['edited while active'] += 1;
     for (const step of steps.values()) {
       check(!isOpen(step), () => `workflow run ${row.id} has ended, and ${step.job} is ${step.state}`);
       for (const { job, isStep, index: editedIndex } of this.#graph.childrenOf(step.job))
         check(
-          steps.has(job.name) || !isStep || editedIndex >= index,
+          steps.has(stepName(job.name, step)) || !isStep || editedIndex >= index,
           () => `workflow run ${row.id} has ended without an outcome for ${job.name}, a child of ${step.job}`,
         );
       this.#joins.checkOutcome(workflow, step);

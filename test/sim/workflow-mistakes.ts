@@ -14,7 +14,7 @@ const WITHOUT_BUDGET: readonly Omit<Mistake, 'seedsMax'>[] = [
     name: 'an upstream failure is not passed on to further descendants',
     file: 'scheduler/state/runs/start-children.js',
     find: 'if (required === undefined)',
-    replace: "if (required === undefined || stepRow(state, ended.workflow, ended.step).state === 'upstream-failed')",
+    replace: "if (required === undefined || parent.state === 'upstream-failed')",
   },
   {
     name: 'parents of different dates are matched',

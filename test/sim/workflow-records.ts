@@ -7,9 +7,9 @@ export interface WorkflowRecord {
   row: WorkflowRow;
   /** The entry that created it. */
   readonly index: number;
-  /** By job name. */
+  /** By `stepName`. */
   readonly steps: Map<string, StepRow>;
-  /** The newest run of each job. */
+  /** The newest run of each step. */
   readonly runs: Map<string, RunRecord>;
 }
 
@@ -33,6 +33,7 @@ export const NO_WORKFLOW_COUNTS = {
   backfilled: 0,
   retried: 0,
   cancelled: 0,
+  'runs in further branches': 0,
   'edited while active': 0,
   'active at a failover': 0,
   'joins within a workflow run': 0,
@@ -53,4 +54,8 @@ export function addCounts(sums: WorkflowCounts, counts: WorkflowCounts): void {
 
 export function isOpen(step: StepRow | undefined): boolean {
   return step?.state === 'waiting' || step?.state === 'active';
+}
+
+export function stepName(job: string, { branch }: { readonly branch?: string | undefined }): string {
+  return branch === undefined ? job : `${job} (${branch})`;
 }

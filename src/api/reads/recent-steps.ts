@@ -7,6 +7,7 @@ import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { JoinRow, StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow } from '../../scheduler/state/model/workflow-views.ts';
 import type { DiskReader } from './disk-reader.ts';
+import { mergeStep } from './merge-steps.ts';
 import { type ExplainedStep, explainStep, jobNamed } from './workflow-steps.ts';
 
 export interface RecentStep {
@@ -43,7 +44,9 @@ export async function readRecentSteps(reader: DiskReader, row: JobRow): Promise<
   const found = [...workflows.values()].flatMap((workflow) => {
     const step = workflow && reader.get<StepRow>(keys.step(workflow.id, row.job.name));
     const isWanted = step?.uid === row.uid && (step.state === 'waiting' || step.state === 'upstream-failed');
-    return workflow !== undefined && isWanted ? [{ workflow, step: explainStep(reader, workflow, step) }] : [];
+    return workflow !== undefined && isWanted
+      ? [{ workflow, step: explainStep(reader, workflow, mergeStep(undefined, step)) }]
+      : [];
   });
   return found.sort((left, right) => left.workflow.logicalMs - right.workflow.logicalMs);
 }

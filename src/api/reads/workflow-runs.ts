@@ -103,8 +103,8 @@ export class WorkflowReader implements WorkflowReads {
       if (row !== undefined && this.#matches(row, job, filter)) {
         const item = await this.#read(row, filter);
         items.push(item);
-        steps += item.steps.length;
-        if (filter.fits !== undefined) for (const count of Object.values(row.counts)) rows += count;
+        for (const { history } of item.steps) steps += Math.max(1, history.length);
+        if (filter.fits !== undefined || row.hasBranches) for (const count of Object.values(row.counts)) rows += count;
       }
       if (items.length === filter.limit || rows >= ROWS_MAX || steps >= PAGE_STEPS_MAX)
         return { items, next: place, index };
@@ -203,10 +203,10 @@ export class WorkflowReader implements WorkflowReads {
         }
         steps.push(explainStep(this.#reader, row, step));
       }
-    if (fits === undefined) return { ...view, steps, nextStep };
+    if (fits === undefined && row.hasBranches !== true) return { ...view, steps, nextStep };
     const counts = { ...NO_STEPS };
     for await (const step of stepRows(this.#reader, row.id))
-      if (fits(this.#scopeFieldsOf(step, row.createdMs))) counts[stepKindOf(step)] += 1;
+      if (fits?.(this.#scopeFieldsOf(step, row.createdMs)) !== false) counts[stepKindOf(step)] += 1;
     return { ...view, counts, steps, nextStep };
   }
 

@@ -13,10 +13,21 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { STEP_STATES, WORKFLOW_STATES } from '../../jobs/workflows/workflow.ts';
+import { STEP_HISTORY_MAX, STEP_STATES, WORKFLOW_STATES } from '../../jobs/workflows/workflow.ts';
 import { RUN_STATES } from '../runs/schemas.ts';
 
 const STATES_OF_STEP = [...new Set([...RUN_STATES, ...STEP_STATES.filter((state) => state !== 'active')])];
+
+const STEP_RUN = object(
+  {
+    run: text('the ID of the run, which may no longer be retained'),
+    state: word(RUN_STATES, 'its state'),
+    created_at: time('when it was created'),
+    finished_at: orNull(time('when it finished')),
+    duration_ms: orNull(integer('milliseconds from the start of its first attempt to its end')),
+  },
+  'WorkflowStepRun',
+);
 
 export const WORKFLOW_STEP = object(
   {
@@ -24,7 +35,7 @@ export const WORKFLOW_STEP = object(
     state: word(STATES_OF_STEP, 'the state of its run; or `waiting` for parents; or its outcome without a run'),
     reason: orNull(text('why it was skipped or missed')),
     why: orNull(text('a human-readable reason why it failed or did not run')),
-    run: orNull(text('its newest run; after a retry, the earlier run until the next one is created')),
+    run: orNull(text('its newest run with that state; after a retry, the earlier run until the next one is created')),
     after: listOf(text(), 'the jobs that it depends on'),
     since: time('when it started waiting, or when its run was created'),
     finished_at: orNull(time('when it got its outcome')),
@@ -32,6 +43,9 @@ export const WORKFLOW_STEP = object(
     waiting_for: orNull(listOf(text(), 'the parents that a waiting step still needs')),
     expires_at: orNull(time('when it stops waiting')),
     continued_in: orNull(text('the workflow run in which the job ran instead')),
+    history: optional(
+      listOf(STEP_RUN, `its last ${STEP_HISTORY_MAX} runs, oldest first; retries and \`after_any\` add runs`),
+    ),
   },
   'WorkflowStep',
 );

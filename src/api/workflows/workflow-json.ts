@@ -1,5 +1,6 @@
 /** Serialises workflow runs and their steps. */
 import { formatCaller } from '../../jobs/caller.ts';
+import type { RunState } from '../../jobs/run.ts';
 import { describeReason } from '../../jobs/runs/describe-outcome.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { logicalDateOf, STEP_REASON_DESCRIPTIONS } from '../../jobs/workflows/workflow.ts';
@@ -51,6 +52,13 @@ function writeStep(step: ExplainedStep): WorkflowStep {
     waiting_for: isWaiting ? step.blockers : null,
     expires_at: writeInstantOrNull(isWaiting ? (step.untilMs ?? null) : null),
     continued_in: step.continuedIn ?? null,
+    history: step.history.map(({ run, state, sinceMs, endedMs = null, durationMs = null }) => ({
+      run,
+      state: state as RunState,
+      created_at: writeInstant(sinceMs),
+      finished_at: writeInstantOrNull(endedMs),
+      duration_ms: durationMs,
+    })),
   };
 }
 

@@ -11,6 +11,8 @@ export interface WorkflowContext extends LogicalTime {
   readonly id: string;
   /** The root's inputs, including defaults. Absent if the root job has none. */
   readonly inputs?: InputValues;
+  /** In a run's context: the branch of its step, unless that is the main one. */
+  readonly branch?: string;
 }
 
 export interface LogicalTime {
@@ -53,6 +55,9 @@ export const STEP_STATES = [
 ] as const;
 export type StepState = (typeof STEP_STATES)[number];
 export type StepOutcome = Exclude<StepState, 'waiting' | 'active'>;
+
+/** A step's history omits older runs. */
+export const STEP_HISTORY_MAX = 20;
 
 /** Why a step was skipped, in addition to the reasons for skipping a scheduled time. */
 export const STEP_REASON_DESCRIPTIONS = {

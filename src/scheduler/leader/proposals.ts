@@ -23,7 +23,6 @@ const GATHERED_BYTES_MAX = 256 * 1024;
 /** Commands that no client on a follower waits for, so their commit need not be announced promptly. */
 const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'fire',
-  'start-children',
   'assign',
   'end-delays',
   'end-backoffs',

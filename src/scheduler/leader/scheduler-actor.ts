@@ -18,7 +18,6 @@ import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
-import { pendingTriggers } from '../state/dependencies/children.ts';
 import type { Command } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
@@ -278,7 +277,6 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   #poll(): void {
     this.#proposeGenesis();
     if (isRestoring(this.#options.state)) return;
-    this.#startChildren();
     this.#continuePurge();
     const { nowMs } = this;
     this.#timers.poll(nowMs);
@@ -288,17 +286,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#scheduleNextPoll(nowMs);
   }
 
-  /** Proposes one entry at a time, so that clients and other jobs can interleave. */
-  #startChildren(): void {
-    const { reservations } = this.cache;
-    if (pendingTriggers(this.#options.state) === 0 || reservations.has('start-children')) return;
-    reservations.hold('start-children', [], this.#context.clock.monotonic());
-    this.#proposals.proposeOr({ type: 'start-children', nowMs: this.nowMs }, () =>
-      reservations.release('start-children'),
-    );
-  }
-
-  /** Cancels more runs of a purged backlog, also one entry at a time. */
+  /** Cancels more runs of a purged backlog, one entry at a time. */
   #continuePurge(): void {
     const { state } = this.#options;
     const { reservations } = this.cache;

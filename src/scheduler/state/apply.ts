@@ -74,8 +74,7 @@ export function apply(
   if ('request' in command) applyContainedRequest(applying, command);
   else if (command.type === 'gathered') for (const one of command.commands) applyContainedRequest(applying, one);
   else contain(applying, undefined, () => applyInternal(applying, command));
-  if (applying.work.hasEndedSteps === true && !isRestoring(state))
-    contain(applying, undefined, () => notifyChildren(applying));
+  notifyChildren(applying);
   return applying.events;
 }
 
@@ -248,9 +247,6 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
           events.push({ type: 'finish-deferred', execution });
       }
       return;
-    case 'start-children':
-      notifyChildren(applying);
-      return void events.push({ type: 'children-started' });
     case 'open-session':
       return openSession(applying, command);
     case 'close-session':

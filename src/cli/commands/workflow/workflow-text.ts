@@ -40,7 +40,23 @@ export function workflowText(workflow: WholeWorkflowRun, nowMs: number, zone?: s
     step.run ?? '-',
     stepDetail(step, nowMs, zone),
   ]);
-  return `${lines.map(oneLine).join('\n')}\n\n${table(['JOB', 'STATE', 'TOOK', 'RUN', 'DETAIL'], rows, 'no steps')}`;
+  return `${lines.map(oneLine).join('\n')}\n\n${table(['JOB', 'STATE', 'TOOK', 'RUN', 'DETAIL'], rows, 'no steps')}${otherRunsText(workflow, nowMs, zone)}`;
+}
+
+/** Lists the runs that the table of steps does not show. Older servers send no history. */
+function otherRunsText({ steps }: WholeWorkflowRun, nowMs: number, zone?: string): string {
+  const rows = steps.flatMap(({ job, run: shown, history = [] }) =>
+    history
+      .filter(({ run }) => run !== shown)
+      .map(({ run, state, duration_ms: tookMs, created_at: created }) => [
+        run,
+        job,
+        state,
+        tookMs === null ? '-' : duration(tookMs),
+        relativeTime(created, nowMs, zone),
+      ]),
+  );
+  return rows.length === 0 ? '' : `\n${table(['OTHER RUN', 'JOB', 'STATE', 'TOOK', 'CREATED'], rows, '')}`;
 }
 
 const PARENTS_SHOWN_MAX = 5;

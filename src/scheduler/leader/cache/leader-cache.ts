@@ -89,8 +89,6 @@ export class LeaderCache {
         return waiting.close({ uid: event.uid, id: event.lane });
       case 'purge-continued':
         return reservations.release('continue-purge');
-      case 'children-started':
-        return reservations.release('start-children');
       case 'assigned':
         this.#touched?.add(event.execution);
         this.open.set(event.execution, {

@@ -32,8 +32,8 @@ export interface ApplyContext {
     children: number;
     /** Steps of workflow runs that were examined or removed, and jobs examined for a join. */
     steps: number;
-    /** A step with children has ended, so the entry ends by notifying some. */
-    hasEndedSteps?: true;
+    /** The jobs whose trigger lists get a turn at the end of the entry (`trigger-lists.ts`). */
+    triggerTurns?: string[];
     /** Attempts dropped by retention. */
     dropped: number;
     /** Rows that retention has touched, roughly. */

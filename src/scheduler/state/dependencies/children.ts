@@ -3,12 +3,10 @@
  * When an ephemeral parent is deleted, its children become "orphans", which the next job of that name adopts.
  */
 
-import { forbidsOverlap, type Job } from '../../../jobs/job.ts';
+import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
-import { contain } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
-import type { StepEnd, TriggerCounts, TriggerRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow, OrphansRow } from '../model/rows.ts';
 import { NEW_STATUS } from '../model/status-row.ts';
@@ -94,67 +92,4 @@ function storeOrphans(state: State, name: string, children: readonly string[]): 
   if (children.length > 0) state.put(keys.orphans(name), { type: 'orphans', children });
   else if (change < 0) state.delete(keys.orphans(name));
   if (change !== 0) state.meta = { ...state.meta, orphans: state.meta.orphans + change };
-}
-
-// Deferred child starts. A run may trigger a thousand children, so an entry starts only some and stores the rest in a
-// row. The leader proposes further entries one at a time, which keeps each entry short and survives failover.
-//
-// Every end with children gets such a row, so children are notified in order.
-//
-//   a run succeeds ─► the first children ─► trigger/<n> ─► start-children ─► start-children ─► gone
-
-/** A child that is a step of a workflow run has more rows. */
-const STARTED_PER_ENTRY = 40;
-const STEPS_PER_ENTRY = 500;
-
-export function pendingTriggers({ meta }: Pick<State, 'meta'>): number {
-  return meta.triggers === undefined ? 0 : meta.triggers.next - meta.triggers.first;
-}
-
-export function mayStartChild({ work }: ApplyContext): boolean {
-  return work.children < STARTED_PER_ENTRY && work.steps < STEPS_PER_ENTRY;
-}
-
-/** Calls `step` for as many children as the entry's budget allows, and returns the rest. */
-export function forChildren(
-  applying: ApplyContext,
-  children: readonly string[],
-  step: (child: JobRow) => void,
-): readonly string[] {
-  let done = 0;
-  for (; done < children.length && mayStartChild(applying); done += 1) {
-    const child = jobRow(applying.state, children[done] as string);
-    if (child === undefined) continue;
-    const counted = (): void => {
-      countChild(applying, child);
-      step(child);
-    };
-    // If `step` throws, the child is quarantined, so the second try only records the trigger as missed.
-    if (!contain(applying, child.uid, counted)) contain(applying, child.uid, counted);
-  }
-  return children.slice(done);
-}
-
-/** Charges a child to the entry's budget, including the active runs that its overlap check examines. */
-export function countChild({ state, work }: ApplyContext, { uid, job }: JobRow): void {
-  work.children += 1 + (forbidsOverlap(job) ? statusRow(state, uid).openRuns : 0);
-}
-
-export function deferChildren({ state }: ApplyContext, ended: StepEnd, children: readonly string[]): void {
-  const { first, next } = state.meta.triggers ?? { first: 0, next: 0 };
-  state.create(keys.trigger(next), { type: 'trigger', ended, children }, true);
-  state.meta = { ...state.meta, triggers: { first, next: next + 1 } };
-}
-
-/** Processes trigger rows in order. `start` returns the children that did not fit into this entry. */
-export function drainTriggers({ state }: ApplyContext, start: (trigger: TriggerRow) => readonly string[]): void {
-  while (pendingTriggers(state) > 0) {
-    const { first } = state.meta.triggers as TriggerCounts;
-    const trigger = state.get<TriggerRow>(keys.trigger(first)) as TriggerRow;
-    const children = start(trigger);
-    if (children.length > 0) return state.put(keys.trigger(first), { ...trigger, children });
-    state.delete(keys.trigger(first));
-    // `start` may have deferred the children of further jobs.
-    state.meta = { ...state.meta, triggers: { ...(state.meta.triggers as TriggerCounts), first: first + 1 } };
-  }
 }

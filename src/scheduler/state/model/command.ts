@@ -233,8 +233,6 @@ type InternalChange =
       /** The last calendar change that all jobs have been replanned for. */
       readonly calendars?: number;
     }
-  /** Starts more of the children that earlier entries deferred. */
-  | { readonly type: 'start-children' }
   /** Cancels more runs of a purged backlog, or deletes a spent ephemeral job. */
   | { readonly type: 'continue-purge'; readonly uid: string }
   /** Removes more rows of a deleted job. */

@@ -70,8 +70,6 @@ export type StateEvent =
   | { readonly type: 'node-forgotten'; readonly node: string; readonly name: string }
   | { readonly type: 'follow-up-refused'; readonly batch: string; readonly job: string; readonly message: string }
   | { readonly type: 'purge-left'; readonly uid: string }
-  /** A `start-children` was applied; more may be left (`children.ts`). */
-  | { readonly type: 'children-started' }
   | { readonly type: 'purge-continued' }
   /** A new notification is due. Retries have no event; the leader's periodic scan finds them. */
   | { readonly type: 'message-due'; readonly key: string }

@@ -4,7 +4,6 @@ import type { ErrorCode } from '../../../base/errors.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { StartCounts } from '../../../jobs/placement/rate-limit.ts';
 import type { RunOverrides, RunState } from '../../../jobs/run.ts';
-import type { ParentRunEnd } from './status-row.ts';
 import type { RunView } from './views.ts';
 
 /** `batch/<id>`: the progress of the runs that one request enqueued. */
@@ -130,29 +129,6 @@ export interface SerialQueueRow {
   readonly listed?: { readonly newer: string | null; readonly older: string | null };
   /** Edited limits have yet to be applied to this key and the older ones. */
   readonly isSweepNext?: true;
-}
-
-/** `trigger/<n>`: children still to be started after a run. */
-export interface TriggerRow {
-  readonly type: 'trigger';
-  /** The parent's step; below feature level 10, its run. */
-  readonly ended: StepEnd | ParentRunEnd;
-  readonly children: readonly string[];
-}
-
-export interface StepEnd {
-  readonly workflow: string;
-  /** The name of the step's job. */
-  readonly step: string;
-  readonly atMs: number;
-  /** A restore has ended the step, so its children may have run. */
-  readonly isRestored?: true;
-}
-
-/** The bounds of the `trigger/…` list, stored in the cluster-wide `MetaRow`. */
-export interface TriggerCounts {
-  readonly first: number;
-  readonly next: number;
 }
 
 /** `admitted/<counter>`: how many waiting runs capped tokens have ever added to a scope. */

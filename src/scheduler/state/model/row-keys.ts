@@ -47,11 +47,14 @@ export const keys = {
   joinTokens: 'join-tokens',
   record: (kind: RecordKind, name: string) => `${kind}/${escaped(name)}`,
   request: (scope: string) => `request/${scope}`,
-  trigger: (number: number) => `trigger/${padded(number, 12)}`,
+  triggers: (uid: string) => `triggers/${uidKey(uid)}`,
+  trigger: (uid: string, number: number) => `trigger/${uidKey(uid)}/${padded(number, 12)}`,
   workflow: (id: string) => `workflow/${pathOfWorkflow(id)}`,
   workflowsOfJob: (uid: string): [from: string, to: string] => [`workflow/${uidKey(uid)}/`, `workflow/${uidKey(uid)}0`],
   workflowStart: (createdMs: number, id: string) => `workflow-start/${padded(createdMs, 15)}/${id}`,
-  step: (workflow: string, job: string) => `step/${pathOfWorkflow(workflow)}/${escaped(job)}`,
+  /** A space sorts before any character of an escaped name, so a job's branches are adjacent. */
+  step: (workflow: string, job: string, branch?: string) =>
+    `step/${pathOfWorkflow(workflow)}/${escaped(job)}${branch === undefined ? '' : ` ${branch}`}`,
   join: (uid: string, slot: Slot) => `join/${uidKey(uid)}/${slot}`,
   workflows: (uid: string) => `workflows/${uidKey(uid)}`,
   endedWorkflow: (uid: string, list: WorkflowList, number: number) =>

@@ -36,8 +36,6 @@ import type {
   RunKeyRow,
   SerialQueueRow,
   TimerRow,
-  TriggerCounts,
-  TriggerRow,
 } from './queue-rows.ts';
 import type { RecordCounts, RecordRow } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -68,8 +66,6 @@ export interface MetaRow extends ClusterLevel {
   readonly requestNewest: string | null;
   /** Number of `orphans/…` rows. */
   readonly orphans: number;
-  /** Ends of the `trigger/…` list; absent until first used. */
-  readonly triggers?: TriggerCounts;
   /** Version of the time zone data that the last leader planned with. */
   readonly zoneVersion?: string;
   /** Numbers of the last calendar change, and of the last one applied to all jobs. */
@@ -412,7 +408,6 @@ export type StateRow =
   | NodeRow
   | RequestRow
   | PurgeRow
-  | TriggerRow
   | DueRow
   | FinishedRow
   | EndedRow

@@ -183,6 +183,7 @@ export interface ParentRunEnd {
   readonly atMs: number;
   /** The workflow run of the parent's run. */
   readonly workflow?: string;
+  readonly branch?: string;
   /** The other workflow runs from which that run descends, through joins. */
   readonly via?: readonly string[];
   /** The time for which the run counts, if that is not when it ended: the logical time of its workflow run. */

@@ -14,13 +14,15 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly createdMs: number;
   /** Null while a step is waiting or active, or has children left to notify. */
   readonly endedMs: number | null;
+  /** Counts a job once for each branch that has reached it. */
   readonly counts: StepCounts;
+  readonly hasBranches?: true;
   /** Ended steps whose children have not all been notified. */
   readonly notifying: number;
   /** Waiting steps that need a parent from outside this workflow run. */
   readonly matching: number;
-  /** The job name of the newest step; `StepRow.older` leads to the others. Null once retention has removed them all. */
-  readonly newestStep: string | null;
+  /** The newest step; `StepRow.older` leads to the others. Null once retention has removed them all. */
+  readonly newestStep: StepLink | null;
   /** The workflow runs in which some of its jobs ran instead. */
   readonly continuedIn?: readonly string[];
   /** How often it was retried. */
@@ -29,7 +31,7 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly isCancelled?: true;
   readonly cancelledBy?: Caller;
   /** The next step to examine, while its steps are being reviewed (`review-workflow.ts`). */
-  readonly cursor?: string;
+  readonly cursor?: StepLink;
   /** No step stops waiting before this time. */
   readonly deadlineMs?: number;
   /** The time of its timer in `later/…`, at which a review starts or continues. */
@@ -40,11 +42,19 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly isDropped?: true;
 }
 
-/** `step/<uid>/<key>/<escaped job name>`: what became of one job in one workflow run. It outlives its job. */
+/** `step/<uid>/<key>/<escaped job name>[ <branch>]`: what became of one job in one branch. It outlives its job. */
 export interface StepRow {
   readonly type: 'step';
   readonly uid: string;
   readonly job: string;
+  /** Absent in the main branch (`workflow-branches.ts`). */
+  readonly branch?: string;
+  /** Its `parents` are in another branch. */
+  readonly opensBranch?: true;
+  /** A retry has undone its branch. The row only keeps the history, until the branch opens again. */
+  readonly isVacant?: true;
+  /** The last runs that retries have replaced, oldest first. */
+  readonly earlier?: readonly StepRun[];
   readonly state: StepState;
   /** Why it was missed or skipped. */
   readonly reason?: string;
@@ -74,7 +84,37 @@ export interface StepRow {
   readonly untilMs?: number;
   /** For the state `continued`: the workflow run that took over. */
   readonly continuedIn?: string;
-  readonly older: string | null;
+  readonly older: StepLink | null;
+}
+
+export type StepRun = Pick<StepRow, 'state' | 'sinceMs' | 'endedMs' | 'durationMs'> & { readonly run: string };
+
+/** Identifies a step within its workflow run. A job name alone refers to the main branch. */
+export type StepLink = string | readonly [job: string, branch: string];
+
+/** `trigger/<uid>/<n>`: an end of the job, and the children that have yet to be notified of it. */
+export interface TriggerRow {
+  readonly type: 'trigger';
+  /** Converted data can hold the end of a run that belongs to no workflow run. */
+  readonly ended: StepEnd | ParentRunEnd;
+  readonly children: readonly string[];
+}
+
+export interface StepEnd {
+  readonly workflow: string;
+  readonly step: StepLink;
+  readonly atMs: number;
+  /** A restore has ended the step, so its children may have run. */
+  readonly isRestored?: true;
+}
+
+/** `triggers/<uid>`: the bounds of a job's list in `trigger/…`, unless it is empty. It outlives the job. */
+export interface TriggerListRow {
+  readonly type: 'triggers';
+  readonly first: number;
+  readonly next: number;
+  /** The time of its timer. Absent only during an entry. */
+  readonly timerMs?: number;
 }
 
 export type Slot = 'newest' | number | `w${string}`;
@@ -110,4 +150,12 @@ export interface EndedWorkflowRow {
   readonly atMs: number;
 }
 
-export type WorkflowRows = WorkflowRow | StepRow | JoinRow | WorkflowStartRow | WorkflowListsRow | EndedWorkflowRow;
+export type WorkflowRows =
+  | WorkflowRow
+  | StepRow
+  | JoinRow
+  | WorkflowStartRow
+  | WorkflowListsRow
+  | EndedWorkflowRow
+  | TriggerRow
+  | TriggerListRow;

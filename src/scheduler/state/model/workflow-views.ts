@@ -1,6 +1,6 @@
 /** Builds client views of workflow runs. Works on the in-memory state and, in the API, on rows read from disk. */
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import { parseWorkflowId, partsOfRun } from '../../../jobs/ids.ts';
+import { parseWorkflowId } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import {
   isWorkflowFinished,
@@ -12,7 +12,7 @@ import {
 } from '../../../jobs/workflows/workflow.ts';
 import type { RowSource } from './reader.ts';
 import { keys } from './row-keys.ts';
-import type { RunRow } from './rows.ts';
+import { keyOfStep } from './workflow-branches.ts';
 import type { StepRow, WorkflowRow } from './workflow-rows.ts';
 
 type Rows = Pick<RowSource, 'get'>;
@@ -90,19 +90,10 @@ export function ownStateOf({ endedMs, counts, notifying, matching, isCancelled }
 
 /** Yields the steps from the newest to the root's. */
 export function* stepsOf(source: Rows, { id, newestStep }: Pick<WorkflowRow, 'id' | 'newestStep'>): Iterable<StepRow> {
-  for (let job = newestStep; job !== null; ) {
-    const step = source.get<StepRow>(keys.step(id, job));
+  for (let link = newestStep; link !== null; ) {
+    const step = source.get<StepRow>(keyOfStep(id, link));
     if (step === undefined) return;
     yield step;
-    job = step.older;
+    link = step.older;
   }
-}
-
-/** Returns the steps in the order in which the workflow run reached them, so the root's is first. */
-export function stepViews(source: Rows, row: WorkflowRow): readonly StepView[] {
-  return [...stepsOf(source, row)].reverse().map((step) => {
-    const { type: _type, older: _older, isNotifying: _notifying, hasOverrides: _overrides, state, ...view } = step;
-    if (state !== 'active') return { ...view, state };
-    return { ...view, state: source.get<RunRow>(keys.run(...partsOfRun(step.run as string)))?.state ?? 'pending' };
-  });
 }

@@ -5,6 +5,7 @@ import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, jobRow, patchRun, patchStatus, runRow, statusRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
 import { isRetentionTimer } from '../core/retention-timer.ts';
+import { isTriggerTimer, onTriggerTimer } from '../dependencies/trigger-lists.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
@@ -29,6 +30,7 @@ export function endDelays(applying: ApplyContext, ids: readonly string[]): void 
   for (const id of ids) {
     if (isBatch(id)) contain(applying, undefined, () => startFollowUp(applying, id) || onBatchTimer(applying, id));
     else if (parseWorkflowId(id) !== undefined) contain(applying, undefined, () => onWorkflowTimer(applying, id));
+    else if (isTriggerTimer(id)) onTriggerTimer(applying, id);
     else if (isJoinTimer(id)) contain(applying, undefined, () => onJoinTimer(applying, id));
     else if (isWorkflowRetentionTimer(id)) contain(applying, undefined, () => onWorkflowRetentionTimer(applying, id));
     else if (isRetentionTimer(id))

@@ -4,9 +4,10 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import { recordTrigger } from '../history/fires.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
-import type { Slot } from '../model/workflow-rows.ts';
+import { branchOf, isOutdated } from '../model/workflow-branches.ts';
+import type { Slot, StepRow } from '../model/workflow-rows.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
-import { hasEndedHere, type Join, type Outcome } from '../workflows/join.ts';
+import { hasEndedHere, type Join, mayReach, NOT_NEEDED, type Outcome } from '../workflows/join.ts';
 import {
   MATCH_TIMEOUT_MS,
   matchableRuns,
@@ -42,9 +43,13 @@ export function joinParents(applying: ApplyContext, deciding: Deciding, join: De
   const { state, loggedMs } = applying;
   const { id, child, step } = deciding;
   const { uid, job } = child;
-  if (triggersOf(job).isOneEnough) {
+  if (triggersOf(job).isOneEnough || step.branch !== undefined) {
     if (join.type === 'blocked') return blockStep(applying, deciding, join.outcome);
-    return startStep(applying, deciding, join.parents);
+    return (step.branch !== undefined && join.needsOthers ? matchFromBranch : startStep)(
+      applying,
+      deciding,
+      join.parents,
+    );
   }
   const workflow = workflowRow(state, id);
   const slot = slotOf(state, job, workflow);
@@ -81,6 +86,20 @@ export function joinParents(applying: ApplyContext, deciding: Deciding, join: De
     });
 }
 
+/** A branch offers its parent runs to a join with parents outside it, but only the main branch waits for those. */
+function matchFromBranch(applying: ApplyContext, deciding: Deciding, parents: readonly ParentRunEnd[]): void {
+  const { state } = applying;
+  const { id, child, step } = deciding;
+  if (isOutdated(step)) return blockStep(applying, deciding, NOT_NEEDED);
+  const slot = slotOf(state, child.job, workflowRow(state, id));
+  const others = matchableRuns(state, id, runsInSlot(state, child.uid, slot), parents);
+  const arrived = withParentRuns(child.job, others, { parents });
+  const isSubstitute = ({ workflow, job }: ParentRunEnd): boolean =>
+    workflow !== id && (stepRow(state, id, job) !== undefined || mayReach(applying, id, job, new Set()));
+  const mayStart = stepRow(state, id, step.job)?.match !== slot && !arrived.some(isSubstitute);
+  if (!fillSlot(applying, deciding, slot, arrived, mayStart) || !mayStart) blockStep(applying, deciding, NOT_NEEDED);
+}
+
 /**
  * Replaces the runs in a slot. If it is then full, starts the job in one of the workflow runs that wait for it,
  * preferably in the deciding one, and returns true. Ends the waits of those whose parent runs are used or replaced.
@@ -95,7 +114,8 @@ function fillSlot(
   const { state } = applying;
   const { id, child } = deciding;
   const { uid, job } = child;
-  const stepIn = (other: string): Step => (other === id ? deciding.step : (stepRow(state, other, job.name) as Step));
+  const stepIn = (other: string): Step =>
+    other === id && isWaiting ? deciding.step : (stepRow(state, other, job.name) as Step);
   const waiting = [...new Set(runsInSlot(state, uid, slot).flatMap(({ workflow }) => workflow ?? []))].filter(
     (other) => stepRow(state, other, job.name)?.match === slot,
   );
@@ -128,8 +148,19 @@ function blockStep(applying: ApplyContext, { id, child, step }: Deciding, outcom
 
 function startStep(applying: ApplyContext, deciding: Deciding, parents: readonly ParentRunEnd[]): void {
   const { id, child, step, isRestored } = deciding;
-  const started = triggerChild(applying, child, { parents, isRestored, lineage: { type: 'step', workflow: id } });
+  const started = triggerChild(applying, child, {
+    parents,
+    isRestored,
+    lineage: { type: 'step', workflow: id, ...branchOf(step) },
+  });
   if (typeof started !== 'string')
     endWaitingStep(applying, id, { ...step, parents }, { state: started.outcome, reason: started.reason });
   else if (step.run !== undefined) markRetried(applying, step.run, started);
+  else if (step.branch !== undefined) markReplacedRun(applying, stepRow(applying.state, id, step.job, step.branch));
+}
+
+/** Call when a step in a branch has got a run, which replaces any from before the branch was undone. */
+export function markReplacedRun(applying: ApplyContext, step: StepRow | undefined): void {
+  const replaced = step?.earlier?.at(-1)?.run;
+  if (replaced !== undefined && step?.run !== undefined) markRetried(applying, replaced, step.run);
 }

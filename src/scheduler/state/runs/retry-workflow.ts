@@ -8,9 +8,11 @@ import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Intent, Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import type { RunRow } from '../model/rows.ts';
+import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
-import { resetSteps, stepsToRetry } from '../workflows/reset-steps.ts';
+import { planReset, RETRIED_STEPS_MAX, resetSteps } from '../workflows/reset-steps.ts';
+import { CANCELLING, isBeingCancelled } from '../workflows/retry-step.ts';
 import { stepRow } from '../workflows/steps.ts';
 import { jobToRun } from './apply-enqueue.ts';
 import { continueReview, workflowChanged } from './review-workflow.ts';
@@ -25,24 +27,33 @@ export function retryWorkflow(
   if (workflow === undefined) return refused('not-found', noSuch('workflow run', id));
   if (from !== undefined && stepRow(state, id, from) === undefined)
     return refused('not-found', `workflow run ${id} has not reached a job '${from}'`);
-  const steps = stepsToRetry(applying, workflow, from);
-  if (typeof steps === 'string') return refused('conflict', `workflow run ${id} cannot be retried: ${steps}`);
+  const refuse = (why: string): Applied => refused('conflict', `workflow run ${id} cannot be retried: ${why}`);
+  if (isBeingCancelled(workflow)) return refuse(CANCELLING);
+  const reset = planReset(
+    applying,
+    workflow,
+    from === undefined ? isUndone : (step) => step.job === from && !isOutdated(step),
+  );
+  if (reset === undefined) return refuse(`it has more than ${RETRIED_STEPS_MAX} jobs; use carillon run again`);
+  const { steps } = reset;
+  const busy = steps.find((step) => step.state === 'active' || step.isNotifying === true);
+  if (busy !== undefined) return refuse(`job '${busy.job}' has not finished; wait for it, or cancel the workflow run`);
   if (steps.length === 0)
     return refused(
       'conflict',
       `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
     );
-  const root = steps.find(({ job }) => job === workflow.job);
+  const root = steps.find(({ job, branch }) => job === workflow.job && branch === undefined);
   const refusal = root === undefined ? capRefusal(applying) : retryRoot(applying, workflow, root);
   if (refusal !== undefined) return { result: refusal, answer: refusal };
   if (root === undefined) countAdmitted(applying, 1);
-  resetSteps(
-    applying,
-    id,
-    steps.filter((step) => step !== root),
-  );
+  resetSteps(applying, id, reset, root);
   continueReview(applying, id);
-  return workflowChanged(workflow, steps.length);
+  return workflowChanged(workflow, new Set(steps.map(({ job }) => job)).size);
+}
+
+function isUndone(step: StepRow): boolean {
+  return ['failed', 'cancelled', 'skipped'].includes(countedKindOf(step));
 }
 
 /** The root has no parents to start it, so it is submitted like a `run again` of its last run. */

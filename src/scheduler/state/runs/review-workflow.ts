@@ -8,14 +8,14 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import { isWorkflowFinished } from '../../../jobs/workflows/workflow.ts';
 import { type Applied, type ApplyContext, jobNamed, jobRow, refused, runRow } from '../core/apply-context.ts';
 import { contain } from '../core/quarantine.ts';
-import { countChild, mayStartChild } from '../dependencies/children.ts';
+import { countChild, mayStartChild } from '../dependencies/trigger-lists.ts';
 import { decideTrigger } from '../history/fires.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow, workflowView } from '../model/workflow-views.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { leaveSlot } from '../workflows/matching.ts';
-import { stepRow, storeWorkflow, withDeadline, withoutTimer, withReview } from '../workflows/steps.ts';
+import { linkedStep, stepRow, storeWorkflow, withDeadline, withoutTimer, withReview } from '../workflows/steps.ts';
 import { cancelActiveRun, recordOutcomeOfTrigger } from './apply-ends.ts';
 import { advanceStep } from './start-children.ts';
 
@@ -54,7 +54,7 @@ export function continueReview(applying: ApplyContext, id: string, isRestored = 
   const { state, work } = applying;
   for (let row = findWorkflow(state, id); row?.cursor !== undefined && mayStartChild(applying); ) {
     const { cursor, ...rest } = row;
-    const step = stepRow(state, id, cursor) as StepRow;
+    const step = linkedStep(state, id, cursor);
     const isDue = step.untilMs !== undefined && step.untilMs <= applying.loggedMs;
     const next = step.older === null ? rest : { ...rest, cursor: step.older };
     storeWorkflow(applying, isDue ? next : withDeadline(step, next));
@@ -91,7 +91,7 @@ function reviewStep(
   if (isDue) return expireStep(applying, id, child, step);
   if (step.match !== undefined) return;
   advanceStep(applying, workflow, child, { known: step, isRestored });
-  if (stepRow(state, id, step.job)?.state !== 'waiting') countChild(applying, child);
+  if (stepRow(state, id, step.job, step.branch)?.state !== 'waiting') countChild(applying, child);
 }
 
 const REMOVED = { state: 'skipped', reason: 'removed' } as const;

@@ -12,10 +12,8 @@ import type { FailureAction, SettleFailures, SettleOutcome } from '../model/inte
 import type { RunKeyRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
-import { findWorkflow } from '../model/workflow-views.ts';
 import type { Lineage } from '../workflows/membership.ts';
-import { resetSteps, stepsToRetry } from '../workflows/reset-steps.ts';
-import { stepRow } from '../workflows/steps.ts';
+import { retryStepRun } from '../workflows/retry-step.ts';
 import { jobToRun, submitRun, unpurgedRunWithKey } from './apply-enqueue.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
 import { hasDropBudget, releaseFailure, scheduleRetention } from './retention.ts';
@@ -93,23 +91,10 @@ function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome 
     const known = state.get<RunRow>(keys.run(...partsOfRun(earlier)));
     return { type: 'retried', run: earlier, ...(known === undefined ? {} : { state: known.state }), isRepeated: true };
   }
-  const { workflow: context } = run;
-  if (context === undefined) return submitRetry(applying, row, run);
-  const workflow = findWorkflow(state, context.id);
-  const step = workflow && stepRow(state, workflow.id, run.job);
-  if (step?.run === run.id && step.state === 'waiting')
-    return { type: 'refused', code: 'conflict', message: `the retry of workflow run ${context.id} will run it again` };
-  const steps = workflow !== undefined && step?.run === run.id ? stepsToRetry(applying, workflow, run.job) : '';
-  // The retry takes the run's place in its workflow run if it can, and otherwise starts a new one.
-  if (typeof steps === 'string') return submitRetry(applying, row, run, { type: 'copy', context });
-  const outcome = submitRetry(applying, row, run, { type: 'step', workflow: context.id });
-  if (outcome.type === 'retried')
-    resetSteps(
-      applying,
-      context.id,
-      steps.filter(({ job }) => job !== run.job),
-    );
-  return outcome;
+  const submit = (lineage?: Lineage): SettleOutcome => submitRetry(applying, row, run, lineage);
+  return run.workflow === undefined
+    ? submit()
+    : retryStepRun(applying, { id: run.id, job: row.job.name }, run.workflow, submit);
 }
 
 /** The run to retry, or what is known of it once it has left the history. */

@@ -2,23 +2,23 @@
  * Passes the end of a step to its job's children, which then wait, start or get an outcome without a run. Such an
  * outcome is passed on in turn, so every descendant of the root gets exactly one.
  *
- *   a step ends ─► trigger/<n> ─► each child: advanceStep ─┬─► waiting
+ *   a step ends ─► trigger/… ───► each child: advanceStep ─┬─► waiting
  *        ▲                                                 ├─► triggerChild ─► a run
  *        └─────────────────────────────────────────────────┴── upstream failed, skipped, missed, continued
  */
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import { drainTriggers, forChildren } from '../dependencies/children.ts';
 import { recordParentEnd } from '../dependencies/parent-runs.ts';
-import type { StepEnd } from '../model/queue-rows.ts';
+import { drainTriggers, forChildren } from '../dependencies/trigger-lists.ts';
 import type { JobRow } from '../model/rows.ts';
+import { branchAfter, branchOf } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { afterOf, decideJoin, followsEachParent, parentRunOf } from '../workflows/join.ts';
 import { recordForSchedule } from '../workflows/matching.ts';
-import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
+import { linkedStep, putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
 import { triggerChild } from './apply-ends.ts';
-import { joinParents } from './join-parents.ts';
+import { joinParents, markReplacedRun } from './join-parents.ts';
 
 /** Notifies the children of ended steps, oldest first, as far as the entry's budget allows. */
 export function notifyChildren(applying: ApplyContext): void {
@@ -33,35 +33,42 @@ export function notifyChildren(applying: ApplyContext): void {
         if (parents !== null) triggerChild(applying, child, { parents, isRestored });
       });
     }
+    const { isNotifying: _isNotifying, ...parent } = linkedStep(state, ended.workflow, ended.step);
     const left = forChildren(applying, children, (child) =>
-      notifyChild(applying, child, ended, isRestored || ended.isRestored === true),
+      notifyChild(applying, workflowRow(state, ended.workflow), child, {
+        parent,
+        isRestored: isRestored || ended.isRestored === true,
+      }),
     );
-    if (left.length === 0) {
-      const { isNotifying: _isNotifying, ...step } = stepRow(state, ended.workflow, ended.step) as StepRow;
-      putStep(applying, ended.workflow, step);
-    }
+    if (left.length === 0) putStep(applying, ended.workflow, parent);
     return left;
   });
 }
 
-function notifyChild(applying: ApplyContext, child: JobRow, ended: StepEnd, isRestored: boolean): void {
-  const { state } = applying;
+function notifyChild(
+  applying: ApplyContext,
+  workflow: WorkflowRow,
+  child: JobRow,
+  { parent, isRestored }: { readonly parent: StepRow; readonly isRestored: boolean },
+): void {
   const { job } = child;
   const { parents, ends, isScheduled } = triggersOf(job);
-  const required = ends[parents.indexOf(ended.step)];
+  const required = ends[parents.indexOf(parent.job)];
   if (required === undefined) return;
-  const workflow = workflowRow(state, ended.workflow);
-  const parent = (): StepRow => stepRow(state, workflow.id, ended.step) as StepRow;
-  if (isScheduled) return recordForSchedule(applying, child, workflow, parent());
-  const step = stepRow(state, workflow.id, job.name);
+  if (isScheduled) return recordForSchedule(applying, child, workflow, parent);
+  const stepIn = (branch?: string): StepRow | undefined => stepRow(applying.state, workflow.id, job.name, branch);
+  const step = stepIn(parent.branch);
   if (step === undefined || (step.state === 'waiting' && step.match === undefined))
-    advanceStep(applying, workflow, child, { known: step, isRestored });
-  // With `after_any` the job runs after each parent, and has only one step here.
-  const run = followsEachParent(job) ? parentRunOf(workflow.id, parent(), required) : undefined;
+    advanceStep(applying, workflow, child, { known: step ?? branchOf(parent), isRestored });
+  const run = followsEachParent(job) ? parentRunOf(workflow.id, parent, required) : undefined;
   if (run === undefined || workflow.isCancelled === true) return;
-  const given = stepRow(state, workflow.id, job.name)?.parents ?? [];
-  if (!given.some((other) => other.job === run.job && other.run === run.run))
-    triggerChild(applying, child, { parents: [run], isRestored, lineage: { type: 'copy', context: workflow } });
+  if (stepIn(parent.branch)?.parents?.some((given) => given.job === run.job && given.run === run.run)) return;
+  // With `after_any` the job runs after each parent, and another one has taken its step in this branch.
+  const branch = branchAfter(parent, job.name);
+  if (stepIn(branch) !== undefined) return;
+  const lineage = { type: 'step', workflow: workflow.id, branch, opensBranch: true } as const;
+  triggerChild(applying, child, { parents: [run], isRestored, lineage });
+  markReplacedRun(applying, stepIn(branch));
 }
 
 /** Decides a step that is new, or waits for parents in its own workflow run. */
@@ -69,7 +76,7 @@ export function advanceStep(
   applying: ApplyContext,
   workflow: WorkflowRow,
   child: JobRow,
-  { known, isRestored }: { readonly known: StepRow | undefined; readonly isRestored: boolean },
+  { known, isRestored }: { readonly known: Partial<Step>; readonly isRestored: boolean },
 ): void {
   const { loggedMs } = applying;
   const { uid, job } = child;

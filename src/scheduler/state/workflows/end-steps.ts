@@ -5,10 +5,12 @@ import { inputsOfRun } from '../../../jobs/workflows/run-inputs.ts';
 import { type LogicalTime, stepOutcomeOf } from '../../../jobs/workflows/workflow.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { childrenOf, deferChildren } from '../dependencies/children.ts';
+import { childrenOf } from '../dependencies/children.ts';
+import { appendTrigger } from '../dependencies/trigger-lists.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow, RunRow } from '../model/rows.ts';
+import { linkTo } from '../model/workflow-branches.ts';
 import type { Outcome } from './join.ts';
 import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow } from './steps.ts';
 
@@ -24,7 +26,7 @@ export function endStepOfRun(applying: ApplyContext, run: RunRow): void {
 }
 
 function endedStepOf(state: State, run: RunRow, workflow: string, hasChildren: boolean): Step {
-  const step = stepRow(state, workflow, run.job);
+  const step = stepRow(state, workflow, run.job, run.workflow?.branch);
   if (step?.run !== run.id || step.state !== 'active') throw new Error(`run ${run.id} is no step of ${workflow}`);
   const [uid, key] = partsOfRun(run.id);
   const attempt = (number: number) =>
@@ -73,6 +75,5 @@ function endStep(
   if (children.length === 0) return putStep(applying, workflow, { ...step, endedMs: atMs });
   putStep(applying, workflow, { ...step, endedMs: atMs, isNotifying: true });
   const restored = state.meta.restoring === undefined ? {} : { isRestored: true as const };
-  deferChildren(applying, { workflow, step: step.job, atMs, ...restored }, children);
-  applying.work.hasEndedSteps = true;
+  appendTrigger(applying, step.uid, { workflow, step: linkTo(step), atMs, ...restored }, children);
 }

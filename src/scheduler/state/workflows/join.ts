@@ -9,10 +9,13 @@ import { stepKindOf } from '../../../jobs/workflows/workflow.ts';
 import { type ApplyContext, jobNamed } from '../core/apply-context.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
+import { branchAfter, branchOf } from '../model/workflow-branches.ts';
 import type { StepRow } from '../model/workflow-rows.ts';
 import { isUnfinished, type Step, stepRow } from './steps.ts';
 
 export type Outcome = Pick<Step, 'state' | 'reason' | 'continuedIn'>;
+
+export const NOT_NEEDED: Outcome = { state: 'skipped', reason: 'not-needed' };
 
 export type Join =
   | { readonly type: 'wait' }
@@ -45,18 +48,21 @@ export function followsEachParent(job: Job): boolean {
 
 /** If `own` is being retried, it has the parent runs that it was given before. */
 export function decideJoin(applying: ApplyContext, workflow: string, job: Job, own: Step): Join {
-  const { parents: kept = [], sinceMs } = own;
+  const { parents: kept = [], sinceMs, branch } = own;
+  if (own.opensBranch === true) return { type: 'satisfied', parents: kept, needsOthers: false };
   const { state } = applying;
   const { parents: names, ends } = triggersOf(job);
   const all = names.map((name, at): Parent => {
-    return { name, required: ends[at] as ParentOutcome, step: stepRow(state, workflow, name) };
+    return { name, required: ends[at] as ParentOutcome, step: stepRow(state, workflow, name, branch) };
   });
   applying.work.steps += all.length;
   const ended = all.filter(isEndedParent);
   const isEach = followsEachParent(job);
   // Such a job has already run for the other parents that ended before its retry.
   const isDone = (run: ParentRunEnd): boolean =>
-    isEach && run.atMs < sinceMs && kept.some(({ job: name }) => name !== run.job);
+    isEach &&
+    ((run.atMs < sinceMs && kept.some(({ job: name }) => name !== run.job)) ||
+      stepRow(state, workflow, job.name, branchAfter(run, job.name)) !== undefined);
   const parents = ended
     .flatMap(({ required, step }) => parentRunOf(workflow, step, required) ?? [])
     .filter((run) => !isDone(run));
@@ -64,7 +70,7 @@ export function decideJoin(applying: ApplyContext, workflow: string, job: Job, o
   const visited = new Set<string>();
   if (
     all.some(({ name, step }) =>
-      step === undefined ? mayReach(applying, workflow, name, visited) : isUnfinished(step),
+      step === undefined ? mayReach(applying, workflow, name, visited, branch) : isUnfinished(step),
     )
   )
     return { type: 'wait' };
@@ -96,7 +102,7 @@ export function parentRunOf(workflow: string, step: StepRow, required: ParentOut
   const { job, run = '', state, reason, endedMs = 0 } = step;
   const isFinal = state === 'succeeded' || state === 'failed' || state === 'partially-failed' || state === 'missed';
   if (!isFinal || reason === RESTORED || !satisfiesOutcome(required, state)) return undefined;
-  return { job, run, state, atMs: endedMs, workflow, ...viaOf(workflow, step.parents) };
+  return { job, run, state, atMs: endedMs, workflow, ...branchOf(step), ...viaOf(workflow, step.parents) };
 }
 
 const VIA_MAX = 20;
@@ -109,7 +115,13 @@ export function viaOf(workflow: string, parents: readonly ParentRunEnd[] = []): 
 }
 
 /** Whether a job without a step will get one, because an ancestor has yet to end or to notify its children. */
-export function mayReach({ state, work }: ApplyContext, workflow: string, name: string, visited: Set<string>): boolean {
+export function mayReach(
+  { state, work }: ApplyContext,
+  workflow: string,
+  name: string,
+  visited: Set<string>,
+  branch?: string,
+): boolean {
   const unreached = [name];
   for (const one of unreached) {
     if (visited.has(one)) continue;
@@ -117,7 +129,7 @@ export function mayReach({ state, work }: ApplyContext, workflow: string, name: 
     work.steps += 1;
     const { parents = [], isScheduled = true } = triggersOf(jobNamed(state, one)?.job ?? {});
     for (const parent of isScheduled ? [] : parents) {
-      const step = stepRow(state, workflow, parent);
+      const step = stepRow(state, workflow, parent, branch);
       if (step === undefined) unreached.push(parent);
       else if (isUnfinished(step) || step.isNotifying === true) return true;
     }
@@ -132,7 +144,7 @@ function whyBlocked(workflow: string, all: readonly Parent[]): Outcome {
   if (needed.some(({ step }) => ['failed', 'cancelled'].includes(stepKindOf(step))))
     return { state: 'upstream-failed' };
   if (needed.some(({ step }) => step.reason !== 'not-needed')) return { state: 'skipped', reason: 'upstream-skipped' };
-  if (unmet.length > 0) return { state: 'skipped', reason: 'not-needed' };
+  if (all.some(isEndedParent)) return NOT_NEEDED;
   const continuedIn = all.find(({ step }) => step?.continuedIn !== undefined)?.step?.continuedIn;
   return continuedIn === undefined ? { state: 'skipped', reason: 'removed' } : { state: 'continued', continuedIn };
 }

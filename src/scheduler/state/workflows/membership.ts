@@ -6,6 +6,7 @@ import { type ApplyContext, patchRun, statusRow } from '../core/apply-context.ts
 import type { State } from '../core/state.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import type { JobRow, RunRow } from '../model/rows.ts';
+import { branchOf } from '../model/workflow-branches.ts';
 import { contextOf } from '../model/workflow-views.ts';
 import { afterOf } from './join.ts';
 import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow } from './steps.ts';
@@ -13,8 +14,8 @@ import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow
 /** Where a new run belongs. */
 export type Lineage =
   /** In this workflow run. */
-  | { readonly type: 'step'; readonly workflow: string }
-  /** In a new workflow run with the logical time and inputs of this one, where its job's step is taken. */
+  | ({ readonly type: 'step'; readonly workflow: string } & Pick<Step, 'branch' | 'opensBranch'>)
+  /** In a new workflow run with the logical time and inputs of this one, which is no longer retained. */
   | { readonly type: 'copy'; readonly context: WorkflowContext }
   | ({ readonly type: 'root' } & LogicalTime);
 
@@ -33,7 +34,7 @@ export function enterWorkflow(
   if (lineage.type === 'root' && !startsWorkflow(state, uid, run)) return undefined;
   const context =
     lineage.type === 'step'
-      ? contextOf(workflowRow(state, lineage.workflow))
+      ? { ...contextOf(workflowRow(state, lineage.workflow)), ...branchOf(lineage) }
       : createWorkflow(
           applying,
           { uid, job: job.name, order },
@@ -45,6 +46,8 @@ export function enterWorkflow(
     state: 'active',
     sinceMs: loggedMs,
     run: run.id,
+    ...branchOf(context),
+    ...(lineage.type === 'step' && lineage.opensBranch && { opensBranch: true }),
     ...afterOf(job),
     ...(parents === undefined ? {} : { parents }),
     ...(change === undefined && run.afterBatch === undefined ? {} : { hasOverrides: true }),
@@ -60,7 +63,7 @@ export function startsWorkflow(state: State, uid: string, { change }: Pick<RunRo
 /** Call after a request has changed the overrides of a run that has not started. */
 export function updateWorkflowInputs(applying: ApplyContext, { job }: JobRow, { id, workflow, change }: RunRow): void {
   const { state } = applying;
-  const row = workflow === undefined ? undefined : workflowRow(state, workflow.id);
+  const row = workflow === undefined || workflow.branch !== undefined ? undefined : workflowRow(state, workflow.id);
   if (row === undefined || row.job !== job.name || change === undefined) return;
   const updated = { ...row, ...inputsOfRun(job, change) };
   storeWorkflow(applying, updated);

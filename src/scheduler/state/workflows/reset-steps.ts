@@ -1,70 +1,99 @@
 /** Resets steps for a retry. They keep their workflow run, and the parent runs that they got from other ones. */
-import { stepKindOf } from '../../../jobs/workflows/workflow.ts';
-import type { ApplyContext } from '../core/apply-context.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { type ApplyContext, patchRun } from '../core/apply-context.ts';
+import { branchAfter, branchNamed, branchOf, keyOfStep, linkTo } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
-import { stepsOf } from '../model/workflow-views.ts';
+import { contextOf, stepsOf } from '../model/workflow-views.ts';
+import { NOT_NEEDED } from './join.ts';
 import { leaveSlot } from './matching.ts';
-import { putSteps, type Step, storeWorkflow, withReview, workflowRow } from './steps.ts';
+import { putStep, putSteps, type Step, storeWorkflow, withReview, workflowRow } from './steps.ts';
 
 /** A retry resets its steps in one entry, so that no join can see some of them reset and others not. */
 export const RETRIED_STEPS_MAX = 2_000;
 
-/**
- * Returns the step of the job `from`, or else those that left work undone, with their descendants; or a message that
- * says why they cannot be reset now.
- */
-export function stepsToRetry(
+export interface Reset {
+  readonly steps: readonly StepRow[];
+  /** The branches that those steps had opened. Their next runs may open them again. */
+  readonly undone: ReadonlySet<string | undefined>;
+}
+
+/** Returns the selected steps with their descendants, or undefined if the workflow run has too many steps. */
+export function planReset(
   applying: ApplyContext,
   workflow: WorkflowRow,
-  from?: string,
-): readonly StepRow[] | string {
-  const { counts, isCancelled, endedMs } = workflow;
-  if (isCancelled === true && endedMs === null) return 'it is still being cancelled';
-  if (Object.values(counts).reduce((sum, count) => sum + count) > RETRIED_STEPS_MAX)
-    return `it has more than ${RETRIED_STEPS_MAX} jobs; use carillon run again`;
-  const steps = [...stepsOf(applying.state, workflow)];
-  applying.work.steps += steps.length;
+  isSelected: (step: StepRow) => boolean,
+): Reset | undefined {
+  const { id, counts } = workflow;
+  if (Object.values(counts).reduce((sum, count) => sum + count) > RETRIED_STEPS_MAX) return undefined;
+  const all = [...stepsOf(applying.state, workflow)];
+  applying.work.steps += all.length;
+  const steps = all.filter(({ isVacant }) => isVacant !== true);
   const children = new Map<string, StepRow[]>();
   for (const step of steps)
-    for (const parent of step.after ?? []) children.get(parent)?.push(step) ?? children.set(parent, [step]);
-  const selected = new Set(steps.filter((step) => (from === undefined ? isUndone(step) : step.job === from)));
-  for (const { job } of selected)
-    for (const child of children.get(job) ?? []) {
-      // The root may have parents too, and with `after_any` another parent may have started the child.
-      const isItsChild = child.job !== workflow.job && (child.parents?.some((run) => run.job === job) ?? true);
-      if (isItsChild) selected.add(child);
+    for (const parent of parentsOf(workflow, step)) {
+      const key = keyOfStep(id, linkTo(parent));
+      children.get(key)?.push(step) ?? children.set(key, [step]);
     }
-  const busy = [...selected].find(({ state, isNotifying }) => state === 'active' || isNotifying === true);
-  return busy === undefined
-    ? [...selected]
-    : `job '${busy.job}' has not finished; wait for it, or cancel the workflow run`;
+  const selected = new Set(steps.filter(isSelected));
+  const undone = new Set<string | undefined>();
+  for (const step of selected)
+    for (const child of children.get(keyOfStep(id, linkTo(step))) ?? []) {
+      selected.add(child);
+      if (child.opensBranch === true) undone.add(child.branch);
+    }
+  return { steps: [...selected], undone };
 }
 
-function isUndone(step: StepRow): boolean {
-  return ['failed', 'cancelled', 'skipped'].includes(stepKindOf(step));
+/** The root may have parents too, and with `after_any` only one parent has started the job. */
+function parentsOf(workflow: WorkflowRow, step: StepRow): readonly Pick<Step, 'job' | 'branch'>[] {
+  const { job, branch, after = [], parents } = step;
+  if (step.opensBranch === true) return parents?.filter((parent) => branchAfter(parent, job) === branch) ?? [];
+  if (job === workflow.job && branch === undefined) return [];
+  const names = after.filter((name) => parents?.some((run) => run.job === name) ?? true);
+  return names.map((name) => ({ job: name, ...branchOf(step) }));
 }
 
-/** Makes the steps wait again. The review that follows starts those whose parents have ended. */
-export function resetSteps(applying: ApplyContext, id: string, steps: readonly StepRow[]): void {
+/** Makes the steps wait again, except `started`. The review that follows starts those whose parents have ended. */
+export function resetSteps(applying: ApplyContext, id: string, reset: Reset, started?: StepRow): void {
   const { state, loggedMs } = applying;
-  for (const step of steps) leaveSlot(applying, id, step);
+  const steps = reset.steps.filter(({ job, branch }) => job !== started?.job || branch !== started.branch);
+  for (const step of steps) {
+    leaveSlot(applying, id, step);
+    if (step.state === 'active') moveToOutdatedBranch(applying, workflowRow(state, id), step);
+  }
   putSteps(
     applying,
     id,
-    steps.map((step) => [step, waitingAgain(step, loggedMs)]),
+    steps.map((step) => [step, (reset.undone.has(step.branch) ? vacant : waitingAgain)(step, loggedMs)]),
   );
   const { isCancelled: _cancelled, cancelledBy: _by, continuedIn, retries = 0, ...row } = workflowRow(state, id);
-  const links = continuedIn === undefined ? [] : [...stepsOf(state, row)].map((step) => step.continuedIn);
-  const linked = continuedIn?.filter((other) => links.includes(other)) ?? [];
+  const isRelinked = steps.some((step) => step.continuedIn !== undefined);
+  const links = isRelinked ? [...stepsOf(state, row)].map((step) => step.continuedIn) : continuedIn;
+  const linked = continuedIn?.filter((other) => links?.includes(other)) ?? [];
   const retried = { ...row, retries: retries + 1, ...(linked.length === 0 ? {} : { continuedIn: linked }) };
   storeWorkflow(applying, steps.length === 0 ? retried : withReview(retried));
 }
 
-function waitingAgain({ uid, job, run, after, parents }: StepRow, sinceMs: number): Step {
+/** Lets a step's run finish, and start its children, while the step waits for the retry. */
+function moveToOutdatedBranch(
+  applying: ApplyContext,
+  workflow: WorkflowRow,
+  { earlier: _earlier, ...step }: StepRow,
+): void {
+  const branch = branchNamed(`${step.branch ?? ''} ${workflow.retries ?? 0}`, true);
+  putStep(applying, workflow.id, { ...step, branch, opensBranch: true });
+  patchRun(applying.state, ...partsOfRun(step.run as string), { workflow: { ...contextOf(workflow), branch } });
+}
+
+function waitingAgain({ uid, job, branch, state, run, after, parents }: StepRow, sinceMs: number): Step {
   return {
-    ...{ uid, job, state: 'waiting', sinceMs },
-    ...(run === undefined ? {} : { run }),
+    ...{ uid, job, ...branchOf({ branch }), state: 'waiting', sinceMs },
+    ...(run === undefined || state === 'active' ? {} : { run }),
     ...(after === undefined ? {} : { after }),
     ...(parents === undefined ? {} : { parents }),
   };
+}
+
+function vacant({ uid, job, branch }: StepRow, sinceMs: number): Step {
+  return { uid, job, ...branchOf({ branch }), ...NOT_NEEDED, sinceMs, endedMs: sinceMs, isVacant: true };
 }

@@ -8,16 +8,17 @@
  */
 
 import { type RunOrder, workflowIdOf } from '../../../jobs/ids.ts';
-import { NO_STEPS, stepKindOf, type WorkflowContext } from '../../../jobs/workflows/workflow.ts';
+import { NO_STEPS, STEP_HISTORY_MAX, type WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import { type ApplyContext, addTimer, removeTimer } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
-import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
+import { countedKindOf, keyOfStep, linkTo, runsOfStep } from '../model/workflow-branches.ts';
+import type { StepLink, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { contextOf, findWorkflow } from '../model/workflow-views.ts';
 import { listEndedWorkflow, trimWorkflows } from './workflow-retention.ts';
 
-export type Step = Omit<StepRow, 'type' | 'older'>;
+export type Step = Omit<StepRow, 'type' | 'older' | 'earlier'>;
 
 /** Returns a workflow run that has an unfinished step, and which retention therefore keeps. */
 export function workflowRow(state: State, id: string): WorkflowRow {
@@ -26,8 +27,14 @@ export function workflowRow(state: State, id: string): WorkflowRow {
   return row;
 }
 
-export function stepRow(state: State, workflow: string, job: string): StepRow | undefined {
-  return state.get<StepRow>(keys.step(workflow, job));
+/** Returns undefined if the branch, by default the main one, has not reached the job. */
+export function stepRow(state: State, workflow: string, job: string, branch?: string): StepRow | undefined {
+  const step = state.get<StepRow>(keys.step(workflow, job, branch));
+  return step?.isVacant === true ? undefined : step;
+}
+
+export function linkedStep(state: State, workflow: string, link: StepLink): StepRow {
+  return state.get<StepRow>(keyOfStep(workflow, link)) as StepRow;
 }
 
 export function isUnfinished({ state }: Pick<StepRow, 'state'>): boolean {
@@ -62,7 +69,7 @@ export function createWorkflow(
 
 /** Adds or replaces a job's step. */
 export function putStep(applying: ApplyContext, id: string, step: Step): void {
-  putSteps(applying, id, [[stepRow(applying.state, id, step.job), step]]);
+  putSteps(applying, id, [[applying.state.get<StepRow>(keys.step(id, step.job, step.branch)), step]]);
 }
 
 /** Like `putStep`, for several jobs whose stored steps the caller has read. */
@@ -77,20 +84,29 @@ export function putSteps(
   let row = workflow;
   for (const [before, step] of changes) {
     const older = before === undefined ? row.newestStep : before.older;
-    state.put(keys.step(id, step.job), { type: 'step', ...step, older });
-    if (before !== undefined) counts[stepKindOf(before)] -= 1;
-    counts[stepKindOf(step)] += 1;
+    state.put(keys.step(id, step.job, step.branch), { type: 'step', ...step, ...keptOf(before, step), older });
+    if (before !== undefined) counts[countedKindOf(before)] -= 1;
+    counts[countedKindOf(step)] += 1;
     row = withDeadline(step, {
       ...row,
       counts,
       notifying: row.notifying + Number(step.isNotifying === true) - Number(before?.isNotifying === true),
       matching: row.matching + Number(step.match !== undefined) - Number(before?.match !== undefined),
-      newestStep: before === undefined ? step.job : row.newestStep,
+      newestStep: before === undefined ? linkTo(step) : row.newestStep,
+      ...(step.branch === undefined ? {} : { hasBranches: true }),
     });
   }
   // After an edit, a join may be waiting for a parent that this workflow run will never reach.
   const mayBeStuck = counts.active + row.notifying === 0 && counts.waiting > row.matching;
   storeWorkflow(applying, mayBeStuck && pendingWork(row) < pendingWork(workflow) ? withReview(row) : row);
+}
+
+/** A step keeps its role and its history. If it loses its outcome, its run is added to the history. */
+function keptOf(before: StepRow | undefined, step: Step): Pick<StepRow, 'earlier' | 'opensBranch'> {
+  if (before === undefined) return {};
+  const isReset = !isUnfinished(before) && (isUnfinished(step) || step.isVacant === true);
+  const earlier = isReset ? runsOfStep(before).slice(-STEP_HISTORY_MAX) : (before.earlier ?? []);
+  return { ...(earlier.length === 0 ? {} : { earlier }), ...(before.opensBranch && { opensBranch: true }) };
 }
 
 function pendingWork({ counts, notifying, matching }: WorkflowRow): number {
@@ -99,7 +115,7 @@ function pendingWork({ counts, notifying, matching }: WorkflowRow): number {
 
 /** Starts or restarts the review of all steps, which also finds the next deadline. */
 export function withReview({ deadlineMs: _deadlineMs, ...row }: WorkflowRow): WorkflowRow {
-  return { ...row, cursor: row.newestStep as string };
+  return { ...row, cursor: row.newestStep as StepLink };
 }
 
 export function withDeadline({ untilMs }: Pick<StepRow, 'untilMs'>, row: WorkflowRow): WorkflowRow {

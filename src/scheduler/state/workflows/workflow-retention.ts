@@ -8,6 +8,7 @@ import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
 import { type ApplyContext, addTimer, jobRow, removeTimer } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { keys } from '../model/row-keys.ts';
+import { keyOfStep } from '../model/workflow-branches.ts';
 import {
   type EndedWorkflowRow,
   type StepRow,
@@ -76,14 +77,14 @@ function dropListed({ state, work }: ApplyContext, key: string): boolean {
   work.steps += ROWS_PER_WORKFLOW;
   // A retried workflow run is listed again when it ends.
   if (workflow?.listed === key) {
-    for (let job = workflow.newestStep; job !== null; work.steps += 1) {
+    for (let link = workflow.newestStep; link !== null; work.steps += 1) {
       if (work.steps >= ROWS_PER_ENTRY) {
-        state.put(keys.workflow(id), { ...workflow, newestStep: job, isDropped: true });
+        state.put(keys.workflow(id), { ...workflow, newestStep: link, isDropped: true });
         return false;
       }
-      const { older }: StepRow = state.get<StepRow>(keys.step(id, job)) as StepRow;
-      state.delete(keys.step(id, job));
-      job = older;
+      const { older }: StepRow = state.get<StepRow>(keyOfStep(id, link)) as StepRow;
+      state.delete(keyOfStep(id, link));
+      link = older;
     }
     state.remove(keys.workflowStart(workflow.createdMs, id), { type: 'workflow-start' });
     state.delete(keys.workflow(id));
