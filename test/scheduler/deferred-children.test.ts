@@ -114,7 +114,7 @@ test('the waiting children of one job do not delay those of another', () => {
   machine.put({ name: 'other' });
   const child = machine.put({ name: 'after-other', after: ['other'] });
   finish();
-  machine.node('n2', { slots: 1 });
+  machine.node('n2', { slots: 1_000 });
   const started = machine.submit({ type: 'run-job', name: 'other' });
 
   machine.finish(`${started.type === 'run' && started.run.id}-0-1`, 'succeeded');

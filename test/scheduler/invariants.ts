@@ -64,6 +64,12 @@ function checkCounts(machine: Machine, rows: ReadonlyMap<string, StateRow>): voi
   const { messages } = meta;
   const undelivered = (messages?.undeliveredNext ?? 0) - (messages?.undeliveredFirst ?? 0);
   assert.equal(count('message'), (messages?.due ?? 0) + undelivered, 'messages are counted');
+  const aside = [...rows.values()].filter((row) => row.type === 'request' && row.isAside === true).length;
+  checkRequests(machine, count('request') - aside);
+  checkKeys(rows);
+  checkLines(rows);
+  checkBatches(rows);
+  const due = [...rows.values()].filter((row) => row.type === 'status' && row.nextMs !== null).length;
   assert.equal(count('due'), due, 'the due index has nothing else');
   const checked = [...rows.values()].filter((row) => row.type === 'status' && row.checkMs !== null).length;
   assert.equal(count('check'), checked, 'each check belongs to a job');

@@ -75,6 +75,7 @@ export function apply(
   else if (command.type === 'gathered') for (const one of command.commands) applyContainedRequest(applying, one);
   else contain(applying, undefined, () => applyInternal(applying, command));
   notifyChildren(applying);
+  state.endEntry();
   return applying.events;
 }
 

@@ -39,6 +39,7 @@ import type {
 } from './queue-rows.ts';
 import type { RecordCounts, RecordRow } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
+import type { IndexRow } from './sorted-index.ts';
 import type { ParentRunEnd, StatusRow } from './status-row.ts';
 import type { WorkflowRows } from './workflow-rows.ts';
 
@@ -385,6 +386,7 @@ export interface EndedRow {
 export type StateRow =
   | MetaRow
   | NameRow
+  | IndexRow
   | JobRow
   | StatusRow
   | OrphansRow
