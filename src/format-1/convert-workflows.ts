@@ -1,6 +1,6 @@
 /**
  * Converts the cluster-wide list of pending triggers. It becomes the list of a uid that no job has, which is drained
- * before any job's own. Workflow runs, steps and joins are valid as they are.
+ * before any job's own. Workflow runs, steps and joins are valid as they are, but joins need an index.
  */
 import { CONVERTED_LIST, triggerTimerOf } from '../scheduler/state/dependencies/trigger-lists.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
@@ -28,4 +28,10 @@ export function convertTriggerList(bounds: OldTriggerBounds | undefined): Conver
     row: { type: 'triggers', first: bounds.first, next: bounds.next, timerMs: 0 },
     timer: { id: triggerTimerOf(CONVERTED_LIST), atMs: 0 },
   };
+}
+
+/** Returns the index entry for the `join/…` row with this key. */
+export function indexEntryOfJoin(key: string): { readonly index: string; readonly entry: string } {
+  const cut = key.lastIndexOf('/');
+  return { index: keys.joins(keys.uidAtEnd(key.slice(0, cut))), entry: key.slice(cut + 1) };
 }

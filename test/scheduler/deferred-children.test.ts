@@ -113,9 +113,9 @@ test('the waiting children of one job do not delay those of another', () => {
   const { machine, finish } = setup(2);
   machine.put({ name: 'other' });
   const child = machine.put({ name: 'after-other', after: ['other'] });
-  finish();
-  machine.node('n2', { slots: 1_000 });
+  machine.node('n2', { slots: 1 });
   const started = machine.submit({ type: 'run-job', name: 'other' });
+  finish();
 
   machine.finish(`${started.type === 'run' && started.run.id}-0-1`, 'succeeded');
 

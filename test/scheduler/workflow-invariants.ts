@@ -4,6 +4,7 @@ import { isFinished } from '../../src/jobs/run.ts';
 import { NO_STEPS } from '../../src/jobs/workflows/workflow.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { entriesOf } from '../../src/scheduler/state/model/sorted-index.ts';
 import { countedKindOf, linkTo } from '../../src/scheduler/state/model/workflow-branches.ts';
 import { WORKFLOW_LISTS, type WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
@@ -23,6 +24,14 @@ export function checkWorkflows(rows: Rows): void {
   }
   assert.equal(count('step'), steps, 'each step belongs to a workflow run');
   assert.equal(count('workflow-start'), workflows.length, 'each workflow run is indexed');
+  const slots = [...rows.keys()]
+    .filter((key) => key.startsWith('joins/'))
+    .flatMap((key) =>
+      [...entriesOf({ get: (page) => rows.get(page) as never }, key)].map(
+        (slot) => `${key.replace('joins', 'join')}/${slot}`,
+      ),
+    );
+  assert.deepEqual(slots.sort(), [...rows.keys()].filter((key) => key.startsWith('join/')).sort(), 'slots are indexed');
   let triggers = 0;
   for (const [key, list] of rows) {
     if (list.type !== 'triggers') continue;

@@ -278,3 +278,36 @@ test('a waiting join does not start with a substitute for its own parent', () =>
 
   assert.deepEqual(active('d'), []);
 });
+
+test('deleting a join ends its waiting steps, for more dates than fit into one entry', () => {
+  const { start, end, submit, steps, machine, uid, check } = graph({
+    x: '',
+    y: '',
+    d: { after: ['x', 'y'], afterMatch: 'date' },
+  });
+  const ids = Array.from({ length: 40 }, (_, days) =>
+    start('x', { scheduledAtMs: machine.nowMs - (days + 1) * DAY_MS }),
+  );
+  for (const id of ids) end('x', 'succeeded', id);
+  const deleted = uid('d');
+
+  submit({ type: 'delete-job', name: 'd' });
+  machine.apply({ type: 'purge', nowMs: machine.nowMs, uid: deleted });
+  check();
+
+  for (const id of ids) assert.equal(steps(id)['d'], 'skipped removed');
+});
+
+test('deleting a join ends the steps that wait for a parent with a common ancestor', () => {
+  const { start, end, submit, steps } = graph({ r: '', x: '', q: 'r', p: 'r, x', d: 'p, q' });
+  const ids = [1, 2].map(() => {
+    const id = start('r');
+    start('x');
+    for (const job of 'rqx') end(job);
+    return id;
+  });
+
+  submit({ type: 'delete-job', name: 'd' });
+
+  for (const id of ids) assert.equal(steps(id)['d'], 'skipped removed');
+});

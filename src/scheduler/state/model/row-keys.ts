@@ -55,6 +55,8 @@ export const keys = {
   /** A space sorts before any character of an escaped name, so a job's branches are adjacent. */
   step: (workflow: string, job: string, branch?: string) =>
     `step/${pathOfWorkflow(workflow)}/${escaped(job)}${branch === undefined ? '' : ` ${branch}`}`,
+  /** The sorted index of a job's slots in `join/…`. */
+  joins: (uid: string) => `joins/${uidKey(uid)}`,
   join: (uid: string, slot: Slot) => `join/${uidKey(uid)}/${slot}`,
   workflows: (uid: string) => `workflows/${uidKey(uid)}`,
   endedWorkflow: (uid: string, list: WorkflowList, number: number) =>

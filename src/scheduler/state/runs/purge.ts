@@ -24,6 +24,7 @@ import { endWait } from '../queue/job-queue.ts';
 import { dropKey } from '../queue/key-turns.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
+import { purgeJoin } from '../workflows/matching.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';
 import { trimWorkflows } from '../workflows/workflow-retention.ts';
 import { removeRun } from './transitions.ts';
@@ -88,7 +89,7 @@ const ROWS_OF_DELAYED = 4;
 /** Performs one purge step, or returns null when done. `removed` estimates the number of rows. */
 function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: PurgeRow; removed: number } | null {
   const { state } = applying;
-  const payloadRows = purgePayload(applying, uid);
+  const payloadRows = purgeJoin(applying, uid) || purgePayload(applying, uid);
   if (payloadRows > 0) return { rest: row, removed: payloadRows };
   if (row.openHead !== null) {
     const part = shrinkLargeRun(applying, uid, row.openHead);

@@ -15,11 +15,13 @@ import type { JobRow } from '../model/rows.ts';
 import { NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
 import type { JoinRow, Slot, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { parentRunOf } from './join.ts';
+import { reviewWorkflowsOf } from './steps.ts';
 
 /** How long a step waits for parents from other workflow runs, unless its job has `after_timeout`. */
 export const MATCH_TIMEOUT_MS = 7 * DAY_MS;
 /** The id of a `join/` row's timer is `<uid>-d<slot>`. A minus sign in a day would be taken for a separator. */
 const TIMER_PREFIX = 'd';
+const ROWS_WITH_TIMER = 3;
 
 export function slotOf(state: State, { afterMatch, afterWindowMs }: Job, workflow: WorkflowRow): Slot {
   if (afterMatch === 'newest' && !isOutdated(state, workflow)) return 'newest';
@@ -100,6 +102,7 @@ export function storeSlot(
   if (arrived.length === 0) return;
   const untilMs = Math.max(beforeMs, loggedMs + (job.afterTimeoutMs ?? MATCH_TIMEOUT_MS));
   state.put(keys.join(uid, slot), { type: 'join', arrived, untilMs });
+  state.index(keys.joins(uid)).add(String(slot));
   addTimer(applying, `${uid}-${TIMER_PREFIX}${slot}`, untilMs);
 }
 
@@ -126,6 +129,17 @@ export function recordForSchedule(applying: ApplyContext, row: JobRow, workflow:
   storeSlot(applying, row, 'newest', arrived);
 }
 
+/** Removes one slot of a deleted job, and ends the steps that wait in it. Returns roughly the rows changed; 0 when done. */
+export function purgeJoin(applying: ApplyContext, uid: string): number {
+  const { state } = applying;
+  const slot = state.has(keys.job(uid)) ? undefined : (state.index(keys.joins(uid)).first() as Slot | undefined);
+  if (slot === undefined) return 0;
+  const arrived = runsInSlot(state, uid, slot);
+  reviewWorkflowsOf(applying, arrived);
+  deleteJoin(applying, uid, slot);
+  return ROWS_WITH_TIMER * (1 + arrived.length);
+}
+
 export function isJoinTimer(id: string): boolean {
   return partsOfRun(id)[1].startsWith(TIMER_PREFIX);
 }
@@ -146,5 +160,6 @@ function deleteJoin(applying: ApplyContext, uid: string, slot: Slot): number {
   if (row === undefined) return 0;
   removeTimer(applying, `${uid}-${TIMER_PREFIX}${slot}`, row.untilMs);
   applying.state.delete(keys.join(uid, slot));
+  applying.state.index(keys.joins(uid)).delete(String(slot));
   return row.untilMs;
 }

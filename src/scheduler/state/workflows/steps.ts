@@ -157,7 +157,7 @@ export function withoutTimer(applying: ApplyContext, { timerMs, ...row }: Workfl
   return row;
 }
 
-/** Call when a job is deleted, with its newest parent runs. Its other waiting steps end with their next review. */
+/** Call when a job is deleted, with the parent runs of each slot. Its other waiting steps end with their next review. */
 export function reviewWorkflowsOf(applying: ApplyContext, runs: readonly ParentRunEnd[]): void {
   for (const { workflow: id } of runs) {
     const row = id === undefined ? undefined : findWorkflow(applying.state, id);
