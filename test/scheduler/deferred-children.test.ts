@@ -11,7 +11,7 @@ const CHILDREN = 300;
 
 function setup(runs: number) {
   const machine = new Machine();
-  machine.node('n1', { slots: runs });
+  machine.node('n1', { slots: runs + 1 });
   const parent = machine.put({ name: 'parent' });
   const children = Array.from({ length: CHILDREN }, (_, place) =>
     machine.put({ name: `child-${place}`, schedule: '', parentJob: 'parent', concurrency: 'allow' }),
@@ -113,7 +113,6 @@ test('the waiting children of one job do not delay those of another', () => {
   const { machine, finish } = setup(2);
   machine.put({ name: 'other' });
   const child = machine.put({ name: 'after-other', after: ['other'] });
-  machine.node('n2', { slots: 1 });
   const started = machine.submit({ type: 'run-job', name: 'other' });
   finish();
 
