@@ -150,3 +150,18 @@ test('run again keeps the logical time if the workflow run is no longer retained
   const { workflow } = end('b');
   assert.deepEqual([workflow?.id === first.workflow?.id, workflow?.logicalMs], [false, first.workflow?.logicalMs]);
 });
+
+test('run again is refused until the children have been notified of the failure', () => {
+  const children = Array.from({ length: 50 }, (_, at) => [`child-${at}`, 'a']);
+  const { start, active, machine, check } = graph({ a: '', ...Object.fromEntries(children) });
+  const id = start('a');
+  const run = active('a')[0]?.id as string;
+  machine.finish(`${run}-0-1`, 'failed');
+  const again = () => machine.submit({ type: 'settle-failures', name: 'a', action: 'replay', runs: [run] });
+
+  const early = again();
+  check();
+  again();
+
+  assert.deepEqual([early.type === 'refused' && early.code, active('a', id).length], ['overloaded', 1]);
+});
