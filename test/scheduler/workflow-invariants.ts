@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { partsOfRun } from '../../src/jobs/ids.ts';
-import { isFinished } from '../../src/jobs/run.ts';
 import { NO_STEPS } from '../../src/jobs/workflows/workflow.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { hasEnded } from '../../src/scheduler/state/model/run-row.ts';
 import { entriesOf } from '../../src/scheduler/state/model/sorted-index.ts';
 import { countedKindOf, linkTo } from '../../src/scheduler/state/model/workflow-branches.ts';
 import { WORKFLOW_LISTS, type WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { stepsOf } from '../../src/scheduler/state/model/workflow-views.ts';
+import { timersIn } from './queue-invariants.ts';
 
 type Rows = ReadonlyMap<string, StateRow>;
 
@@ -36,7 +37,10 @@ export function checkWorkflows(rows: Rows): void {
   for (const [key, list] of rows) {
     if (list.type !== 'triggers') continue;
     const uid = keys.uidAtEnd(key);
-    assert.ok(list.first < list.next && rows.has(keys.later(list.timerMs ?? -1, `${uid}-t`)), `${key} will continue`);
+    assert.ok(
+      list.first < list.next && timersIn(rows).some(([id, atMs]) => id === `${uid}-t` && atMs === list.timerMs),
+      `${key} will continue`,
+    );
     for (let number = list.first; number < list.next; number += 1) assert.ok(rows.has(keys.trigger(uid, number)));
     triggers += list.next - list.first;
   }
@@ -44,7 +48,7 @@ export function checkWorkflows(rows: Rows): void {
   let listed = 0;
   let timers = workflows.filter(({ timerMs }) => timerMs !== undefined).length + count('join') + count('triggers');
   for (const row of all) {
-    if (row.type === 'run' && row.workflow !== undefined && !isFinished(row.state)) {
+    if (row.type === 'run' && row.workflow !== undefined && !hasEnded(row)) {
       const step = rows.get(keys.step(row.workflow.id, row.job, row.workflow.branch));
       assert.ok(step?.type === 'step' && step.run === row.id && step.state === 'active', `${row.id} is a step`);
     }
@@ -53,7 +57,7 @@ export function checkWorkflows(rows: Rows): void {
     if (row.timerMs !== undefined) timers += 1;
   }
   assert.equal(count('ended-workflow'), listed, 'the lists of ended workflow runs have no gaps');
-  const stored = [...rows.keys()].filter((key) => /^later\/.*-.*-(w\w{26}|x|t|d\w+)$/.test(key));
+  const stored = timersIn(rows).filter(([id]) => /-(w\w{26}|x|t|d\w+)$/.test(id));
   assert.equal(stored.length, timers, 'each timer belongs to a workflow run, a list or a join');
 }
 
@@ -67,7 +71,7 @@ function checkWorkflow(rows: Rows, workflow: WorkflowRow, notifying: readonly st
   for (const step of steps) {
     counts[countedKindOf(step)] += 1;
     const run = step.state === 'active' ? rows.get(keys.run(...partsOfRun(step.run ?? ''))) : undefined;
-    assert.equal(step.state === 'active', run?.type === 'run' && !isFinished(run.state), `${step.job} has its run`);
+    assert.equal(step.state === 'active', run?.type === 'run' && !hasEnded(run), `${step.job} has its run`);
     assert.ok(step.match === undefined || step.untilMs !== undefined, `${step.job} does not wait for ever`);
     assert.ok(step.untilMs === undefined || timerMs !== undefined, `${step.job} has a timer`);
     assert.ok(workflow.cursor !== undefined || (timerMs ?? 0) <= (step.untilMs ?? Infinity), `${step.job} expires`);
@@ -78,7 +82,10 @@ function checkWorkflow(rows: Rows, workflow: WorkflowRow, notifying: readonly st
   const matching = steps.filter(({ match }) => match !== undefined).length;
   assert.deepEqual([workflow.notifying, workflow.matching], [marked.length, matching]);
   assert.equal(endedMs === null, counts.waiting + counts.active + marked.length > 0, `${id} ends with its last step`);
-  assert.ok(timerMs === undefined || rows.has(keys.later(timerMs, id)), `${id} has its timer`);
+  assert.ok(
+    timerMs === undefined || timersIn(rows).some((timer) => timer[0] === id && timer[1] === timerMs),
+    `${id} has its timer`,
+  );
   const willContinue = counts.active + marked.length > 0 || timerMs !== undefined;
   assert.ok(endedMs !== null || willContinue, `${id} is not stuck`);
   return steps.length;

@@ -8,7 +8,7 @@ import { CAUSE } from '../../src/jobs/run.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { isOutdated } from '../../src/scheduler/state/model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../../src/scheduler/state/model/workflow-rows.ts';
 import { JobGraph } from './job-graph.ts';

@@ -3,7 +3,8 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { logicalDayOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow, RunRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow, NameRow } from '../../scheduler/state/model/rows.ts';
+import { stateOfRun } from '../../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd, StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import type { JoinRow, StepRow, StepRun, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
@@ -47,7 +48,7 @@ export function jobNamed(reader: DiskReader, name: string): JobRow | undefined {
 
 export function explainStep(reader: DiskReader, workflow: WorkflowRow, merged: MergedStep): ExplainedStep {
   const stateOf = ({ state, run }: Pick<StepRow, 'state' | 'run'>): StepView['state'] =>
-    state !== 'active' ? state : (reader.get<RunRow>(keys.run(...partsOfRun(run as string)))?.state ?? 'pending');
+    state !== 'active' ? state : (stateOfRun(reader, run as string) ?? 'pending');
   const step = { ...merged, history: merged.history.map((one) => ({ ...one, state: stateOf(one) })) };
   const { state, run, after = [] } = step;
   if (state === 'active') return { ...step, state: stateOf(step), blockers: [] };

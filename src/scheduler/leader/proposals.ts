@@ -25,7 +25,6 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'fire',
   'assign',
   'end-delays',
-  'end-backoffs',
   'open-session',
   'close-session',
   'note-executors',

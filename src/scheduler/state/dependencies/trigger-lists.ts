@@ -6,8 +6,9 @@
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
-import { type ApplyContext, addTimer, jobRow, removeTimer, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
 import { contain } from '../core/quarantine.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { StepEnd, TriggerListRow, TriggerRow } from '../model/workflow-rows.ts';
@@ -32,10 +33,6 @@ export function appendTrigger(applying: ApplyContext, uid: string, ended: StepEn
 
 export function triggerTimerOf(uid: string): string {
   return `${uid}-${TIMER_SUFFIX}`;
-}
-
-export function isTriggerTimer(id: string): boolean {
-  return partsOfRun(id)[1] === TIMER_SUFFIX;
 }
 
 export function onTriggerTimer(applying: ApplyContext, id: string): void {

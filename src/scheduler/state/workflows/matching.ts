@@ -6,8 +6,9 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { DAY_MS, logicalDayOf } from '../../../jobs/workflows/workflow.ts';
-import { type ApplyContext, addTimer, patchStatus, removeTimer, statusRow } from '../core/apply-context.ts';
+import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
 import { isNeeded } from '../dependencies/parent-runs.ts';
 import { newestFire } from '../history/fires.ts';
 import { keys } from '../model/row-keys.ts';
@@ -138,10 +139,6 @@ export function purgeJoin(applying: ApplyContext, uid: string): number {
   reviewWorkflowsOf(applying, arrived);
   deleteJoin(applying, uid, slot);
   return ROWS_WITH_TIMER * (1 + arrived.length);
-}
-
-export function isJoinTimer(id: string): boolean {
-  return partsOfRun(id)[1].startsWith(TIMER_PREFIX);
 }
 
 /** Deletes the parent runs of a slot that has found no match. Their steps have their own deadlines. */

@@ -1,6 +1,7 @@
 /** Resets steps for a retry. They keep their workflow run, and the parent runs that they got from other ones. */
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { type ApplyContext, patchRun } from '../core/apply-context.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import { patchRun } from '../core/run-store.ts';
 import { branchAfter, branchNamed, branchOf, keyOfStep, linkTo } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { contextOf, stepsOf } from '../model/workflow-views.ts';
