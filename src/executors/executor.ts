@@ -6,7 +6,7 @@
  *   execute ──► executor actor ──► executor (shell, http, function) ──► run host, own process
  *      finish ◄── outbox ◄──────── ended ◄────────────┘
  */
-import type { Excuse, ExecutionOutcome, RetryHint } from '../jobs/execution.ts';
+import type { Excuse, ExecutionOutcome, ReasonCode, RetryHint } from '../jobs/execution.ts';
 import type { Json } from '../jobs/job.ts';
 import type { RunState } from '../jobs/run.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
@@ -79,6 +79,8 @@ export interface Task {
   readonly workflow?: TaskWorkflow;
   /** The batch whose end started this run. */
   readonly batch?: EndedBatch;
+  /** The headers that the run was enqueued with. Older builds ignore them. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** W3C Trace Context parent for the attempt's own spans. Absent if tracing is off. */
   readonly traceparent?: string;
 }
@@ -88,10 +90,12 @@ export interface Ending {
   readonly outcome: ExecutionOutcome;
   /** A short explanation such as `exit status 3`, `memory limit` or `run host died`; may be empty. */
   readonly reason: string;
+  /** If absent, as from an older build's run host, `reasonCodeOf` supplies it. */
+  readonly reasonCode?: ReasonCode;
   readonly exitCode: number | null;
   /** A signal name such as `SIGKILL`. */
   readonly signal: string | null;
-  /** JSON text of at most 64 KiB; null if there is no result or the attempt failed. */
+  /** JSON text of at most 1 MiB; null if there is no result or the attempt failed. */
   readonly result: string | null;
   readonly retryInMs?: RetryHint;
   readonly excuse?: Excuse;

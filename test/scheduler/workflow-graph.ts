@@ -15,8 +15,7 @@ export const DAY_MS = 24 * HOUR_MS;
 export function settle(machine: Machine): void {
   for (let rounds = 0; ; rounds += 1) {
     const { nowMs } = machine;
-    const timers = [...machine.rows().keys()].filter((key) => key.startsWith('later/')).map((key) => key.split('/'));
-    const ids = timers.filter(([, atMs]) => Number(atMs) <= nowMs).map(([, , id]) => id as string);
+    const ids = machine.timers().flatMap(([id, atMs]) => (atMs <= nowMs ? [id] : []));
     if (ids.length === 0) return;
     assert.ok(rounds < 1_000, `these timers fire without end: ${ids}`);
     machine.apply({ type: 'end-delays', nowMs, ids: ids.slice(0, COMMAND_ITEMS_MAX) });

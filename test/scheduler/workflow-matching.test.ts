@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { awaitsParents } from '../../src/scheduler/state/dependencies/parent-runs.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
-import { NOON_MS } from './machine.ts';
+import { NOON_MS, type SeenRun } from './machine.ts';
 import { DAY_MS, graph, HOUR_MS, parentRuns } from './workflow-graph.ts';
 
 /** Two independent parents, a join and its child. The test starts at noon. */
@@ -204,7 +203,7 @@ function scheduled(job: Partial<Job> = {}) {
     jobs.advance(NOON_MS + HOUR_MS - jobs.machine.nowMs);
     jobs.fire('invoices');
     const { state } = jobs.machine;
-    return awaitsParents(state, jobs.machine.job(jobs.uid('invoices')), jobs.active('invoices')[0] as RunRow);
+    return awaitsParents(state, jobs.machine.job(jobs.uid('invoices')), jobs.active('invoices')[0] as SeenRun);
   };
   const load = (outcome: 'succeeded' | 'failed', scheduledAtMs?: number) => {
     jobs.start('load', scheduledAtMs === undefined ? {} : { scheduledAtMs });

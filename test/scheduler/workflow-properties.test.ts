@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { triggersOf } from '../../src/jobs/triggers.ts';
+import { hasEnded, reasonOf } from '../../src/scheduler/state/model/run-row.ts';
 import { isOutdated } from '../../src/scheduler/state/model/workflow-branches.ts';
 import { stepRow } from '../../src/scheduler/state/workflows/steps.ts';
 import { pick, SEED } from '../helpers/seed.ts';
@@ -42,7 +43,7 @@ function play(random: Random, isEdited: boolean) {
   const endOne = () => {
     const run = pick(
       random,
-      runs().filter((row) => row.finishedMs === null && row.reason !== 'overlap'),
+      runs().filter((row) => !hasEnded(row) && reasonOf(row) !== 'overlap'),
     );
     if (run === undefined) return false;
     // The run's parents in its own workflow run are the current runs of their steps.
@@ -79,7 +80,7 @@ function play(random: Random, isEdited: boolean) {
     withWorkflow((workflow) => random() < 0.5 && submit({ type: 'cancel-workflow', workflow })),
     () => {
       const run = pick(random, runs());
-      if (run?.finishedMs === null) submit({ type: 'stop-run', run: run.id });
+      if (run && !hasEnded(run)) submit({ type: 'stop-run', run: run.id });
       else if (run) submit({ type: 'settle-failures', name: run.job, action: 'replay', runs: [run.id] });
     },
     ...(isEdited

@@ -167,7 +167,7 @@ test('the workflow runs of a deleted root are removed after an hour', () => {
   advance(2 * HOUR_MS);
 
   assert.deepEqual(
-    [...machine.rows().keys()].filter((key) => /workflow|step|later/.test(key)),
+    [...machine.rows().keys()].filter((key) => /workflow|step|later|timers|trigger/.test(key)),
     [],
   );
 });

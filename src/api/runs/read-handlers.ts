@@ -2,6 +2,7 @@
 
 import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
+import { fullJob } from '../../jobs/job.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
@@ -24,7 +25,14 @@ import {
   warningHeader,
   whileWaiting,
 } from '../request.ts';
-import { writeExecution, writeInstantOrNull, writeListedRun, writeOverrides, writeRun } from '../view-json.ts';
+import {
+  writeExecution,
+  writeInstantOrNull,
+  writeListedRun,
+  writeOverrides,
+  writeRun,
+  writeRunOptions,
+} from '../view-json.ts';
 import { runAsSupplied } from './payload-policy.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import { RunExplainer } from './run-explainer.ts';
@@ -51,13 +59,15 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
   const next_try_at = writeInstantOrNull(found.nextTryMs ?? null);
   const telling = decisiveAttempt(found.executions, ({ state }) => state);
   const explanation = await new RunExplainer(context).fields({ run: found.run, telling });
+  const job = found.run.change && (await backend.jobToRun(found.run.job, false))?.job;
   return {
     status: 200,
     headers: indexHeader(found.index),
     body: {
       ...writeRun(found.run),
+      ...writeRunOptions(found.run),
       ...explanation,
-      ...writeOverrides(runAsSupplied(context, found.run)),
+      ...writeOverrides(runAsSupplied(context, found.run), job && fullJob(job)),
       next_try_at,
       executions,
     },
@@ -120,8 +130,8 @@ async function listBusy(context: ApiContext, _request: ApiRequest): Promise<ApiR
 
 export async function writeFinishedRun(context: ApiContext, ended: FinishedRun): Promise<JsonOut> {
   const executions = await writeExecutions(context, ended.executions, null, ARRIVAL_MS);
-  const { id, state, reason, workflow } = ended.run;
-  return { id, state, reason, workflow: workflow?.id, executions };
+  const { id, state, phase, reason, workflow } = ended.run;
+  return { id, state, phase, reason, workflow: workflow?.id, executions };
 }
 
 async function writeExecutions(

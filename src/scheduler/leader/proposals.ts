@@ -25,6 +25,7 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'fire',
   'assign',
   'end-delays',
+  'stage-result',
   'open-session',
   'close-session',
   'note-executors',

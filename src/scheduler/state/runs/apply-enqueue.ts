@@ -13,15 +13,7 @@ import {
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
-import {
-  type Applied,
-  type ApplyContext,
-  jobRow,
-  refused,
-  runRow,
-  StaleCommand,
-  secretsFlag,
-} from '../core/apply-context.ts';
+import { type Applied, type ApplyContext, jobRow, refused, runRow, StaleCommand } from '../core/apply-context.ts';
 import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
 import { admitPayload, completePayload } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
@@ -244,7 +236,7 @@ function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, 
     parents,
     isFilling,
   });
-  return Object.assign(requestOf(applying, row, cause), given, change && secretsFlag(change), runOptionsOf(terms));
+  return Object.assign(requestOf(applying, row, cause), given, runOptionsOf(terms));
 }
 
 function createRequestedRun(

@@ -32,6 +32,7 @@ import { endStepOfRun } from '../workflows/end-steps.ts';
 import { purgeJoin } from '../workflows/matching.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';
 import { trimWorkflows } from '../workflows/workflow-retention.ts';
+import { deleteResult } from './stored-results.ts';
 
 /** Approximate number of rows that one entry removes. */
 const REMOVED_PER_ENTRY = 200;
@@ -216,5 +217,6 @@ export function dropRun(applying: ApplyContext, run: RunRow): void {
       state.delete(keys.execution(...partsOfRun(run.id), ordinal, attempt));
   }
   releasePayload(applying, run);
+  deleteResult(applying, run);
   deleteRun(applying, run.id);
 }
