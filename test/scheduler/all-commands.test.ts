@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
-import type { Command } from '../../src/scheduler/state/model/command.ts';
+import { COMMAND_ITEMS_MAX, type Command } from '../../src/scheduler/state/model/command.ts';
 import { assertBounded } from './count-rows.ts';
-import { LARGEST, largeMachine } from './largest-entries.ts';
+import { LARGEST, largeMachine, largestEndOfBackoffs } from './largest-entries.ts';
 
 /** The most that a run may have; each takes three rows, and such runs are rare. */
 const BY_TARGETS: ReadonlySet<string> = new Set<Command['type']>(['run-job', 'stop-run']);
@@ -26,3 +26,12 @@ for (const [type, make] of Object.entries(LARGEST))
     const answered = machine.events.find((event) => event.type === 'answered');
     assert.equal(answered?.result.type === 'refused', type === 'refuse');
   });
+
+test('the largest entry that ends backoffs looks at a bounded number of rows', () => {
+  const machine = largeMachine();
+  const command = largestEndOfBackoffs(machine);
+
+  assertBounded(machine, 'end-delays', () => void machine.apply(command), ROWS_MAX);
+
+  assert.equal(machine.state.meta.lanes, COMMAND_ITEMS_MAX);
+});

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { ATTEMPTS_PER_ENTRY_MAX } from '../../src/scheduler/state/history/large-run.ts';
-import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { WaitRow } from '../../src/scheduler/state/model/run-row.ts';
 import { summarizeRun } from '../../src/scheduler/state/notifications/run-summary.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
@@ -19,7 +17,7 @@ function setup(changes: Partial<Job> = {}) {
   assert.ok(completed.type === 'command' && completed.command.type === 'run-job');
   machine.apply({ ...completed.command, targets });
   const run = machine.openRuns(machine.uid('job') as string)[0]?.id as string;
-  const wait = (ordinal: number) => machine.state.get<WaitRow>(keys.wait(run, ordinal));
+  const wait = (ordinal: number) => machine.wait(run, ordinal);
   /** Whatever waits is looked at when the leader would. */
   const pass = (ms: number) => {
     const untilMs = machine.nowMs + ms;
@@ -42,7 +40,7 @@ test('a run on all nodes waits for one that is busy as long as it takes, and goe
 
   pass(5 * HOUR_MS);
 
-  assert.deepEqual([wait(0)?.attempt, wait(1), machine.run(run)?.openTargets], [2, undefined, 1]);
+  assert.deepEqual([wait(0)?.attempt, wait(1), machine.run(run)?.tally?.open], [2, undefined, 1]);
   machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: 0, targets: [targets[0]] }] });
   machine.finish(`${run}-0-2`, 'succeeded');
   assert.equal(machine.run(run)?.state, 'succeeded');

@@ -54,8 +54,7 @@ test('work that has failed says whether another attempt follows, and when at the
 
     machine.finish(`${run}-0-1`, 'failed', { reason: 'busy', ...(retryInMs === undefined ? {} : { retryInMs }) });
 
-    const wait = [...machine.rows().values()].find((row) => row.type === 'wait');
-    const fromMs = wait?.type === 'wait' ? wait.fromMs : undefined;
+    const fromMs = machine.wait(run, 0)?.fromMs;
     assert.equal(fromMs === undefined ? null : fromMs - machine.nowMs, expected);
     assert.equal(machine.run(run)?.state, expected === null ? 'failed' : 'running');
     checkState(machine);

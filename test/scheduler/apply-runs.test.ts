@@ -3,8 +3,7 @@ import { test } from 'node:test';
 import { type ExecutionOutcome, UNKNOWN_FINISH } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { Target } from '../../src/scheduler/state/model/command.ts';
-import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { WaitRow } from '../../src/scheduler/state/model/run-row.ts';
+import type { Wait } from '../../src/scheduler/state/model/run-row.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
 
@@ -16,7 +15,7 @@ function setup(changes: Partial<Job> = {}, nodes = 1) {
   machine.nowMs += MINUTE_MS;
   machine.fire(uid, targets);
   const run = `${uid}-s${machine.nowMs}`;
-  const wait = (ordinal: number | null) => machine.state.get<WaitRow>(keys.wait(run, ordinal));
+  const wait = (ordinal: number | null) => machine.wait(run, ordinal);
   const assign = (ordinal: number | null, to: readonly Target[]) =>
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal, targets: to }] });
   const expire = (ordinal: number | null) =>
@@ -109,7 +108,7 @@ test('a failed attempt is tried again on its node after 1, 2, 4 … at most 30 s
   const delays: number[] = [];
   for (let attempt = 1; attempt <= 7; attempt += 1) {
     machine.finish(`${run}-0-${attempt}`, attempt % 2 === 0 ? 'failed' : 'timed-out');
-    const waiting = wait(0) as WaitRow;
+    const waiting = wait(0) as Wait;
     assert.equal(waiting.node, 'n0');
     assert.equal(waiting.endMs, waiting.fromMs + 10 * MINUTE_MS);
     delays.push(waiting.fromMs - machine.nowMs);
@@ -156,7 +155,7 @@ test('a refused attempt is placed again, costs no retry and counts nowhere', () 
   const { machine, uid, run, target, wait, assign } = setup({ retries: 0, targets: 1 });
 
   machine.finish(`${run}-0-1`, 'refused');
-  const waiting = wait(0) as WaitRow;
+  const waiting = wait(0) as Wait;
   assert.deepEqual([waiting.node, waiting.attempt, waiting.tries], [null, 2, 0]);
   assert.deepEqual(machine.ledger(uid), ['open 1 12:01:00']);
   machine.nowMs = waiting.fromMs;

@@ -7,7 +7,7 @@ const ROWS_MAX = 2_000;
 /** How many rows an entry looks at or changes. */
 export function countRows({ state }: Machine, act: () => void): number {
   let rows = 0;
-  const methods = ['get', 'has', 'put', 'create', 'delete', 'remove'] as const;
+  const methods = ['get', 'has', 'put', 'create', 'replace', 'delete', 'remove', 'removeUnread'] as const;
   for (const name of methods) {
     const method = state[name].bind(state) as (...given: unknown[]) => unknown;
     Object.assign(state, {

@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
-import { isFinished } from '../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../src/jobs/runs/enqueue-options.ts';
 import type { ManyRuns, Result } from '../../src/scheduler/state/model/intent.ts';
-import type { BatchRow, TimerRow } from '../../src/scheduler/state/model/queue-rows.ts';
+import type { BatchRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { pick, SEED } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
@@ -33,14 +32,8 @@ function run(
   return result;
 }
 
-/** What the leader would find in the index. */
-function dueIds(machine: Machine): string[] {
-  const isDue = (key: string) => key.startsWith('later/') && Number(key.split('/')[1]) <= machine.nowMs;
-  return [...machine.rows().keys()].filter(isDue).map((key) => key.split('/')[2] as string);
-}
-
 function endDelays(machine: Machine): void {
-  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: dueIds(machine) });
+  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: machine.dueTimerIds() });
 }
 
 test('a delayed run waits for its time alone, and for a place after that', () => {
@@ -192,7 +185,7 @@ test('a key is free when its time is over, even if the leader has no time to say
 
   assert.equal(during, id);
   assert.notEqual(after, id);
-  assert.deepEqual([dueIds(machine), machine.state.meta.later], [[], 1], 'only the new time of the key is left');
+  assert.deepEqual([machine.dueTimerIds(), machine.state.meta.later], [[], 1], 'only the new time of the key is left');
   checkState(machine);
 });
 
@@ -446,12 +439,8 @@ test('whatever happens, rows and counts of delayed runs and keys fit together', 
     for (let at = 0; at < 100; at += 1) {
       step(machine, random);
       checkState(machine);
-      for (const [key, row] of machine.rows())
-        if (row.type === 'run' && isFinished(row.state))
-          assert.deepEqual([row.ahead, row.behind], [undefined, undefined], `${key} has ended, and stands in no line`);
     }
-    const later = [...machine.rows().values()].filter((row): row is TimerRow => row.type === 'later');
-    assert.equal(later.length, machine.state.meta.later ?? 0);
+    assert.equal(machine.timers().length, machine.state.meta.later ?? 0);
   }
 });
 

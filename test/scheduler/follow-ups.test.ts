@@ -7,7 +7,7 @@ import { patchStatus } from '../../src/scheduler/state/core/apply-context.ts';
 import type { ManyRuns } from '../../src/scheduler/state/model/intent.ts';
 import type { BatchRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow, WaitRow } from '../../src/scheduler/state/model/run-row.ts';
+import type { RunRow, Wait } from '../../src/scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../src/scheduler/state/queue/blocker.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS } from './machine.ts';
@@ -42,11 +42,8 @@ function setup(job: Partial<Job> = {}, report: Partial<Job> = {}) {
     machine.nowMs += ms;
     for (let round = 0; ; round += 1) {
       assert.ok(round < 100, 'the timers come to rest');
-      const due = [...machine.rows().keys()].filter(
-        (key) => key > 'later/' && key < keys.endOf('later', machine.nowMs),
-      );
-      if (due.length === 0) return checkState(machine);
-      const ids = due.map((key) => key.split('/')[2] as string);
+      const ids = machine.dueTimerIds();
+      if (ids.length === 0) return checkState(machine);
       for (const _leader of [1, 2]) machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids });
     }
   };
@@ -83,7 +80,7 @@ test('a follow-up waits until a pause ends, and does not hold up a manual run', 
     machine.nowMs += 1;
     machine.submit({ type: 'set-pause', of: { type: 'all' }, pause: isOn ? { untilMs: null, reason: '' } : null });
   };
-  const waitOf = (id: string) => machine.state.get<WaitRow>(keys.wait(id, null)) as WaitRow;
+  const waitOf = (id: string) => machine.wait(id) as Wait;
   const blockers = (ids: readonly string[]) =>
     ids.map((id) => blockerOf(machine.state, machine.run(id) as RunRow, waitOf(id), { nowMs: machine.nowMs }));
   end(enqueue(1).ids[0]);

@@ -287,9 +287,9 @@ test('a new leader reads no waiting run but the first of each lane', (context) =
   failOver(server);
   finish(server);
 
-  const read = get.mock.calls.map((call) => call.arguments[0]).filter((key) => key.startsWith('wait/'));
-  assert.ok(new Set(read).size <= 3, `${new Set(read).size} waits were read`);
-  assert.ok(scan.mock.calls.every((call) => call.arguments[0].from !== 'wait/'));
+  const read = get.mock.calls.map((call) => call.arguments[0]).filter((key) => key.startsWith('run/'));
+  assert.ok(new Set(read).size <= 3, `${new Set(read).size} runs were read`);
+  assert.ok(scan.mock.calls.every((call) => !call.arguments[0].from.startsWith('run/')));
   assert.deepEqual(started(server), runs.slice(0, 2));
 });
 

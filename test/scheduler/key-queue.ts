@@ -29,16 +29,14 @@ export function keyQueue(fields: Partial<Job> = {}, { slots = 8 } = {}) {
   };
   const enqueueMany = (concurrencyKey: string, length: number): string[] =>
     Array.from({ length }, () => enqueue({ concurrencyKey }));
-  const attempts = (): string[] =>
-    [...machine.rows().keys()].flatMap((key) => (key.startsWith('open/') ? [key.slice('open/'.length)] : []));
   /** Those of `runs` that have an attempt on a node. */
   const running = (runs: readonly string[]): string[] => {
     checkState(machine);
-    const open = attempts();
+    const open = machine.openAttempts();
     return runs.filter((run) => open.some((attempt) => attempt.startsWith(run)));
   };
   const finish = (runs: readonly string[], outcome: ExecutionOutcome = 'succeeded'): void => {
-    const ended = attempts().filter((attempt) => runs.some((run) => attempt.startsWith(run)));
+    const ended = machine.openAttempts().filter((attempt) => runs.some((run) => attempt.startsWith(run)));
     server.from({ type: 'finish', node: 'n1', boot: 1, finishes: ended.map((one) => makeFinish(one, outcome)) });
     pass(100);
   };

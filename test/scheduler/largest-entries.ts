@@ -247,6 +247,19 @@ export const LARGEST: Entries = {
   },
 };
 
+/** The other large `end-delays` entry: each timer ends a backoff of a different job. */
+export function largestEndOfBackoffs(machine: Machine): Command {
+  nodes(machine, 1);
+  const ids = many(COMMAND_ITEMS_MAX, (place) => {
+    machine.put({ name: `job-${place}`, retries: 1 });
+    const run = runOf(machine, `job-${place}`);
+    machine.finish(`${run}-0-1`, 'failed');
+    return `${run}.0`;
+  });
+  machine.nowMs += MINUTE_MS;
+  return { type: 'end-delays', nowMs: machine.nowMs, ids };
+}
+
 const WISHES = many(100, () => ({
   happenings: ['failed', 'missed', 'slow', 'started'] as const,
   labels: {},

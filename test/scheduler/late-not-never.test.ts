@@ -27,7 +27,7 @@ function setup(slots = 1) {
   /** Ends what runs, one after another, until nothing does. Each takes so long. */
   const work = (tookMs: number) => {
     let ended = 0;
-    for (let open = openOn(); open.length > 0; open = openOn()) {
+    for (let open = machine.openAttempts(); open.length > 0; open = machine.openAttempts()) {
       pass(tookMs);
       for (const execution of open) finish(execution, 'succeeded');
       ended += open.length;
@@ -35,7 +35,6 @@ function setup(slots = 1) {
     }
     return ended;
   };
-  const openOn = () => [...machine.rows().keys()].flatMap((key) => (key.startsWith('open/') ? [key.slice(5)] : []));
   const stateOf = (id: string) => machine.run(id)?.state;
   return { server, machine, pass, run, finish, work, stateOf };
 }
@@ -325,7 +324,7 @@ test('a backfill that was queued behind another run keeps waiting after the next
   assert.equal(stateOf(backfill), 'running');
 });
 
-test('expected failure: an accepted run of a default job waits for its only agent, however long that is away', () => {
+test('an accepted run of a default job waits for its only agent, however long that is away', () => {
   const { server, machine, pass, run, finish, stateOf } = setup();
   put(server, {});
   const accepted = run('job');
@@ -338,9 +337,36 @@ test('expected failure: an accepted run of a default job waits for its only agen
   server.hello('n1', { boot: 2 });
   pass(2 * SECOND_MS);
 
-  assert.throws(
-    () => assert.deepEqual([stateOf(accepted), machine.run(accepted)?.reason], ['running', '']),
-    { actual: ['missed', 'no-target'] },
-    'if the bug is fixed, keep only the inner assertion, rename this test, and delete test/sim/expected-failure.ts',
-  );
+  assert.deepEqual([stateOf(accepted), machine.run(accepted)?.reason], ['running', '']);
+  checkState(machine);
 });
+
+for (const returning of [['n1'], ['n1', 'n2'], ['n1', 'n2', 'n3']])
+  test(`an accepted run whose two agents left before it started runs later on ${returning.join(', ')}`, () => {
+    const { server, machine, pass, run, stateOf } = setup();
+    server.hello('n2');
+    pass(2 * SECOND_MS, ['n1', 'n2']);
+    put(server, {});
+    const accepted = run('job');
+    for (const ordinal of [0, 1]) {
+      const { id = '', node = '' } = machine.execution(accepted, ordinal, 1) ?? {};
+      server.beat(node, { isDraining: true });
+      server.from({ type: 'finish', node, boot: 1, finishes: [makeFinish(id, 'refused', { reason: 'draining' })] });
+      server.leave(node);
+    }
+    pass(130 * SECOND_MS, []);
+    assert.equal(stateOf(accepted), 'pending');
+
+    // The pause lets all agents register before the run is placed.
+    server.submit({ type: 'set-pause', of: { type: 'all' }, pause: { untilMs: null, reason: '' } });
+    for (const node of returning) server.hello(node, { boot: 2 });
+    pass(2 * SECOND_MS, returning);
+    server.submit({ type: 'set-pause', of: { type: 'all' }, pause: null });
+    pass(2 * SECOND_MS, returning);
+    const attempts = machine.openAttempts();
+    checkState(machine);
+    for (const attempt of attempts) machine.finish(attempt, 'succeeded');
+
+    assert.deepEqual([attempts.length, stateOf(accepted)], [returning.length, 'succeeded']);
+    checkState(machine);
+  });

@@ -10,6 +10,7 @@ import { fc, pick, testRandom } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NOON_MS, SECOND_MS, schedules } from './machine.ts';
+import { waitsIn } from './queue-invariants.ts';
 
 const NAMES = ['ann', 'bob', 'cid'];
 const SCHEDULES = ['* * * * * *', '*/7 * * * * *', '@every 3s', '@minutely', '@manually', '@at 2026-01-01T12:00:30Z'];
@@ -120,10 +121,8 @@ function randomTargets(machine: Machine, random: Random) {
 }
 
 function finishSome(machine: Machine, random: Random): void {
-  const open = [...machine.rows().values()].flatMap((row) =>
-    row.type === 'execution' && row.state === 'assigned' ? [row.id] : [],
-  );
-  const finishes = open
+  const finishes = machine
+    .openAttempts()
     .filter(() => random() < 0.7)
     .map((execution) => makeFinish(execution, pick(random, OUTCOMES), { finishedAtMs: machine.nowMs }));
   if (random() < 0.1) finishes.push(makeFinish('0-1-s1-0-1', 'succeeded'));
@@ -132,8 +131,8 @@ function finishSome(machine: Machine, random: Random): void {
 
 function placeSome(machine: Machine, random: Random): void {
   const { nowMs } = machine;
-  const rows = [...machine.rows()];
-  const waits = rows.flatMap(([, row]) => (row.type === 'wait' ? [{ run: row.run, ordinal: row.ordinal }] : []));
+  const rows = machine.rows();
+  const waits = waitsIn(rows).map(({ run, ordinal }) => ({ run, ordinal }));
   if (random() < 0.5) machine.apply({ type: 'expire', nowMs, waits });
   else {
     const items = waits.map((wait) => ({ ...wait, targets: randomTargets(machine, random) }));

@@ -257,6 +257,16 @@ export class Machine {
     });
   }
 
+  /** The IDs of the assigned, unfinished attempts. */
+  openAttempts(): string[] {
+    const attempts = [...this.rows().values()].map((row) => (row.type === 'run' ? row.attempt : row));
+    return attempts.flatMap((row) => (row?.type === 'execution' && row.state === 'assigned' ? row.id : [])).sort();
+  }
+
+  dueTimerIds(): string[] {
+    return this.timers().flatMap(([id, atMs]) => (atMs <= this.nowMs ? id : []));
+  }
+
   /** All timers, the earliest first. */
   timers(): (readonly [id: string, atMs: number])[] {
     return timersIn(this.rows()).sort(([, left], [, right]) => left - right);

@@ -393,8 +393,7 @@ test('many long runs are looked at in turn, a few at a time', () => {
     const uid = machine.put({ name: `job-${at}`, schedule: '0 * * * * *', notify });
     machine.nowMs += MINUTE_MS;
     machine.fire(uid, [target]);
-    const execution = `${machine.openRuns(uid)[0]?.id}-0-1`;
-    open.set(execution, machine.state.get<OpenRow>(keys.open(execution)) as OpenRow);
+    open.set(`${machine.openRuns(uid)[0]?.id}-0-1`, { type: 'open', ...target, assignedMs: machine.nowMs });
   }
   const slowRuns = new SlowRuns();
   const nowMs = machine.nowMs + MINUTE_MS;

@@ -48,10 +48,7 @@ function setup(changes: Partial<Job> = {}) {
     server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(execution, outcome)] });
     pass();
   };
-  const executing = (): readonly string[] =>
-    [...machine.rows().values()].flatMap((row) =>
-      row.type === 'execution' && row.state === 'assigned' && row.id.startsWith(`${uid}-`) ? [row.id] : [],
-    );
+  const executing = (): readonly string[] => machine.openAttempts().filter((id) => id.startsWith(`${uid}-`));
   /** Finishes every attempt as it starts, and returns how many ran at once at each step. */
   const drain = (): readonly number[] => {
     const counts: number[] = [];

@@ -1,4 +1,5 @@
 /** An exception in `apply` is rolled back and quarantines one job, while the other jobs keep running. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CodedError } from '../../src/base/errors.ts';
@@ -8,6 +9,7 @@ import type { Command } from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../src/scheduler/state/model/rows.ts';
+import { stateOf } from '../../src/scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, SECOND_MS } from './machine.ts';
 import { leadingServer, put, type Server } from './server.ts';
@@ -27,11 +29,12 @@ function newServer(slots?: number): Server {
 
 /** Makes the write of a matching row throw after it took effect. Returns a function that removes the bug. */
 function plantBug(context: TestContext, matches: (row: StateRow) => boolean, error = new Error('planted')) {
-  const mocks = (['put', 'create'] as const).map((method) => {
-    const original = State.prototype[method];
+  const mocks = (['put', 'create', 'replace'] as const).map((method) => {
+    const original: (key: string, row: StateRow) => unknown = State.prototype[method];
     return context.mock.method(State.prototype, method, function (this: State, key: string, row: StateRow) {
-      original.call(this, key, row);
-      if (matches(row)) throw error;
+      const result = original.call(this, key, row);
+      if (row !== null && matches(row)) throw error;
+      return result;
     });
   });
   return () => {
@@ -40,7 +43,7 @@ function plantBug(context: TestContext, matches: (row: StateRow) => boolean, err
 }
 
 const runOf = (job: string, state?: string) => (row: StateRow) =>
-  row.type === 'run' && row.job === job && (state === undefined || row.state === state);
+  row.type === 'run' && row.job === job && (state === undefined || stateOf(row) === state);
 
 function start(server: Server, name: string, terms = {}): string {
   const [answer] = server.submit({ type: 'run-job', name, terms });
@@ -67,7 +70,7 @@ test('a request that throws is rolled back, gets an error and quarantines its jo
   machine.submit(RUN_FAULTY);
   machine.flush();
   const before = machine.rows();
-  plantBug(context, (row) => row.type === 'open');
+  plantBug(context, runOf('faulty', 'running'));
 
   const result = machine.submit(RUN_FAULTY, 'second');
 
@@ -90,7 +93,7 @@ test('a server that replays the failed entry after a crash has the same state', 
   machine.put({ name: 'faulty' });
   machine.submit(RUN_FAULTY);
   machine.flush();
-  plantBug(context, (row) => row.type === 'open');
+  plantBug(context, runOf('faulty', 'running'));
   machine.submit(RUN_FAULTY);
   const hash = machine.state.rowHash();
 
@@ -191,7 +194,7 @@ test('the result of a running attempt is recorded during a quarantine that had a
   const server = newServer();
   put(server, { name: 'faulty' });
   const running = start(server, 'faulty');
-  plantBug(context, (row) => row.type === 'open');
+  plantBug(context, runOf('faulty', 'running'));
   server.submit(RUN_FAULTY);
 
   finish(server, running);

@@ -7,7 +7,7 @@ import type { PurgedKind } from '../../src/jobs/runs/queue-purge.ts';
 import type { BatchRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
-import type { RunRow, WaitRow } from '../../src/scheduler/state/model/run-row.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../src/scheduler/state/queue/blocker.ts';
 import { CANCELLED_PER_ENTRY } from '../../src/scheduler/state/runs/apply-queue-purge.ts';
 import { assertBounded } from './count-rows.ts';
@@ -74,8 +74,8 @@ test('a purge cancels the kinds of runs that it is asked to, and leaves running 
 
 test('a large purge takes bounded entries, and accounts for every run in its batch and key', () => {
   const { machine, uid, enqueue, one, purge, step, finish, stateOf } = setup();
-  const keyed = one({ key: 'k' });
   const batches = [{}, LATER, { concurrencyKey: 'a' }].map((terms) => enqueue(MANY, terms).batch);
+  const keyed = one({ key: 'k' });
 
   assertBounded(machine, 'purge-queue', () => void purge(), 6_000);
   assertBounded(machine, 'continue-purge', step, 6_000);
@@ -90,27 +90,28 @@ test('a large purge takes bounded entries, and accounts for every run in its bat
 
 test('no purged run starts before it is cancelled, and a later run does not wait for the purge', () => {
   const { machine, enqueue, one, start, purge, finish, stateOf } = setup();
-  const [oldest = ''] = enqueue(MANY).ids;
+  const newest = enqueue(MANY).ids.at(-1) as string;
   purge();
   const later = one();
-  const waitOf = (run: string) => machine.state.get<WaitRow>(keys.wait(run, null));
+  const waitOf = (run: string) => machine.wait(run);
 
-  const blocker = blockerOf(machine.state, machine.run(oldest) as RunRow, waitOf(oldest), { nowMs: machine.nowMs });
-  assert.notEqual(waitOf(later)?.lane, waitOf(oldest)?.lane);
-  start(oldest);
+  const blocker = blockerOf(machine.state, machine.run(newest) as RunRow, waitOf(newest), { nowMs: machine.nowMs });
+  assert.notEqual(waitOf(later)?.lane, waitOf(newest)?.lane);
+  start(newest);
   start(later);
 
-  assert.deepEqual([blocker, stateOf(oldest), stateOf(later)], ['purged', 'pending', 'running']);
+  assert.deepEqual([blocker, stateOf(newest), stateOf(later)], ['purged', 'pending', 'running']);
   finish();
-  assert.deepEqual([stateOf(oldest), stateOf(later)], ['cancelled', 'running']);
+  assert.deepEqual([stateOf(newest), stateOf(later)], ['cancelled', 'running']);
 });
 
 test('a run enqueued with the key of a purged run is a new run, and is not cancelled', () => {
   for (const onSameKey of ['keep', 'update', 'postpone', 'replace'] as const) {
     const { enqueue, one, purge, finish, stateOf } = setup();
-    const purged = one({ key: 'k', keyForMs: MINUTE_MS, ...LATER });
     enqueue(MANY, LATER);
+    const purged = one({ key: 'k', keyForMs: MINUTE_MS, ...LATER });
     purge();
+    assert.equal(stateOf(purged), 'delayed');
 
     const later = one({ key: 'k', onSameKey, ...LATER });
 
@@ -125,9 +126,10 @@ test('what a run was when the purge began decides, even if its delay ends meanwh
     ['waiting', 'pending'],
   ] as const) {
     const { machine, enqueue, one, purge, finish, stateOf } = setup();
-    const run = one(LATER);
     enqueue(MANY, only === 'delayed' ? LATER : { concurrencyKey: 'a' });
+    const run = one(LATER);
     purge(only);
+    assert.equal(stateOf(run), 'delayed');
 
     machine.nowMs += MINUTE_MS;
     machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [run] });
@@ -151,11 +153,11 @@ test('an attempt that was running when the purge began is retried if it fails', 
 
 test('a purge continues if the run at its cursor is stopped, and ends if its job is deleted', () => {
   const { machine, uid, enqueue, purge, step, finish } = setup();
-  enqueue(MANY);
+  const { ids } = enqueue(MANY);
   enqueue(MANY);
   purge();
 
-  machine.submit({ type: 'stop-run', run: `${uid}-${machine.status(uid).purge?.cursor?.next}` });
+  machine.submit({ type: 'stop-run', run: ids[CANCELLED_PER_ENTRY] as string });
   step();
   assert.equal(machine.status(uid).openRuns, 2 * (MANY - CANCELLED_PER_ENTRY) - 1);
   machine.submit({ type: 'delete-job', name: 'job' });
@@ -163,6 +165,56 @@ test('a purge continues if the run at its cursor is stopped, and ends if its job
   while (machine.state.has(keys.purge(uid))) machine.apply({ type: 'purge', nowMs: machine.nowMs, uid });
   finish();
   assert.equal(machine.state.meta.waits, 0);
+});
+
+test('a purge cancels a selected run that gets the turn of its key meanwhile', () => {
+  const { machine, uid, enqueue, one, start, purge, finish, end } = setup();
+  const running = start(one({ concurrencyKey: 'a' }));
+  const next = enqueue(MANY, { concurrencyKey: 'a' }).ids[CANCELLED_PER_ENTRY] as string;
+  purge('waiting');
+
+  end(running, 'succeeded');
+  start(next);
+
+  assert.equal(machine.run(next)?.on, 'slot');
+  finish();
+  assert.equal(machine.status(uid).purge?.cancelled, MANY);
+});
+
+test('a purge goes back for a selected run that loses the turn of its key meanwhile', () => {
+  const { machine, enqueue, one, start, purge, finish, stateOf } = setup({ keyConcurrency: 3 });
+  start(one({ concurrencyKey: 'a' }));
+  enqueue(MANY);
+  const selected = one({ concurrencyKey: 'a' });
+  purge();
+  const later = one({ concurrencyKey: 'a' });
+
+  machine.put({ targets: 1, keepRuns: 1_000, keyConcurrency: 1 });
+  start(later);
+
+  assert.equal(machine.run(selected)?.on, 'key');
+  finish();
+  assert.deepEqual([stateOf(selected), stateOf(later)], ['cancelled', 'pending']);
+});
+
+test('a run whose backoff ends during a purge is cancelled only if retrying runs were selected', () => {
+  for (const [only, expected] of [
+    ['retrying', 'cancelled'],
+    ['waiting', 'waiting'],
+  ] as const) {
+    const { machine, enqueue, one, start, purge, finish, end } = setup(RETRIED);
+    const { ids } = enqueue(CANCELLED_PER_ENTRY + 1);
+    const run = one();
+    for (const failing of only === 'retrying' ? [...ids, run] : [run]) end(start(failing), 'failed');
+    purge(only);
+    assert.equal(machine.run(run)?.phase, 'retrying');
+
+    machine.nowMs += MINUTE_MS;
+    machine.endBackoffs([{ run, ordinal: 0 }]);
+
+    finish();
+    assert.equal(machine.run(run)?.phase, expected);
+  }
 });
 
 test('a second purge may widen the first, but not replace it with another kind', () => {
@@ -190,8 +242,8 @@ function serverWithBacklog(runs: number) {
 
 test('the leader finishes a purge, also after a failover, and a client that waits for a run is answered', () => {
   const { server, uid } = serverWithBacklog(600);
-  const oldest = server.machine.openRuns(uid).at(-1)?.id ?? '';
-  const waited = server.awaitRun(oldest, MINUTE_MS);
+  const newest = server.machine.openRuns(uid)[0]?.id ?? '';
+  const waited = server.awaitRun(newest, MINUTE_MS);
   server.refuse = ({ type }) => (type === 'continue-purge' ? 'not-leader' : null);
   server.submit({ type: 'purge-queue', name: 'job', only: null });
   server.advance(SECOND_MS);
@@ -271,6 +323,16 @@ test('an ephemeral job stays while a failure of an accepted run is kept', () => 
 
   finish();
   assert.equal(machine.uid('job'), undefined);
+});
+
+test('an ephemeral job stays after its first success if an earlier failure is kept', () => {
+  const { machine, uid, one, start, end, finish } = setup({ ephemeral: true, keepFailuresForMs: MINUTE_MS });
+  end(start(one()), 'failed');
+
+  end(start(one()), 'succeeded');
+
+  finish();
+  assert.deepEqual([machine.uid('job'), machine.status(uid).failedRuns], [uid, 1]);
 });
 
 test('an ephemeral job is deleted when its last kept failure expires, or its history is deleted', () => {

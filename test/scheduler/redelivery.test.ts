@@ -7,7 +7,7 @@ import { FREE_ATTEMPTS_MAX } from '../../src/jobs/runs/retry.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
-import type { WaitRow } from '../../src/scheduler/state/model/run-row.ts';
+import { headsOf, idsIn, SECTION } from '../../src/scheduler/state/model/run-index.ts';
 import { checkState } from './invariants.ts';
 import { Machine } from './machine.ts';
 
@@ -43,11 +43,27 @@ test('an undelivered run returns its units, and waits ahead of later runs', () =
   finish(1, 'refused', UNDELIVERED);
 
   checkState(machine);
-  const { ahead, behind } = machine.state.get<WaitRow>(keys.wait(run, null)) as WaitRow;
-  assert.deepEqual([machine.run(run)?.state, ahead, behind !== undefined], ['pending', undefined, true]);
+  const [head] = headsOf(machine.state, uid, 'lanes');
+  assert.deepEqual([machine.run(run)?.state, head?.run, machine.state.meta.lanes], ['pending', run, 1]);
   assert.deepEqual([machine.state.limits[0]?.used, runCounts(machine.status(uid)).waiting], [0, 2]);
   assign();
   assert.deepEqual([machine.execution(run, 0, 2)?.tries, machine.state.limits[0]?.used], [0, 1]);
+});
+
+test('undelivered runs return to their positions by age, in whatever order they are refused', () => {
+  const { machine, uid, run: first, target } = assigned();
+  const [second = '', third = '', waiting] = [1, 2, 3].map(() => {
+    machine.nowMs += 1_000;
+    machine.submit({ type: 'run-job', name: 'job' });
+    return machine.openRuns(uid)[0]?.id;
+  });
+  const items = [second, third].map((run) => ({ run, ordinal: null, targets: [target] }));
+  machine.apply({ type: 'assign', nowMs: machine.nowMs, items });
+
+  for (const run of [second, first, third]) machine.finish(`${run}-0-1`, 'refused', UNDELIVERED);
+
+  const queue = [...idsIn(machine.state, uid, { prefix: SECTION.lanes })].map(({ run }) => run);
+  assert.deepEqual(queue, [first, second, third, waiting]);
 });
 
 test('a run that is pending again can be cancelled', () => {
@@ -65,13 +81,13 @@ test('a run that workers keep refusing backs off', () => {
 
   const phases = [1, 2, 3, 4, 5, 6].map((attempt) => {
     finish(attempt, 'refused', UNDELIVERED);
-    const phase = machine.state.get<WaitRow>(keys.wait(run, null))?.phase;
+    const phase = machine.run(run)?.phase;
     assign();
     return phase;
   });
 
   checkState(machine);
-  assert.deepEqual(phases, ['ready', 'ready', 'ready', 'ready', 'ready', 'backoff']);
+  assert.deepEqual(phases, ['waiting', 'waiting', 'waiting', 'waiting', 'waiting', 'retrying']);
 });
 
 test('a run that backs off after refusals is purged as retrying, which is how it is counted', () => {
@@ -97,7 +113,7 @@ test('a run that has started stays running when its retry is undelivered', () =>
 
   finish(2, 'refused', UNDELIVERED);
 
-  assert.deepEqual([machine.run(run)?.state, machine.state.get<WaitRow>(keys.wait(run, 0))?.tries], ['running', 1]);
+  assert.deepEqual([machine.run(run)?.state, machine.wait(run, 0)?.tries], ['running', 1]);
 });
 
 test('a run cannot snooze for ever', () => {
@@ -116,7 +132,7 @@ test('an attempt that is lost alone uses up a retry', () => {
 
   finish(1, 'lost');
 
-  assert.equal(machine.state.get<WaitRow>(keys.wait(run, 0))?.tries, 1);
+  assert.equal(machine.wait(run, 0)?.tries, 1);
 });
 
 test('a late success replaces the retry, but a late failure does not', () => {

@@ -110,3 +110,21 @@ test('a delayed run begins although raft has refused the first entry that was to
 
   assert.deepEqual([stateOf(server, run), server.commands('end-delays').length], ['running', 2]);
 });
+
+test("one job's 10,000 due timers do not delay another job's timer", () => {
+  const server = setup();
+  const flood = put(server, { name: 'flood', executor: 'worker', executorConfig: null });
+  const runs = Array(200).fill({ terms: { delayMs: SECOND_MS } });
+  for (let part = 0; part < 50; part += 1) server.submit({ type: 'run-jobs', name: 'flood', runs, isLast: true });
+  const run = delay(server, 2 * SECOND_MS);
+  server.isHolding = true;
+  server.advance(3 * SECOND_MS, ['n1']);
+
+  for (let entries = 0; entries < 2; entries += 1) {
+    server.releaseSome(server.held.length);
+    server.advance(LOOSE_MS, ['n1']);
+  }
+
+  assert.equal(stateOf(server, run), 'pending');
+  assert.equal(server.machine.status(flood).delayedRuns, 9_601);
+});

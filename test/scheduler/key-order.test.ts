@@ -1,0 +1,44 @@
+/** The order of a concurrency key's runs, and what their waiting costs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { keyQueue } from './key-queue.ts';
+import { MINUTE_MS, SECOND_MS } from './machine.ts';
+
+const ABSENT = { tags: { device: 'offline' } };
+
+test('delayed runs of a key that fall due together execute in the order of their requests', () => {
+  const { enqueue, pass, running, finish } = keyQueue();
+  const runs = Array.from({ length: 40 }, () => enqueue({ concurrencyKey: 'a', delayMs: SECOND_MS }));
+
+  pass(2 * SECOND_MS);
+
+  for (const run of runs) {
+    assert.deepEqual(running(runs), [run]);
+    finish([run]);
+  }
+});
+
+test('an idle cluster writes nothing for waiting runs with distinct keys, or for the runs behind them', () => {
+  const { server, machine, enqueueMany, pass } = keyQueue(ABSENT);
+  for (let key = 0; key < 20; key += 1) enqueueMany(`customer-${key}`, 1 + (key % 2));
+  pass();
+  const entries = server.proposed.length;
+
+  pass(11 * MINUTE_MS);
+
+  assert.deepEqual([machine.state.meta.waits, server.proposed.slice(entries)], [20, []]);
+});
+
+test('only a key whose runs need different nodes is rechecked, and overtaken after two minutes', () => {
+  const { server, enqueue, pass, running } = keyQueue();
+  const [stuck] = ['mixed', 'same', 'same'].map((concurrencyKey) => enqueue({ concurrencyKey }, ABSENT));
+  pass(MINUTE_MS);
+  const overtaking = enqueue({ concurrencyKey: 'mixed' });
+  pass(55 * SECOND_MS);
+  assert.deepEqual(running([overtaking]), []);
+
+  pass(10 * SECOND_MS);
+
+  const rechecked = server.commands('expire').flatMap(({ waits }) => waits.map(({ run }) => run));
+  assert.deepEqual([rechecked, running([overtaking])], [[stuck], [overtaking]]);
+});
