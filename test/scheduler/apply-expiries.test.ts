@@ -99,8 +99,7 @@ test('a run on hundreds of nodes that fails since a retry is given up tells of t
   machine.nowMs += 2 * HOUR_MS;
   machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run, ordinal: 40 }] });
 
-  const row = machine.run(run);
-  assert.ok(row !== undefined);
+  const row = machine.storedRun(run);
   const { state, node, exitCode, attempts } = summarizeRun(machine.state, row);
   assert.deepEqual([state, node, exitCode, attempts], ['partially-failed', 'n40', 7, 1]);
 });

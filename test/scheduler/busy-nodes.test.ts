@@ -71,8 +71,7 @@ test('a time is skipped once the job goes on at all nodes', () => {
 
 test('a time is skipped if the open runs have more targets than one entry can look at', () => {
   const { machine, uid, fire, first } = setup();
-  const run = machine.run(first);
-  assert.ok(run !== undefined);
+  const run = machine.storedRun(first);
   machine.state.put(keys.run(...partsOfRun(first)), { ...run, targets: RUN_TARGETS_MAX + 1 });
 
   fire();

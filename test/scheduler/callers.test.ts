@@ -6,7 +6,6 @@ import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
 import { jobView, runView } from '../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { Machine, makeJob, SECOND_MS } from './machine.ts';
 
 const ANN: Caller = { door: 'http', name: 'ann@laptop', address: '10.0.0.7' };
@@ -58,7 +57,7 @@ test('a run by hand keeps who started and who stopped it, a scheduled one only w
 
   for (const id of [byHand, scheduled]) machine.submit({ type: 'stop-run', run: id });
 
-  const views = [byHand, scheduled].map((id) => runView(machine.run(id) as RunRow));
+  const views = [byHand, scheduled].map((id) => runView(machine.storedRun(id)));
   assert.deepEqual(
     views.map(({ by, stoppedBy }) => [by, stoppedBy]),
     [

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../src/scheduler/state/queue/blocker.ts';
 import { FrozenMachine } from './frozen-machine.ts';
 import { checkState, rowsOf } from './invariants.ts';
@@ -97,7 +96,7 @@ test('runs that waited for a slot do not exceed key_rate by starting together', 
 test('a run behind its key is blocked by the key while all turns are taken, and then by the rate', () => {
   const { machine, enqueueMany, finish } = keyQueue({ keyRate: { count: 1, perMs: MINUTE_MS } });
   const [first = '', second = ''] = enqueueMany('a', 2);
-  const blocker = () => blockerOf(machine.state, machine.run(second) as RunRow, undefined, { nowMs: machine.nowMs });
+  const blocker = () => blockerOf(machine.state, machine.storedRun(second), undefined, { nowMs: machine.nowMs });
   const before = blocker();
 
   finish([first]);

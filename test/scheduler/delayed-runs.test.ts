@@ -473,7 +473,7 @@ test('a run that the put of a job asks for has the delay, the key and the priori
   endDelays(machine);
 
   const [run, ...others] = runs;
-  assert.deepEqual([run?.state, run?.key, run?.priority, others], ['delayed', 'customer', 3, []]);
+  assert.deepEqual([run?.phase, run?.key, run?.priority, others], ['delayed', 'customer', 3, []]);
   assert.equal(machine.run(run?.id ?? '')?.state, 'pending');
   assert.equal(machine.openRuns(uid).length, 1);
   checkState(machine);

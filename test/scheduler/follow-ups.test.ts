@@ -82,7 +82,7 @@ test('a follow-up waits until a pause ends, and does not hold up a manual run', 
   };
   const waitOf = (id: string) => machine.wait(id) as Wait;
   const blockers = (ids: readonly string[]) =>
-    ids.map((id) => blockerOf(machine.state, machine.run(id) as RunRow, waitOf(id), { nowMs: machine.nowMs }));
+    ids.map((id) => blockerOf(machine.state, machine.storedRun(id), waitOf(id), { nowMs: machine.nowMs }));
   end(enqueue(1).ids[0]);
   pause(true);
   pass(1);
@@ -91,7 +91,7 @@ test('a follow-up waits until a pause ends, and does not hold up a manual run', 
   const ids = [reports()[0]?.id ?? '', manual.runs[0].run.id];
 
   assert.deepEqual(blockers(ids), ['paused', null]);
-  assert.equal(waitOf(ids[1] as string).ahead, undefined);
+  assert.equal(new Set(ids.map((id) => waitOf(id).lane)).size, 2);
   pause(false);
   assert.deepEqual(blockers(ids), [null, null]);
 });
@@ -305,7 +305,7 @@ test('a job can follow its own batch', () => {
   pass();
 
   assert.deepEqual(
-    reports().map(({ job, state }) => [job, state]),
+    reports().map(({ job, phase }) => [job, phase]),
     [['job', 'succeeded']],
   );
 });

@@ -1,3 +1,4 @@
+import { idsIn, lanePrefix } from '../../src/scheduler/state/model/run-index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
@@ -200,9 +201,9 @@ function contentsOf({ roster, open, waiting, due }: LeaderCache, machine: Machin
     waits: waiting
       .priorities(Number.MAX_SAFE_INTEGER)
       .flatMap((priority) => [...waiting.heads(priority)])
-      .flatMap(({ lane }) => [...waitsOfLane(machine.state, lane.uid, lane.id)])
+      .flatMap(({ lane }) => [...idsIn(machine.state, lane.uid, { prefix: lanePrefix(lane.id) })])
       .filter(({ run }) => machine.state.has(keys.job(run.slice(0, run.lastIndexOf('-')))))
-      .map(({ run, ordinal, attempt }) => `${run} ${ordinal} ${attempt}`)
+      .map(({ run, ordinal }) => `${run} ${ordinal} ${machine.wait(run, ordinal)?.attempt}`)
       .sort(),
     due: timesOf(due),
   };

@@ -257,6 +257,11 @@ export class Machine {
     });
   }
 
+  /** The stored row of a run that must exist. */
+  storedRun(id: string): RunRow {
+    return findRun(this.state, id) as RunRow;
+  }
+
   /** The IDs of the assigned, unfinished attempts. */
   openAttempts(): string[] {
     const attempts = [...this.rows().values()].map((row) => (row.type === 'run' ? row.attempt : row));

@@ -7,7 +7,6 @@ import type { PurgedKind } from '../../src/jobs/runs/queue-purge.ts';
 import type { BatchRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../src/scheduler/state/queue/blocker.ts';
 import { CANCELLED_PER_ENTRY } from '../../src/scheduler/state/runs/apply-queue-purge.ts';
 import { assertBounded } from './count-rows.ts';
@@ -95,7 +94,7 @@ test('no purged run starts before it is cancelled, and a later run does not wait
   const later = one();
   const waitOf = (run: string) => machine.wait(run);
 
-  const blocker = blockerOf(machine.state, machine.run(newest) as RunRow, waitOf(newest), { nowMs: machine.nowMs });
+  const blocker = blockerOf(machine.state, machine.storedRun(newest), waitOf(newest), { nowMs: machine.nowMs });
   assert.notEqual(waitOf(later)?.lane, waitOf(newest)?.lane);
   start(newest);
   start(later);

@@ -27,9 +27,8 @@ test('the message of a failed run tells of the node that failed for good, not of
       machine.finish(`${run}-${ordinal}-${attempt}`, outcome, { exitCode, finishedAtMs: machine.nowMs });
     }
 
-    const row = machine.run(run);
-    assert.ok(row !== undefined);
-    const { state, node, exitCode, attempts } = summarizeRun(machine.state, row);
+    const row = machine.storedRun(run);
+      const { state, node, exitCode, attempts } = summarizeRun(machine.state, row);
     assert.deepEqual([state, node, exitCode, attempts], ['partially-failed', `n${bad + 1}`, 5, 2]);
   }
 });
@@ -47,7 +46,6 @@ test('a run on several nodes has ended when the last of them says, in whatever o
   for (const [ordinal, minutes] of [2, 7, 4].entries())
     machine.finish(`${run}-${ordinal}-1`, 'succeeded', { finishedAtMs: beganMs + minutes * MINUTE_MS });
 
-  const row = machine.run(run);
-  assert.ok(row !== undefined);
+  const row = machine.storedRun(run);
   assert.equal(endOfRun(machine.state, row), beganMs + 7 * MINUTE_MS);
 });

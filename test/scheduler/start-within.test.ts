@@ -60,7 +60,7 @@ test('times that `catch_up: all` runs after a downtime wait until they have run,
       .openRuns(uid)
       .filter(({ scheduledAtMs }) => machine.nowMs - (scheduledAtMs ?? 0) > MINUTE_MS);
     assert.deepEqual(
-      caughtUp.map(({ startByMs }) => startByMs - machine.nowMs),
+      caughtUp.map(({ startByMs = NEVER_MS }) => startByMs - machine.nowMs),
       Array(8).fill(withinMs),
     );
   }
