@@ -128,3 +128,20 @@ test("one job's 10,000 due timers do not delay another job's timer", () => {
   assert.equal(stateOf(server, run), 'pending');
   assert.equal(server.machine.status(flood).delayedRuns, 9_601);
 });
+
+test('a backoff ends while backpressure holds delayed runs, since the backlog may wait for its units', () => {
+  const server = setup();
+  server.submit({ type: 'set-limit', name: 'db', units: 1 });
+  put(server, { name: 'remind', limits: { db: 1 }, retries: 1, targets: 1 });
+  const runs = [0, 0, 500].map((delayMs) => delay(server, delayMs));
+  const phases = () => runs.map((run) => server.machine.run(run)?.phase);
+  server.submit({ type: 'set-settings', settings: { pendingRunsMax: 1 } });
+
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(`${runs[0]}-0-1`, 'failed')] });
+  server.advance(10 * SECOND_MS, ['n1']);
+  assert.deepEqual(phases(), ['running', 'waiting', 'delayed']);
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(`${runs[0]}-0-2`, 'succeeded')] });
+  server.advance(2 * SECOND_MS, ['n1']);
+
+  assert.deepEqual(phases(), ['succeeded', 'running', 'waiting']);
+});

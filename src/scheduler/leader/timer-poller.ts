@@ -25,6 +25,8 @@ export class TimerPoller {
   /** Those owners, by their next timer. */
   readonly #continued = new DeadlineQueue();
   readonly #changed = new Set<string>();
+  /** Owners with due timers that were skipped because of backpressure. */
+  readonly #skipped = new Set<string>();
   #isEnding = false;
 
   constructor(state: State, leader: Proposer, aheadMs: number) {
@@ -35,7 +37,7 @@ export class TimerPoller {
 
   restart(): void {
     this.#index.restart();
-    for (const owners of [this.#cursors, this.#continued, this.#changed]) owners.clear();
+    for (const owners of [this.#cursors, this.#continued, this.#changed, this.#skipped]) owners.clear();
     this.#isEnding = false;
   }
 
@@ -48,12 +50,16 @@ export class TimerPoller {
 
   /** When to poll next; infinite if only an event can create work. */
   get nextMs(): number {
-    if (!this.#hasTimers || !this.#mayPropose) return Number.POSITIVE_INFINITY;
+    if (!this.#hasTimers || this.#isEnding) return Number.POSITIVE_INFINITY;
     return Math.min(this.#index.nextMs, this.#continued.nextMs);
   }
 
   poll(nowMs: number): void {
     const leader = this.#leader;
+    if (!this.#hasBackpressure) {
+      for (const owner of this.#skipped) this.#rewind(owner, '');
+      this.#skipped.clear();
+    }
     for (const owner of this.#changed) this.#schedule(owner);
     this.#changed.clear();
     if (!this.#hasTimers) return;
@@ -62,7 +68,7 @@ export class TimerPoller {
       (handle) => afterRead(leader, handle),
       () => leader.pollSoon(),
     );
-    if (!this.#mayPropose) return;
+    if (this.#isEnding) return;
     const continued = this.#continued.take(nowMs, COMMAND_ITEMS_MAX / 2);
     const owners = [...continued, ...this.#index.upcoming.take(nowMs, COMMAND_ITEMS_MAX - continued.length)];
     const ids = this.#takeInTurns(owners, nowMs);
@@ -84,8 +90,11 @@ export class TimerPoller {
       const entry = this.#next(owner);
       if (entry === undefined || partsOfTimer(entry)[1] > nowMs) continue;
       this.#cursors.set(owner, `${entry}\0`);
-      if (ids.push(partsOfTimer(entry)[0]) === COMMAND_ITEMS_MAX) break;
-      turns.push(owner);
+      const [id] = partsOfTimer(entry);
+      // A backoff ends regardless: its run may hold the units that the whole backlog waits for.
+      if (this.#hasBackpressure && !id.includes('.')) this.#skipped.add(owner);
+      else ids.push(id);
+      if (turns.push(owner) === owners.length + COMMAND_ITEMS_MAX) break;
     }
     return ids;
   }
@@ -112,7 +121,7 @@ export class TimerPoller {
     return (this.#state.meta.later ?? 0) > 0;
   }
 
-  get #mayPropose(): boolean {
-    return !this.#isEnding && !isDiskScarce(this.#state) && mayReleaseDelayed(this.#state);
+  get #hasBackpressure(): boolean {
+    return isDiskScarce(this.#state) || !mayReleaseDelayed(this.#state);
   }
 }
