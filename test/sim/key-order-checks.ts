@@ -5,7 +5,7 @@
  */
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
-import { placementKey } from '../../src/jobs/run.ts';
+import { placementKey } from '../../src/jobs/runs/run-executor.ts';
 import { hasEnded, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import type { Write } from './row-writes.ts';
 import { check } from './violation.ts';
