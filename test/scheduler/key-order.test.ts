@@ -4,8 +4,6 @@ import { test } from 'node:test';
 import { keyQueue } from './key-queue.ts';
 import { MINUTE_MS, SECOND_MS } from './machine.ts';
 
-const ABSENT = { tags: { device: 'offline' } };
-
 test('delayed runs of a key that fall due together execute in the order of their requests', () => {
   const { enqueue, pass, running, finish } = keyQueue();
   const runs = Array.from({ length: 40 }, () => enqueue({ concurrencyKey: 'a', delayMs: SECOND_MS }));
@@ -19,7 +17,7 @@ test('delayed runs of a key that fall due together execute in the order of their
 });
 
 test('an idle cluster writes nothing for waiting runs with distinct keys, or for the runs behind them', () => {
-  const { server, machine, enqueueMany, pass } = keyQueue(ABSENT);
+  const { server, machine, enqueueMany, pass } = keyQueue({ executor: 'worker', executorConfig: null });
   for (let key = 0; key < 20; key += 1) enqueueMany(`customer-${key}`, 1 + (key % 2));
   pass();
   const entries = server.proposed.length;
@@ -30,8 +28,12 @@ test('an idle cluster writes nothing for waiting runs with distinct keys, or for
 });
 
 test('only a key whose runs need different nodes is rechecked, and overtaken after two minutes', () => {
-  const { server, enqueue, pass, running } = keyQueue();
-  const [stuck] = ['mixed', 'same', 'same'].map((concurrencyKey) => enqueue({ concurrencyKey }, ABSENT));
+  const { server, submit, enqueue, pass, running } = keyQueue();
+  server.hello('n2', { slots: 1 });
+  server.advance(2 * SECOND_MS, ['n1', 'n2']);
+  enqueue({}, { node: 'n2' });
+  const [stuck] = ['mixed', 'same', 'same'].map((concurrencyKey) => enqueue({ concurrencyKey }, { node: 'n2' }));
+  submit({ type: 'drain-node', name: 'n2' });
   pass(MINUTE_MS);
   const overtaking = enqueue({ concurrencyKey: 'mixed' });
   pass(55 * SECOND_MS);

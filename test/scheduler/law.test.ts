@@ -1,4 +1,3 @@
-import { idsIn, lanePrefix } from '../../src/scheduler/state/model/run-index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
@@ -7,6 +6,7 @@ import { HAPPENINGS, type Happening } from '../../src/jobs/happening.ts';
 import { countInstants } from '../../src/jobs/schedule/next.ts';
 import { LeaderCache } from '../../src/scheduler/leader/cache/leader-cache.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { idsIn, lanePrefix } from '../../src/scheduler/state/model/run-index.ts';
 import { fc, pick, testRandom } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
 import { checkState } from './invariants.ts';

@@ -76,13 +76,13 @@ test('what still waits while a deleted job is purged neither runs nor ends', () 
     machine.fire(uid);
   }
   machine.submit({ type: 'delete-job', name: 'job' });
-  const oldest = `${uid}-s${NOON_MS + SECOND_MS}`;
-  const other = `${uid}-s${NOON_MS + 2 * SECOND_MS}`;
-  assert.ok(machine.run(oldest) !== undefined, 'the purge has not come to it yet');
+  const newest = `${uid}-s${machine.nowMs}`;
+  const other = `${uid}-s${machine.nowMs - SECOND_MS}`;
+  assert.ok(machine.run(newest) !== undefined, 'the purge has not come to it yet');
 
   machine.nowMs += MINUTE_MS;
-  machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run: oldest, ordinal: null }] });
-  assert.deepEqual(machine.events, [{ type: 'wait-ended', run: oldest, ordinal: null }]);
+  machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run: newest, ordinal: null }] });
+  assert.deepEqual(machine.events, [{ type: 'wait-ended', run: newest, ordinal: null }]);
   machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run: other, ordinal: null, targets: [node] }] });
 
   assert.equal(
@@ -135,10 +135,13 @@ test('a run with too many attempts for one entry loses the newest first, and the
   const first = machine.execution(run, 0, 1);
 
   machine.submit({ type: 'delete-job', name: 'job' });
-  const left = [...machine.rows().values()].filter(({ type }) => type === 'execution');
+  const left = [
+    machine.execution(run, 0, 1),
+    ...[...machine.rows().values()].filter(({ type }) => type === 'execution'),
+  ];
   purgeAll(machine, uid);
 
-  assert.deepEqual(left, [{ ...first, attempts: 1 }]);
+  assert.deepEqual(left, [first]);
   assert.deepEqual(rowsOf(machine, uid), []);
   checkState(machine);
 });

@@ -28,7 +28,7 @@ test('the message of a failed run tells of the node that failed for good, not of
     }
 
     const row = machine.storedRun(run);
-      const { state, node, exitCode, attempts } = summarizeRun(machine.state, row);
+    const { state, node, exitCode, attempts } = summarizeRun(machine.state, row);
     assert.deepEqual([state, node, exitCode, attempts], ['partially-failed', `n${bad + 1}`, 5, 2]);
   }
 });

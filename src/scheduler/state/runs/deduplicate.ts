@@ -12,6 +12,7 @@ import { type RunRow, stateOf } from '../model/run-row.ts';
 import type { RunView } from '../model/views.ts';
 import { setWait } from '../queue/job-queue.ts';
 import { leaveKey, reviewKey } from '../queue/key-turns.ts';
+import { laneOf } from '../queue/lanes.ts';
 import { updateWorkflowInputs } from '../workflows/membership.ts';
 import { overtakeLongWaits } from './apply-ends.ts';
 
@@ -64,9 +65,11 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
     ...options,
     ...(signature.by === undefined ? {} : { updatedBy: signature.by }),
   };
-  // Its lane depends on its priority and its nodes.
-  if (updated.wait === undefined) keepPhase(applying, updated);
-  else setWait(applying, job, updated, updated.wait);
+  // Its lane depends on its priority and its nodes, and it joins another lane at the back.
+  const { wait } = updated;
+  const changesLane = wait?.lane !== undefined && wait.lane !== laneOf(state, job, updated, wait);
+  if (wait === undefined) keepPhase(applying, updated);
+  else setWait(applying, job, updated, changesLane ? { ...wait, fromMs: applying.loggedMs } : wait);
   if (updated.phase !== 'delayed') reviewKey(applying, job, updated);
   updateWorkflowInputs(applying, job, updated);
   return runView(updated);
