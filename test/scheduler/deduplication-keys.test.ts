@@ -11,7 +11,7 @@ import { MINUTE_MS, SECOND_MS } from './machine.ts';
 const UPDATE = { key: 'k', onSameKey: 'update' } as const;
 
 function withPayload(payload: string): RunOverrides {
-  return { executor: 'shell', executorConfig: { payload } };
+  return { payload: JSON.stringify(payload), acceptedFor: 'shell' };
 }
 
 test('update merges into a run that waits for a slot or behind its key, but not into a started run', () => {

@@ -27,7 +27,7 @@ function run(
   payload = '',
   requestId?: string,
 ): Extract<Result, { type: 'run' }> {
-  const change = { executor: 'shell', executorConfig: { payload } };
+  const change = { payload: JSON.stringify(payload), acceptedFor: 'shell' };
   const result = machine.submit({ type: 'run-job', name: 'job', change, terms }, requestId);
   assert.ok(result.type === 'run', JSON.stringify(result));
   return result;
@@ -119,7 +119,7 @@ test('a call whose key an open run has comes to that run, changes it or takes it
   const { machine } = setup();
   const terms = { delayMs: 10 * SECOND_MS, key: 'customer-7' };
   const first = run(machine, terms, 'a');
-  const payloadOf = (id: string) => machine.run(id)?.change?.executorConfig?.['payload'];
+  const payloadOf = (id: string) => JSON.parse(machine.run(id)?.change?.payload ?? 'null');
   machine.nowMs += 4 * SECOND_MS;
 
   const kept = run(machine, terms, 'b');
@@ -153,7 +153,7 @@ test('a key is free once its run has ended, and an update never changes a run th
   assert.notEqual(next, begun);
   assert.equal(same, next);
   assert.notEqual(last, next);
-  assert.equal(machine.run(begun)?.change?.executorConfig?.['payload'], 'a');
+  assert.equal(JSON.parse(machine.run(begun)?.change?.payload ?? 'null'), 'a');
   checkState(machine);
 });
 

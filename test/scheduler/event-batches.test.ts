@@ -9,7 +9,7 @@ import { checkState } from './invariants.ts';
 import { Machine, makeSubmission, SECOND_MS } from './machine.ts';
 
 function intentOf(payload: string) {
-  const change = { executor: 'shell', executorConfig: { payload } };
+  const change = { payload: JSON.stringify(payload), acceptedFor: 'shell' };
   return { type: 'run-job', name: 'job', isEvent: true, change } as const;
 }
 
@@ -43,7 +43,7 @@ test('each event starts a run with its own payload and caller', () => {
   const runs = idsOf(send(event('a'), event('b'))).map((id) => machine.run(id));
 
   assert.deepEqual(
-    runs.map((run) => [run?.cause, run?.change?.executorConfig?.['payload'], run?.by?.name, run?.batch]),
+    runs.map((run) => [run?.cause, JSON.parse(run?.change?.payload ?? 'null'), run?.by?.name, run?.batch]),
     [
       ['e', 'a', 'orders.a', undefined],
       ['e', 'b', 'orders.b', undefined],
@@ -76,7 +76,7 @@ test('gathered events share a run with the newest payload', () => {
   const [first = '', ...others] = idsOf(send(event('a'), event('b'), event('c')));
 
   assert.deepEqual(others, [first, first]);
-  assert.deepEqual(machine.run(first)?.change?.executorConfig, { payload: 'c' });
+  assert.deepEqual(machine.run(first)?.change?.payload, '"c"');
 });
 
 test('the concurrency of the job applies between the events of a batch', () => {

@@ -12,7 +12,7 @@ function setup(changes: Partial<Job>) {
   const pass = (ms = SECOND_MS) => server.advance(ms, ['n1']);
   /** Gives the id of the run, or why there is none. */
   const send = (payload = '') => {
-    const change = { executor: 'shell', executorConfig: { payload } };
+    const change = { payload: JSON.stringify(payload), acceptedFor: 'shell' };
     const [answer] = server.submit({ type: 'run-job', name: 'job', isEvent: true, change });
     server.advance(0);
     checkState(machine);

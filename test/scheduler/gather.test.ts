@@ -7,7 +7,7 @@ function setup(gatherMs: number | null) {
   const machine = new Machine();
   const uid = machine.put({ gatherMs });
   const event = (payload: string): string => {
-    const change = { executor: 'shell', executorConfig: { payload } };
+    const change = { payload: JSON.stringify(payload), acceptedFor: 'shell' };
     const result = machine.submit({ type: 'run-job', name: 'job', isEvent: true, change });
     assert.ok(result.type === 'run');
     return result.run.id;
@@ -28,7 +28,7 @@ test('events that come within the time share the run, which begins at its end wi
 
   assert.equal(machine.run(first)?.beginsMs, beganMs + 30 * SECOND_MS);
   assert.deepEqual([second === first, third === first], [true, false]);
-  assert.deepEqual(machine.run(first)?.change?.executorConfig, { payload: 'b' });
+  assert.deepEqual(machine.run(first)?.change?.payload, '"b"');
   assert.deepEqual([machine.run(first)?.state, machine.run(third)?.state], ['pending', 'delayed']);
   assert.equal(machine.openRuns(uid).length, 1);
 });

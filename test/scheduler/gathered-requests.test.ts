@@ -79,7 +79,7 @@ test('another command is not overtaken by the requests after it, and does not ov
 
 test('an entry is bounded by its number of requests and by its size', () => {
   const { server, together, entries } = setup({ slots: 1 });
-  const large = { ...RUN, change: { executorConfig: { payload: 'x'.repeat(60_000) } } };
+  const large = { ...RUN, change: { payload: JSON.stringify('x'.repeat(60_000)) } };
 
   together(...Array(100).fill(RUN));
   assert.deepEqual(entries(), [64, 36]);

@@ -142,7 +142,7 @@ test('a manual run started during a pause passes the runs that the pause holds',
 test('the runs of one request start in their order, although they are in different lanes', () => {
   const server = setup();
   put(server, { name: 'mail' });
-  const withPayload = { change: { executor: 'shell', executorConfig: { payload: 'YQ==' } } };
+  const withPayload = { change: { payload: '{}', acceptedFor: 'shell' } };
   const runs = enqueue(server, 'mail', [{}, withPayload, {}, withPayload, withPayload, {}]);
 
   finish(server, 5);
@@ -157,7 +157,7 @@ test('after a change of executor, a run that must keep the old one does not hold
   const [first, , following] = enqueue(server, 'mail', [
     {},
     withOptions({ env: 'A=1' }),
-    withOptions({ payload: 'YQ==' }),
+    { change: { payload: '{}', acceptedFor: 'shell' } },
   ]);
 
   put(server, { name: 'mail', executor: 'worker', executorConfig: null });

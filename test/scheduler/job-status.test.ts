@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
-import { withInput } from '../../src/jobs/values/raw-input.ts';
 import { Machine, makeFinish } from './machine.ts';
 
 /** A job that is paused after its second failure in a row. */
@@ -26,16 +25,20 @@ function setup() {
 const withOptions = (executorConfig: Readonly<Record<string, string>>): RunOverrides => {
   return { executor: 'shell', executorConfig };
 };
-const EXACT_INPUT = withInput({}, { id: 1 }, '{"id":1.0}');
 const COMMAND = withOptions({ command: 'false', shell: 'true' });
 
 test('a run counts for the status and the failures of its job if it does the work of the job, else for neither', () => {
   for (const [what, change, counts] of [
     ['nothing else', undefined, true],
-    ['a payload', withOptions({ payload: 'e30=' }), true],
-    ['the input of a function', { executor: 'function', executorConfig: { input: {} } }, true],
-    ['an input with a number that JavaScript rounds', { executor: 'function', executorConfig: EXACT_INPUT }, true],
-    ['a body', { executor: 'http', executorConfig: { body: '{}' } }, true],
+    ['a payload', { payload: '{}', acceptedFor: 'shell' }, true],
+    ['the input of a function', { payload: '{}', acceptedFor: 'function' }, true],
+    [
+      'an input with a number that JavaScript rounds',
+      { payload: '12345678901234567890', acceptedFor: 'function' },
+      true,
+    ],
+    ['a body', { payload: '{}', acceptedFor: 'http' }, true],
+    ['a broker message', { payload: '{}', acceptedFor: 'nats' }, true],
     ['variables', withOptions({ env: 'A=1' }), true],
     ['tags', { tags: { role: 'db' } }, true],
     ['a command', COMMAND, false],

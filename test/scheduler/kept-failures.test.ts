@@ -18,7 +18,7 @@ function setup(changes: Partial<Job> = {}, machine = new Machine()) {
   const put = (more: Partial<Job>) => machine.put({ timezone: 'Asia/Tokyo', ...more });
   const uid = put(changes);
   const enqueue = (payload: string | null, terms: EnqueueOptions = {}): string => {
-    const change = payload === null ? {} : { change: { executor: 'shell', executorConfig: { payload } } };
+    const change = payload === null ? {} : { change: { payload: JSON.stringify(payload), acceptedFor: 'shell' } };
     const result = machine.submit({ type: 'run-job', name: 'job', ...change, terms });
     assert.ok(result.type === 'run', JSON.stringify(result));
     return result.run.id;
@@ -164,7 +164,7 @@ test('a retry has the payload, keys and priority of the failure, which leaves th
   const repeats = [settle('retry', [failed]), settle('replay', [failed])];
 
   const { change, key, line, priority, state } = machine.run(retry) ?? {};
-  assert.deepEqual([change?.executorConfig, key, line, priority], [{ payload: 'pay' }, 'invoice-3', 'customer-7', 4]);
+  assert.deepEqual([change?.payload, key, line, priority], ['"pay"', 'invoice-3', 'customer-7', 4]);
   assert.deepEqual([state, status().failedRuns, machine.run(failed)?.retriedAs], ['pending', 0, retry]);
   assert.deepEqual(repeats, [[{ type: 'gone' }], [{ type: 'retried', run: retry, state, isRepeated: true }]]);
   assert.equal(enqueue('again', terms), retry);

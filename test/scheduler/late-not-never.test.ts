@@ -240,7 +240,7 @@ test('runs of a line that want the same nodes keep their order while these are d
   const { server, machine, pass, finish } = setup();
   const uid = put(server, { name: 'job' });
   const runs = [1, 2, 3, 4].map((payload) => {
-    const change = { executor: 'shell', executorConfig: { payload } };
+    const change = { payload: JSON.stringify(payload), acceptedFor: 'shell' };
     const [answer] = server.submit({ type: 'run-job', name: 'job', change, terms: { concurrencyKey: 'customer' } });
     return answer?.type === 'done' && answer.result.type === 'run' ? answer.result.run.id : '';
   });

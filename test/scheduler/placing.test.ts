@@ -371,7 +371,7 @@ test('of runs that wait with payloads of their own one is tried for a place, and
   server.advance(SECOND_MS, ['n1', 'n2']);
   const uid = put(server, { schedule: '@manually', targets: 1, tags: { role: 'nobody' } });
   const submit = (change: object) => server.submit({ type: 'run-job', name: 'job', change });
-  for (let payload = 0; payload < 20; payload += 1) submit({ executor: 'shell', executorConfig: { payload } });
+  for (let payload = 0; payload < 20; payload += 1) submit({ payload: JSON.stringify(payload), acceptedFor: 'shell' });
   const place = context.mock.method(Roster.prototype, 'place');
 
   submit({ executor: 'shell', tags: {}, node: 'n2' });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { splitResult } from '../../src/executors/results/result-parts.ts';
 import { UNKNOWN_FINISH } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
+import { withReasonCode } from '../../src/jobs/runs/reason-code.ts';
 import { finishedRun } from '../../src/scheduler/state/model/reader.ts';
 import { findRun, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { Machine } from './machine.ts';
@@ -26,7 +27,7 @@ function setup(fields: Partial<Job> = {}) {
       const ended = { execution: `${run}-0-1`, outcome: 'succeeded', finishedAtMs: nowMs, result } as const;
       const { finish, parts } = splitResult({ ...UNKNOWN_FINISH, ...ended });
       for (const part of parts) if (part.index !== lost) machine.apply({ type: 'stage-result', nowMs, ...part });
-      return machine.apply({ type: 'finish', nowMs, finishes: [finish] }).map(({ type }) => type);
+      return machine.apply({ type: 'finish', nowMs, finishes: [withReasonCode(finish)] }).map(({ type }) => type);
     },
     read: (run: string) => finishedRun(machine.state, uid, findRun(machine.state, run) as RunRow).executions[0],
     parts: () => [...machine.rows().keys()].filter((key) => key.startsWith('payload/')),
@@ -41,6 +42,7 @@ test('a finish waits for all parts of its result, which is then read whole', () 
   report(run, LARGE, 0);
 
   assert.deepEqual([events, read(run)?.state, read(run)?.reason], [['finish-deferred'], 'succeeded', '']);
+  assert.equal(read(run)?.reasonCode, undefined);
   assert.ok(read(run)?.result === LARGE);
 });
 

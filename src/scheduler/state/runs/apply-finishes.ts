@@ -21,7 +21,7 @@ import { endTargetWait, setWait } from '../queue/job-queue.ts';
 import { isOnAllNodes, retryUntilMs, withRecheck, withStartBy } from '../queue/start-deadlines.ts';
 import { settleTarget } from './apply-ends.ts';
 import { acceptsLateResult, freeAttempt, isUndelivered, redeliver } from './redelivery.ts';
-import { lacksResult, storedResultFields } from './stored-results.ts';
+import { lacksResult, settleResult } from './stored-results.ts';
 
 export function finishExecution(applying: ApplyContext, reported: Finish): void {
   const { state, events, loggedMs } = applying;
@@ -42,8 +42,8 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   if (lacksResult(state, before, reported)) return void events.push({ type: 'finish-deferred', execution });
   if (isLate) endTargetWait(applying, before, parts.ordinal);
   const free = isLate ? null : freeAttempt(job, before, row, reported);
-  const finish = free?.finish ?? reclassifyFinish(before, reported);
-  const ended = Object.assign(finishedRow(row, finish), storedResultFields(before, finish));
+  const finish = free?.finish ?? reclassifyFinish(before, settleResult(before, reported));
+  const ended = finishedRow(row, finish);
   // An execution that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
   const run = { ...(free?.run ?? before), ...storeAttempt(state, before, ended), ...(hasStarted && { hasStarted }) };
@@ -106,6 +106,7 @@ function finishedRow({ reasonCode: _ofLoss, ...row }: ExecutionRow, finish: Fini
     exitCode: finish.exitCode,
     signal: finish.signal,
     result: finish.result,
+    ...(finish.resultParts !== undefined && { resultParts: finish.resultParts }),
     outputTail: finish.outputTail,
     outputBytes: finish.outputBytes,
     storedBytes: finish.storedBytes,

@@ -33,13 +33,13 @@ export function lacksResult(state: State, run: RunRow, { resultParts: length }: 
   return Array.from({ length }, (_, index) => resultPartOf(state, run, index)).includes(undefined);
 }
 
-/** Returns the fields by which a finished attempt refers to its stored result, if it has one. */
-export function storedResultFields(
-  run: RunRow,
-  { resultParts, reason }: Finish,
-): Partial<Pick<Finish, 'resultParts' | 'reason'>> {
-  if (resultParts === undefined || run.targets !== 1) return {};
-  return { resultParts, reason: reason === RESULT_TOO_LARGE ? '' : reason };
+/** Takes a finish that does not lack its result. It keeps either its parts, or the reason for omitting them. */
+export function settleResult(run: RunRow, finish: Finish): Finish {
+  if (finish.resultParts === undefined) return finish;
+  const { resultParts: _parts, ...omitted } = finish;
+  if (run.targets !== 1) return omitted;
+  const { reasonCode: _code, ...stored } = finish;
+  return finish.reason === RESULT_TOO_LARGE ? { ...stored, reason: '' } : finish;
 }
 
 export function deleteResult({ state, work }: ApplyContext, { id, resultRows = 0 }: RunRow): void {
