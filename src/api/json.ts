@@ -1,6 +1,7 @@
 /** JSON for the transports: parsing with size and depth limits, and serialising with exact integers. */
 import { CodedError, type ValidationError } from '../base/errors.ts';
-import { decodeText, JSON_DEPTH_MAX, parseJsonText } from '../base/text/decode.ts';
+import { decodeText, parseJsonText } from '../base/text/decode.ts';
+import { JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { Json } from '../jobs/job.ts';
 import { isJsonMap } from '../jobs/values/field-types.ts';
 

@@ -1,5 +1,5 @@
 /** Serialises runs, executions, schedule outcomes and nodes as Dkron does (with Go's zero values), plus our fields. */
-import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/decode.ts';
+import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { OutputHolder } from '../executors/executor.ts';
 import { formatCaller } from '../jobs/caller.ts';
 import type { ExecutionState } from '../jobs/execution.ts';

@@ -4,7 +4,7 @@
  * keep out of the Raft log what the servers could not replicate or store.
  */
 import { CodedError } from '../base/errors.ts';
-import { depthOfJson } from '../base/text/decode.ts';
+import { depthOfJson } from '../base/text/json-depth.ts';
 import { DEFAULT_LIMITS, ENTRY_HEADROOM_BYTES } from '../raft/core/state.ts';
 import { isKnownKind, isRestoredKind } from '../scheduler/state/cluster/restore.ts';
 import { KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';

@@ -3,6 +3,7 @@ type Defined<Fields> = { readonly [Name in keyof Fields]?: Exclude<Fields[Name],
 /** Omits the undefined fields, since an optional property is absent when it has no value. */
 export function definedFields<Fields extends object>(fields: Fields): Defined<Fields> {
   const defined: Partial<Fields> = {};
-  for (const name in fields) if (fields[name] !== undefined) defined[name] = fields[name];
+  for (const name of Object.keys(fields) as (keyof typeof fields)[])
+    if (fields[name] !== undefined) defined[name] = fields[name];
   return defined as Defined<Fields>;
 }

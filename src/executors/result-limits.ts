@@ -2,7 +2,7 @@
 
 import { messageOf } from '../base/errors.ts';
 import { compactJson } from '../base/json/json-parts.ts';
-import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/decode.ts';
+import { depthOfJson, JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import { RESULT_TOO_LARGE } from '../jobs/execution.ts';
 
 export const RESULT_BYTES_MAX = 1024 * 1024;

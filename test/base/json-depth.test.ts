@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { depthOfJson } from '../../src/base/text/decode.ts';
+import { depthOfJson } from '../../src/base/text/json-depth.ts';
 import { fc } from '../helpers/seed.ts';
 
 test('the depth of a text is that of its value, whatever its strings hold', () => {

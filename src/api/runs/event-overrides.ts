@@ -2,7 +2,8 @@
 import { isUtf8 } from 'node:buffer';
 import { CodedError } from '../../base/errors.ts';
 import { compactJson } from '../../base/json/json-parts.ts';
-import { decodeText, JSON_DEPTH_MAX } from '../../base/text/decode.ts';
+import { decodeText } from '../../base/text/decode.ts';
+import { JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../../jobs/job.ts';
 import { PAYLOAD_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';

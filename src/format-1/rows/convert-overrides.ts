@@ -1,6 +1,6 @@
 /** Converts a run's overrides from format 1, which stored the payload and inputs as options of the job's executor. */
 import { compactJson } from '../../base/json/json-parts.ts';
-import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/decode.ts';
+import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import type { Payload } from '../../jobs/executor-kinds/executor-kind.ts';
 import { payloadOptionOf } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { RunOverrides } from '../../jobs/run.ts';

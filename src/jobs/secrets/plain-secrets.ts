@@ -2,7 +2,7 @@
  * Finds and masks plaintext secrets in a job. They are recognised by the names of options, variables and headers (such
  * as `saslPassword`, `API_KEY` and `Authorization`) and by their position in a URL.
  */
-import { depthOfJson } from '../../base/text/decode.ts';
+import { depthOfJson } from '../../base/text/json-depth.ts';
 import { MASK } from '../../base/text/mask.ts';
 import { isJsonMap, type Json } from '../values/field-types.ts';
 import { readVariables, writeVariables } from '../values/variables.ts';

@@ -152,7 +152,7 @@ export function ownerOfTimer(id: string): string {
 }
 
 const TIME_LENGTH = 10;
-const HALF = 36 ** (TIME_LENGTH / 2);
+const HALF = Number.parseInt('100000', 36);
 
 /** Converts two halves, because `toString` is slow beyond 32 bits. */
 function timeText(ms: number): string {

@@ -1,6 +1,6 @@
 /** Reads a result that is stored in parts (`stored-results.ts`). Lists do not, to stay small. */
 import { compactJson } from '../../../base/json/json-parts.ts';
-import { depthOfJson, JSON_DEPTH_MAX } from '../../../base/text/decode.ts';
+import { depthOfJson, JSON_DEPTH_MAX } from '../../../base/text/json-depth.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { PayloadPartRow } from './payload-rows.ts';
 import { keys } from './row-keys.ts';
