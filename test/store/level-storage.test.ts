@@ -8,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
+import { ClassicLevel } from 'classic-level';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
 import { hasCode, put, write } from '../suites/storage-calls.ts';
 
@@ -90,4 +91,25 @@ test('a directory that cannot be made is refused with its path and the reason', 
     openLevelStorage(join(path, 'state')),
     (error: Error) => hasCode('directory-unusable')(error) && error.message.includes(path),
   );
+});
+
+test('a storage stays readable when the thread that opened it first closes it', async (context) => {
+  const script = fileURLToPath(new URL('./fixtures/first-closes.js', import.meta.url));
+  // Makes glibc overwrite freed memory, so that using it crashes.
+  const env = { ...process.env, MALLOC_PERTURB_: '165' };
+
+  const { stdout } = await run(process.execPath, [script, await setup(context)], { env, timeout: 50_000 });
+
+  assert.equal(stdout, '1000');
+});
+
+test('handles that open and close at the same time release the database', async (context) => {
+  const path = await setup(context);
+  const handles = await Promise.all([1, 2, 3].map(() => openLevelStorage(path)));
+
+  await Promise.all(handles.map((handle) => handle.close()));
+
+  const exclusive = new ClassicLevel(path);
+  await assert.doesNotReject(exclusive.open());
+  await exclusive.close();
 });
