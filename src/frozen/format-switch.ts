@@ -283,11 +283,12 @@ export class FormatSwitch {
         await pauseFor(POLL_MS);
       }
       const { storage } = await openCurrentState(disk);
-      await converter.convert(
-        oldState(storage, this.#changedKeys, () => this.#isStopping),
-        log,
-      );
-      await storage.close();
+      await converter
+        .convert(
+          oldState(storage, this.#changedKeys, () => this.#isStopping),
+          log,
+        )
+        .finally(() => storage.close());
     } else log.info('the cluster has switched to data format 2: this server will get the new state from the leader');
     this.#converted.resolve();
   }

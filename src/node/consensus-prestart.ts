@@ -1,5 +1,7 @@
 /** Starts the thread for Raft and the scheduler early, so that it loads its modules in parallel with the main one. */
 import { startThreadWorker, type ThreadWorker } from '../actors/worker-thread.ts';
+// Creates the table of handles, which the thread must inherit.
+import '../store/system-level-handles.ts';
 
 /** The name by which main-thread actors address this thread. */
 export const THREAD = 'consensus';

@@ -84,8 +84,7 @@ export function consensusThread(options: {
         follow: (progress) => reader.follow(progress.storageName),
         transfer: (timeoutMs) => transferLeadership(thread.link.ref('raft'), timeoutMs),
         async stop() {
-          // The consensus thread opened the database, and frees its block cache when it closes it. If this thread still had
-          // it open, a read or a compaction would crash the process. So stop the actors that read, and close it here first.
+          // The consensus thread cannot close the state while this thread has it open.
           system.stopAll();
           await untilNoNativeWork();
           await reader.close();

@@ -7,31 +7,38 @@ import { type Entry, Pager } from './level-pager.ts';
 import { codeOf, openError } from './open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
 import { GroupCommit } from './system-group-commit.ts';
+import { openHandle } from './system-level-handles.ts';
 
-/** Opens or creates a LevelDB. All threads of this process share the open database; other processes are refused. */
+/**
+ * Opens or creates a LevelDB. All threads of this process share the open database; other processes are refused. Closing
+ * the first handle waits until the others have closed.
+ */
 export async function openLevelStorage(directory: string, memoryBytes = MEMORY_BYTES): Promise<Storage> {
-  const level = new ClassicLevel<string, Uint8Array>(directory, {
-    keyEncoding: 'utf8',
-    valueEncoding: 'view',
-    multithreading: true,
-    writeBufferSize: memoryBytes,
-    cacheSize: memoryBytes,
-  });
+  const create = (): ClassicLevel<string, Uint8Array> =>
+    new ClassicLevel<string, Uint8Array>(directory, {
+      keyEncoding: 'utf8',
+      valueEncoding: 'view',
+      multithreading: true,
+      writeBufferSize: memoryBytes,
+      cacheSize: memoryBytes,
+    });
   try {
-    await level.open();
+    const { level, close } = await openHandle(directory, create);
+    return new LevelStorage(level, close);
   } catch (error) {
     throw levelError(directory, error);
   }
-  return new LevelStorage(level);
 }
 
 /** Every batch is synced, because LevelDB may lose an unsynced batch yet keep a later synced one. */
 class LevelStorage extends GroupCommit implements Storage {
   readonly #level: ClassicLevel<string, Uint8Array>;
+  readonly #close: () => Promise<void>;
 
-  constructor(level: ClassicLevel<string, Uint8Array>) {
+  constructor(level: ClassicLevel<string, Uint8Array>, close: () => Promise<void>) {
     super(level.location);
     this.#level = level;
+    this.#close = close;
   }
 
   get(key: string): Uint8Array | undefined {
@@ -89,7 +96,7 @@ class LevelStorage extends GroupCommit implements Storage {
   }
 
   protected override release(): Promise<void> {
-    return this.#level.close();
+    return this.#close();
   }
 
   protected override refusal(): CodedError | undefined {

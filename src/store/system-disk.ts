@@ -149,7 +149,8 @@ class SystemDisk implements Disk {
     if (this.#isClosed) return;
     this.#isClosed = true;
     await this.#replacing;
-    for (const storage of this.#opened) await storage.close();
+    // Newest first, because the first handle of a storage waits for the others.
+    for (const storage of this.#opened.toReversed()) await storage.close();
     await this.#lock?.release();
   }
 
