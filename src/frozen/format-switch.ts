@@ -188,7 +188,8 @@ export class FormatSwitch {
   }
 
   /** Resolves to true after the conversion, or to false if `stopped` comes first. */
-  async isHandOverBefore(stopped: Promise<void>): Promise<boolean> {
+  async isHandOverBefore(stopped: Promise<void>, service: NatsService | null): Promise<boolean> {
+    void this.#halted.promise.then(() => service?.holdWrites());
     const isHandOver = await Promise.race([stopped.then(() => false), this.converted.then(() => true)]);
     this.#isStopping = true;
     this.#isAble = false;
@@ -196,12 +197,11 @@ export class FormatSwitch {
     return isHandOver;
   }
 
-  /** Stops the server, except for its HTTP socket and its running attempts. */
+  /** Stops the server, except for its HTTP socket, NATS and its running attempts. */
   async handOver(
     url: string,
     service: NatsService | null,
-    closeNode: () => Promise<void>,
-    standIn?: NatsService,
+    closeNode: () => Promise<Pick<HandOver, 'managedNats' | 'devNats'>>,
   ): Promise<void> {
     const gate = this.#gate;
     assert(this.#parts !== undefined && gate !== undefined);
@@ -212,20 +212,20 @@ export class FormatSwitch {
     const status = await askPromise(node.work.executor, { type: 'inspect' }, STORE_MS);
     if (stored.type !== 'answer' || status.type !== 'answer' || status.answer.type !== 'state')
       throw new CodedError('storage-failed', 'the results of finished attempts could not be stored');
-    if (standIn !== undefined) await Promise.race([standIn.connected, pauseFor(POLL_MS)]);
-    let messages: HandOver['messages'] = [];
-    const answered = [gate.holdAll(GRACE_MS), service?.stop(GRACE_MS, (buffered) => (messages = buffered))];
+    const answered = [service?.holdAll(GRACE_MS), gate.holdAll(GRACE_MS)] as const;
+    // All servers may have just started. Clients give up at once if a request has no responders.
+    if (this.#haltedBy === 'at-switch') service?.setReady(true);
     node.consensus?.calls.send({ type: 'let-go' });
     node.work.workers?.close();
-    await Promise.all(answered);
-    await closeNode();
+    const [natsService] = await Promise.all(answered);
+    const natsServer = await closeNode();
     stopBackgroundTimers();
     this.result = {
       firstSession: status.answer.firstSession,
-      messages,
+      natsService,
+      ...natsServer,
       server: http.instance.server,
       url,
-      stopAnsweringNats: async () => standIn?.stop(0),
       release() {
         gate.release();
         repeatSignals();

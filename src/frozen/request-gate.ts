@@ -2,15 +2,16 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import { writeJson } from '../api/json.ts';
 import { PROBLEM_TYPE, problem } from '../api/problem.ts';
+import type { ApiResponse } from '../api/request.ts';
 import { END_STREAMS } from '../api/transports/fastify-server.ts';
 import { pauseFor } from '../base/system-clock.ts';
 
 /** As for a write without a leader. Many clients time out at 5 s. */
-const HOLD_MS = 4_500;
-const HELD_MAX = 10_000;
+export const HOLD_MS = 4_500;
+export const HELD_MAX = 10_000;
 const POLL_MS = 10;
 const WORKER_ROUTE = /^\/v1\/work(\/|\?|$)/;
-const REFUSAL = problem(
+export const REFUSAL: ApiResponse = problem(
   'no-leader',
   'the cluster is converting its data, so the request was not executed: try again in a few seconds',
 );

@@ -72,6 +72,7 @@ export class MessageBuffer {
   #messages = 0;
   #bytes = 0;
   #isClosed = false;
+  #isHeld = false;
   #onEmpty: (() => void) | undefined;
 
   constructor(context: ApiContext, respond: (reply: string, answer: ApiResponse) => void, limits = LIMITS) {
@@ -115,6 +116,11 @@ export class MessageBuffer {
     return true;
   }
 
+  /** Stops submitting. Messages collect within the usual limits. */
+  hold(): void {
+    this.#isHeld = true;
+  }
+
   /** Closes the buffer and returns its messages, including those in flight: their request IDs deduplicate them. */
   takeAll(): { readonly job: string; readonly message: JobMessage }[] {
     this.#isClosed = true;
@@ -147,13 +153,14 @@ export class MessageBuffer {
     let respondedMs = clock.monotonic();
     let isBlocked = false;
     while (queue.length > 0) {
+      if (this.#isHeld) return;
       this.#showSize();
       // One message is enough to find out whether the cluster accepts runs again.
       const batch = queue.slice(0, isBlocked ? 1 : COMMAND_ITEMS_MAX).map(({ message }) => message);
       usage.inFlight = batch.length;
       const { job, outcomes } = await this.#submit(name, batch);
       usage.inFlight = 0;
-      if (this.#isClosed) return;
+      if (this.#isClosed || this.#isHeld) return;
       const errors = this.#settle(name, job, queue, outcomes);
       const outage = errors.find(({ code }) => UNAVAILABLE.has(code));
       if (outage === undefined) respondedMs = clock.monotonic();

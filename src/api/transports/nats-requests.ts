@@ -3,6 +3,7 @@ import type { ServiceMsg } from '@nats-io/services';
 import { headers as createHeaders, Match, type NatsConnection } from 'nats';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
+import { NatsGate } from '../../frozen/nats-gate.ts';
 import { CALLER_HEADER, UNTIL_HEADER } from '../http-constants.ts';
 import { parseJson, shorten, writeJson } from '../json.ts';
 import { problem, problemOf } from '../problem.ts';
@@ -28,6 +29,7 @@ export class NatsRequests {
   readonly #connection: () => NatsConnection | undefined;
   readonly #events: NatsEvents;
   readonly #workerPolls = new Set<ServiceMsg>();
+  #gate: NatsGate | undefined;
   #inFlight = 0;
   #idle: (() => void) | undefined;
 
@@ -39,14 +41,29 @@ export class NatsRequests {
     this.#connection = connection;
   }
 
+  /** Starts to hold requests for the next server. */
+  hold(): NatsGate {
+    this.#gate ??= new NatsGate((message, answer) => this.#refuse(message, answer));
+    return this.#gate;
+  }
+
+  refuseHeld(): void {
+    this.#gate?.release();
+  }
+
   /** Requests are handled concurrently, so a long run blocks no other. Returns the response that was sent. */
   async answer(operation: Operation, message: ServiceMsg): Promise<ApiResponse> {
+    const sinceMs = performance.now();
+    if (this.#gate?.mayPass(operation) === false) return this.#gate.hold(message, sinceMs);
     if (this.#inFlight >= IN_FLIGHT_MAX)
       return this.#refuse(message, problem('overloaded', `${IN_FLIGHT_MAX} requests are already in flight`));
     this.#inFlight += 1;
     if (operation.name === 'work') this.#workerPolls.add(message);
     try {
       const answer = await this.#perform(operation, message);
+      // The read needs a leader, or the state has closed. It is safe to repeat.
+      if (this.#gate !== undefined && operation.http[0].startsWith('GET ') && answer.status >= 500)
+        return this.#gate.hold(message, sinceMs);
       const connection = this.#connection();
       if (connection === undefined) return answer;
       if (answer.events !== undefined) {

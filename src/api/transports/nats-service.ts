@@ -16,8 +16,9 @@ import { BusyServers } from '../../cluster/nats/reconnect-backoff.ts';
 import { dispatchRequest } from '../dispatch.ts';
 import { notReadyYet } from '../problem.ts';
 import type { ApiContext, ApiResponse, Operation } from '../request.ts';
+import type { JobMessage } from './nats-buffer.ts';
 import { type Dispatch, NatsRequests, type TransportContext } from './nats-requests.ts';
-import { JobSubjects, type MessageKeeper } from './nats-subjects.ts';
+import { JobSubjects } from './nats-subjects.ts';
 
 interface NatsServiceOptions extends TransportOptions {
   readonly context: ApiContext;
@@ -31,13 +32,26 @@ interface TransportOptions {
   readonly door: NatsEndpoint;
 }
 
+/** The frozen server's service. It is still subscribed, and holds what it receives. */
+export interface HeldService {
+  /** Passes on what it holds and what still arrives, in order, and disconnects. The successor sends the responses. */
+  release(successor: {
+    request(request: Pick<ServiceMsg, 'subject' | 'reply' | 'headers' | 'data'>): void;
+    message(job: string, message: JobMessage): void;
+  }): Promise<void>;
+}
+
 export interface NatsService {
   /** Resolves at the first connection; the node does not wait for it. */
   readonly connected: Promise<void>;
   /** A server that is not ready leaves the queue group; see `nats-queue-group.ts`. Initially true. */
   setReady(isReady: boolean): void;
   /** Leaves the group, submits buffered messages, waits up to `graceMs` for in-flight requests, then disconnects. */
-  stop(graceMs: number, keep?: MessageKeeper): Promise<void>;
+  stop(graceMs: number): Promise<void>;
+  /** Holds the requests that a halted server cannot answer. */
+  holdWrites(): void;
+  /** Holds all further requests and messages, and ends the streams. Waits up to `graceMs` for the requests in flight. */
+  holdAll(graceMs: number): Promise<HeldService>;
 }
 
 export function startNatsService(options: NatsServiceOptions): NatsService {
@@ -102,12 +116,32 @@ class NatsApiService implements NatsService {
     this.#change();
   }
 
-  async stop(graceMs: number, keep?: MessageKeeper): Promise<void> {
+  holdWrites(): void {
+    this.#requests.hold();
+  }
+
+  async holdAll(graceMs: number): Promise<HeldService> {
+    const gate = this.#requests.hold();
+    gate.holdsAll = true;
+    this.#subjects?.hold();
+    await this.#requests.untilIdle(graceMs);
+    this.#requests.endWorkerPolls();
+    return {
+      release: (successor) => {
+        gate.release((request) => successor.request(request));
+        this.#subjects?.release((job, message) => successor.message(job, message));
+        return this.stop(0);
+      },
+    };
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    this.#requests.refuseHeld();
     this.#stopping.abort();
     this.#retry?.cancel();
     this.#restart?.cancel();
     this.#change();
-    await this.#subjects?.close(keep);
+    await this.#subjects?.close();
     await new Promise<void>((resolve) => {
       // A hung NATS server never confirms.
       const timer = this.#options.context.clock.after(graceMs + LEAVE_MS, resolve);

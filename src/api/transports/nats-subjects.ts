@@ -24,9 +24,6 @@ const DISCONNECTS = 'carillon_nats_subject_disconnects_total';
  */
 const RESERVED = /^(carillon\.|\$)/;
 
-/** Receives the buffered messages, which are then not submitted. */
-export type MessageKeeper = (messages: ReturnType<MessageBuffer['takeAll']>) => void;
-
 export class JobSubjects {
   readonly #context: ApiContext;
   readonly #queue: string;
@@ -36,6 +33,8 @@ export class JobSubjects {
   #connection: NatsConnection | null = null;
   #stopListening: (() => void) | null = null;
   #index = 0;
+  #isHeld = false;
+  #receive = (job: string, message: JobMessage): void => this.#buffer.add(job, message);
   #reading: Promise<void> = Promise.resolve();
   readonly #buffer: MessageBuffer;
   /** The connection for responses. It is kept after `use(null)`, so that buffered messages are still answered. */
@@ -65,11 +64,26 @@ export class JobSubjects {
       return;
     }
     this.#responding = connection;
+    if (this.#isHeld) return this.#subscribe();
     // Check on every change: after a snapshot, the new state is readable only a moment after its notification.
     this.#stopListening ??= this.#context.backend.listen(() => {
       if (this.#context.backend.subjectsIndex() !== this.#index) this.#read();
     });
     this.#subscribe();
+  }
+
+  /** Keeps the subscriptions, but no longer uses the backend. */
+  hold(): void {
+    this.#isHeld = true;
+    this.#stopListening?.();
+    this.#stopListening = null;
+    this.#buffer.hold();
+  }
+
+  /** Passes the buffered messages, and all later ones, to `receive`. */
+  release(receive: (job: string, message: JobMessage) => void): void {
+    this.#receive = receive;
+    for (const { job, message } of this.#buffer.takeAll()) receive(job, message);
   }
 
   /** Reports possible message loss: NATS discards what it had queued for a lost connection, without saying how much. */
@@ -80,7 +94,7 @@ export class JobSubjects {
   }
 
   /** Unsubscribes, and settles all buffered messages. */
-  async close(keep?: MessageKeeper): Promise<void> {
+  async close(): Promise<void> {
     this.use(null);
     await new Promise<void>((resolve) => {
       const timer = this.#context.clock.after(DRAIN_MS, resolve);
@@ -89,13 +103,13 @@ export class JobSubjects {
         resolve();
       });
     });
-    keep?.(this.#buffer.takeAll());
     await this.#buffer.close();
   }
 
   /** Reads are serialised; the next one picks up whatever this one missed. */
   #read(): void {
     this.#reading = this.#reading.then(async () => {
+      if (this.#isHeld) return;
       const { backend, clock } = this.#context;
       try {
         const index = backend.subjectsIndex();
@@ -124,7 +138,7 @@ export class JobSubjects {
       if (this.#subscriptions.has(subject)) continue;
       const callback = (error: Error | null, message: Msg): void => {
         if (error !== null) this.#log.warn(`NATS denied the subscription to ${subject}`, { error: error.message });
-        else for (const name of this.#jobs.get(subject) ?? []) this.#buffer.add(name, this.#copyOf(message));
+        else for (const name of this.#jobs.get(subject) ?? []) this.#receive(name, this.#copyOf(message));
       };
       this.#subscriptions.set(subject, connection.subscribe(subject, { queue: this.#queueOf(subject), callback }));
     }

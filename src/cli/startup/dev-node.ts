@@ -6,6 +6,7 @@ import type { ServerBackend } from '../../api/backend/server-backend.ts';
 import type { ApiContext } from '../../api/request.ts';
 import { createHttpTransport } from '../../api/transports/fastify-http.ts';
 import { parseNatsAddress } from '../../api/transports/nats-address.ts';
+import type { NatsService } from '../../api/transports/nats-service.ts';
 import { CodedError, type ErrorCode } from '../../base/errors.ts';
 import { createPinoLog } from '../../base/log/pino-log.ts';
 import { warnIfSlow } from '../../base/log/slow-start.ts';
@@ -67,9 +68,9 @@ export async function startDevNode(
   };
   try {
     const options = { settings, version, log, stop, renewal, secrets, address, directory, afterHttp, formatSwitch };
-    const { close, ...urls } = await startOn(disk, startingNats, options);
+    const { close, service, ...urls } = await startOn(disk, startingNats, options);
     const startMs = Math.round(performance.now() - sinceMs);
-    const ended = formatSwitch.isHandOverBefore(stop.asked).then(close).then(removeTemporary);
+    const ended = formatSwitch.isHandOverBefore(stop.asked, service).then(close).then(removeTemporary);
     return { ...urls, directory, isTemporary: temporary !== null, version, startMs, ended };
   } catch (error) {
     await (await startingNats.catch(() => null))?.stop();
@@ -92,7 +93,10 @@ interface StartOptions {
   readonly afterHttp: (ask: LocalRequest) => Promise<void>;
 }
 
-type Started = Pick<DevNode, 'url' | 'natsUrl'> & { readonly close: (isHandOver: boolean) => Promise<void> };
+type Started = Pick<DevNode, 'url' | 'natsUrl'> & {
+  readonly service: NatsService | null;
+  readonly close: (isHandOver: boolean) => Promise<void>;
+};
 
 async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, options: StartOptions): Promise<Started> {
   const { settings, version, log, renewal, address, formatSwitch } = options;
@@ -141,7 +145,7 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
   const closeNode = async () => {
     await endRefreshing();
     await node.stop();
-    await nats?.stop();
+    return { devNats: nats };
   };
   const close = async (isHandOver: boolean) => {
     if (isHandOver) return formatSwitch.handOver(url, service, closeNode);
@@ -150,8 +154,9 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
     // Close after the drain, so that clients waiting for a run get its result.
     await Promise.all([service?.stop(GRACE_MS), http.close(GRACE_MS)]);
     await closeNode();
+    await nats?.stop();
   };
-  return { url, natsUrl, close };
+  return { url, natsUrl, service, close };
 }
 
 /** Returns the configured NATS, or else the one at `url` that `dev` started, or null. */

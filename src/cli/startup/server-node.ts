@@ -214,19 +214,13 @@ export async function startServerNode(
       log,
     });
   const parts = { http, service, node, member, gateway, endRefreshing, endWatching, endJobsWatch, stop, log };
-  const ended = formatSwitch.isHandOverBefore(Promise.race([stop.asked, removed])).then(async (isHandOver) => {
+  const ended = formatSwitch.isHandOverBefore(Promise.race([stop.asked, removed]), service).then(async (isHandOver) => {
     if (!isHandOver) return close(parts);
     endWatching();
-    const standIn = waiting.startStandIn('it is switching to data format 2');
-    await formatSwitch.handOver(
-      url,
-      service,
-      async () => {
-        await closeNode(parts);
-        await nats?.stop();
-      },
-      standIn,
-    );
+    await formatSwitch.handOver(url, service, async () => {
+      await closeNode(parts);
+      return { managedNats: await nats?.detach() };
+    });
   });
   const pin = issued !== null && certificate === issued ? { caPin: caPinOf(secrets.clusterKey) } : {};
   return { url, address, directory, nats: member.connection.server, ...pin, ended };

@@ -18,8 +18,6 @@ export interface StartupServer {
   readonly address: HttpAddress;
   /** Sets what the node is waiting for. NATS requests are answered only if no other server could (`isAlone`). */
   readonly setReason: (reason: string, isAlone?: boolean) => void;
-  /** Answers NATS requests with this reason once more, while the next server starts. */
-  startStandIn(reason: string): NatsService | undefined;
   handOver(transport: HttpTransport): Promise<string>;
   close(): Promise<void>;
 }
@@ -72,7 +70,6 @@ export async function openStartupServer(wanted: HttpAddress, options: StartupSer
       if (isAlone) service ??= startNats?.({ context, nodeName, reason: () => reason });
       service?.setReady(isAlone);
     },
-    startStandIn: (why) => startNats?.({ context, nodeName, reason: () => why }),
     async handOver(next) {
       await Promise.all([service?.stop(0), next.takeOver(transport, wanted.host)]);
       return url;

@@ -6,6 +6,7 @@
  *   server s1 ── nats-server ══ routes ══ nats-server ── server s2
  *                     └── agents, clients
  */
+import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
@@ -15,6 +16,7 @@ import { rateLimited } from '../../../base/log/rate-limited.ts';
 import { trustedCas } from '../../../base/net/system-outgoing.ts';
 import { pauseFor, SystemClock } from '../../../base/system-clock.ts';
 import type { Log } from '../../../base/telemetry.ts';
+import type { AgentDirectory } from '../../../cluster/agents/agent-registry.ts';
 import type { KnownAgents } from '../../../cluster/agents/known-agents.ts';
 import { lacksClientAuth } from '../../../cluster/links/system-route-probe.ts';
 import type { NodeSettings } from '../../settings/table.ts';
@@ -22,7 +24,7 @@ import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from '
 import type { NatsEncryption } from './nats-encryption.ts';
 import type { NatsPeers } from './nats-peers.ts';
 import { readCertificate } from './own-address.ts';
-import { findNatsServer, reloadNatsServer, startNatsServer, stopNatsServer } from './system-nats-server.ts';
+import { findNatsServer, reloadNatsServer, startNatsServer } from './system-nats-server.ts';
 
 const RESTART_MS = 1_000;
 const POLL_MS = 10_000;
@@ -46,10 +48,20 @@ interface ManagedNatsOptions {
   readonly log: Log;
 }
 
+/** A `nats-server` that the frozen server has left running. It can take only configuration changes that NATS can reload. */
+export interface DetachedNats {
+  /** From `startNatsServer`. It may have exited. */
+  readonly child: ChildProcess;
+  readonly port: number;
+  readonly instanceId: string;
+  readonly written: DesiredConfig;
+  readonly agents: AgentDirectory | undefined;
+}
+
 export interface ManagedNats {
   readonly port: number;
-  /** Needed only if the process continues: the `nats-server` exits with it. */
-  stop(): Promise<void>;
+  /** Leaves the `nats-server` to the next server. */
+  detach(): Promise<DetachedNats>;
 }
 
 /**
@@ -112,10 +124,10 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
   return {
     port,
-    async stop() {
+    async detach() {
       isStopped = true;
       await reloading;
-      await stopNatsServer(child);
+      return { child, port, instanceId: INSTANCE_ID, written, agents: options.agents?.directory };
     },
   };
 }
