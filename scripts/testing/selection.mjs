@@ -89,6 +89,7 @@ const LONG = {
   ],
   upgrade: [
     'integration/upgrade-format-crashes',
+    'integration/upgrade-format-nats',
     'integration/upgrade-format-rolling',
     'integration/upgrade-to-encryption',
   ],

@@ -8,9 +8,10 @@
  */
 
 import type { HttpServer } from '../api/transports/fastify-server.ts';
-import type { ReceivedMessage } from '../api/transports/nats-buffer.ts';
+import type { HeldService } from '../api/transports/nats-service.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { Executor } from '../executors/executor.ts';
+import type { DetachedNats } from './nats-contract.ts';
 
 /** Its functions reject with a `CodedError` of the frozen server's own class. */
 export interface FrozenServer {
@@ -90,21 +91,23 @@ export interface OldState {
 }
 
 /**
- * The frozen server has closed its directory and left the cluster, and has stopped its `nats-server`. If it missed the
- * switch entry, it has not called `convert`, and the leader must send the new state.
+ * The frozen server has closed its directory and left the cluster. If it missed the switch entry,
+ * it has not called `convert`, and the leader must send the new state.
  */
 export interface HandOver {
   /** The node's first session in this process. An attempt of this or a later session started only if it left a record. */
   readonly firstSession: number | null;
-  /** Messages on job subjects that were received and have started no run yet, in order. */
-  readonly messages: readonly ReceivedMessage[];
+  /** Holds API requests for up to 4.5 s, and buffers the messages on job subjects. */
+  readonly natsService: HeldService | undefined;
+  /** The built-in `nats-server` of `server`. */
+  readonly managedNats?: DetachedNats | undefined;
+  /** The `nats-server` of `dev`, still running. */
+  readonly devNats?: { readonly url: string; stop(): Promise<void> } | null;
   /** Still listening. It answers liveness probes, and holds other requests for up to 4.5 s. */
   readonly server: HttpServer;
   readonly url: string;
   /** Call after replacing the `request` listener of `server`. Emits the held requests and any missed signal again. */
   release(): void;
-  /** Until this call, a server answers NATS requests with 503. Otherwise they would have no responders. */
-  stopAnsweringNats(): Promise<void>;
 }
 
 export interface RecoverOptions {

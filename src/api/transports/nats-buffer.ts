@@ -23,11 +23,6 @@ export interface JobMessage extends JobEvent {
   readonly reply: string;
 }
 
-export interface ReceivedMessage {
-  readonly job: string;
-  readonly message: JobMessage;
-}
-
 export interface BufferLimits {
   readonly messages: number;
   readonly bytes: number;

@@ -7,8 +7,7 @@
  * and discards later messages. To detect that, the server first publishes to another subject under the same prefix. If
  * that has a subscriber, an endless stream is closed after a minute; a client that is still listening reconnects.
  */
-import type { ServiceMsg } from '@nats-io/services';
-import { headers as createHeaders, createInbox, type NatsConnection, nuid } from 'nats';
+import { headers as createHeaders, createInbox, type Msg, type NatsConnection, nuid } from 'nats';
 import type { Clock } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { writeJson } from '../json.ts';
@@ -31,18 +30,23 @@ export const UNMONITORED_STREAM_MS = 60_000;
 const PROBE_SUFFIX = '.beside';
 const EVENT_SUFFIX = '.here';
 
+export interface NatsRequest extends Pick<Msg, 'subject' | 'data' | 'respond'> {
+  readonly reply?: Msg['reply'];
+  readonly headers?: Msg['headers'];
+}
+
 type StreamResponse = Pick<ApiResponse, 'isEndless' | 'headers'> & { readonly events: AsyncGenerator<StreamEvent> };
 
 export class NatsEvents {
   readonly #clock: Clock;
-  readonly #open = new Map<ServiceMsg, () => void>();
+  readonly #open = new Map<NatsRequest, () => void>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   /** Rejects if the event stream fails. */
-  async send(connection: NatsConnection, request: ServiceMsg, answer: StreamResponse): Promise<void> {
+  async send(connection: NatsConnection, request: NatsRequest, answer: StreamResponse): Promise<void> {
     const { events, isEndless = false } = answer;
     const { reply } = request;
     if (reply === undefined || reply === '') return;
@@ -92,7 +96,7 @@ export class NatsEvents {
   }
 
   /** Stops all streams and returns their requests. */
-  close(): readonly ServiceMsg[] {
+  close(): readonly NatsRequest[] {
     const requests = [...this.#open.keys()];
     for (const stop of this.#open.values()) stop();
     return requests;

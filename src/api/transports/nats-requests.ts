@@ -1,6 +1,5 @@
 /** Handles NATS API requests: parses each for `dispatch.ts` and sends its response. */
-import type { ServiceMsg } from '@nats-io/services';
-import { headers as createHeaders, Match, type NatsConnection } from 'nats';
+import { headers as createHeaders, Match, type MsgHdrs, type NatsConnection } from 'nats';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { CALLER_HEADER, UNTIL_HEADER } from '../http-constants.ts';
@@ -8,7 +7,7 @@ import { parseJson, shorten, writeJson } from '../json.ts';
 import { problem, problemOf } from '../problem.ts';
 import type { ApiContext, ApiRequest, ApiResponse, Operation } from '../request.ts';
 import { limitHeader } from './header-limit.ts';
-import { NatsEvents } from './nats-events.ts';
+import { NatsEvents, type NatsRequest } from './nats-events.ts';
 import { readNatsCaller } from './read-caller.ts';
 import { type SerializedResponse, truncateResponse } from './truncate-response.ts';
 
@@ -27,7 +26,7 @@ export class NatsRequests {
   readonly #log: Log;
   readonly #connection: () => NatsConnection | undefined;
   readonly #events: NatsEvents;
-  readonly #workerPolls = new Set<ServiceMsg>();
+  readonly #workerPolls = new Set<NatsRequest>();
   #inFlight = 0;
   #idle: (() => void) | undefined;
 
@@ -40,7 +39,7 @@ export class NatsRequests {
   }
 
   /** Requests are handled concurrently, so a long run blocks no other. Returns the response that was sent. */
-  async answer(operation: Operation, message: ServiceMsg): Promise<ApiResponse> {
+  async answer(operation: Operation, message: NatsRequest): Promise<ApiResponse> {
     if (this.#inFlight >= IN_FLIGHT_MAX)
       return this.#refuse(message, problem('overloaded', `${IN_FLIGHT_MAX} requests are already in flight`));
     this.#inFlight += 1;
@@ -90,7 +89,7 @@ export class NatsRequests {
     return (this.#connection()?.info?.max_payload ?? 1024 * 1024) - HEADERS_BYTES;
   }
 
-  async #perform(operation: Operation, message: ServiceMsg): Promise<ApiResponse> {
+  async #perform(operation: Operation, message: NatsRequest): Promise<ApiResponse> {
     try {
       const request = readNatsRequest(operation, message);
       const limit = operation.name === 'work' && { responseBytesMax: this.#responseBytesMax };
@@ -101,7 +100,7 @@ export class NatsRequests {
   }
 
   /** Always try to respond, or the client waits for its full timeout. */
-  #refuse(message: ServiceMsg, answer: ApiResponse): ApiResponse {
+  #refuse(message: NatsRequest, answer: ApiResponse): ApiResponse {
     try {
       this.#write(message, { answer, text: writeJson(answer.body) });
     } catch (lost) {
@@ -110,29 +109,33 @@ export class NatsRequests {
     return answer;
   }
 
-  #errorResponse(what: string, { subject }: ServiceMsg, error: unknown): ApiResponse {
+  #errorResponse(what: string, { subject }: NatsRequest, error: unknown): ApiResponse {
     return problemOf(error, this.#context.log, what, { subject });
   }
 
-  #write(message: ServiceMsg, { answer, text }: SerializedResponse): void {
+  #write(message: NatsRequest, { answer, text }: SerializedResponse): void {
     if (this.#connection()?.isClosed() !== false) return;
-    const headers = createHeaders();
-    for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));
-    if (answer.isProblem === true) {
-      message.respondError(answer.status, errorLineOf(answer), text, { headers });
-    } else {
-      message.respond(text, { headers });
-    }
+    message.respond(text, { headers: responseHeaders(answer) });
   }
 }
 
-/** The detail of a problem, for the header `Nats-Service-Error`. */
-export function errorLineOf({ body }: ApiResponse): string {
+/** Includes the error headers of a NATS service. */
+export function responseHeaders(answer: ApiResponse): MsgHdrs {
+  const headers = createHeaders();
+  for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));
+  if (answer.isProblem === true) {
+    headers.set('Nats-Service-Error-Code', String(answer.status));
+    headers.set('Nats-Service-Error', errorLineOf(answer));
+  }
+  return headers;
+}
+
+function errorLineOf({ body }: ApiResponse): string {
   return shorten((body as { readonly detail: string }).detail.replace(/[\r\n]+/g, ' '), 500);
 }
 
 /** For operations with a `body`, the message is that body. Otherwise it is an object with the name, ID and query. */
-function readNatsRequest(operation: Operation, { headers, data: body }: ServiceMsg): ApiRequest {
+function readNatsRequest(operation: Operation, { headers, data: body }: NatsRequest): ApiRequest {
   const header = (name: string): string | undefined => headers?.get(name, Match.IgnoreCase) || undefined;
   const bare = {
     // Match case-sensitively: NATS writes exactly this spelling, and a client could send others.

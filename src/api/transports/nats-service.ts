@@ -17,14 +17,13 @@ import { BusyServers } from '../../cluster/nats/reconnect-backoff.ts';
 import { dispatchRequest } from '../dispatch.ts';
 import { notReadyYet } from '../problem.ts';
 import type { ApiContext, ApiResponse, Operation } from '../request.ts';
-import type { ReceivedMessage } from './nats-buffer.ts';
+import type { JobMessage } from './nats-buffer.ts';
+import type { NatsRequest } from './nats-events.ts';
 import { type Dispatch, NatsRequests, type TransportContext } from './nats-requests.ts';
 import { JobSubjects } from './nats-subjects.ts';
 
 interface NatsServiceOptions extends TransportOptions {
   readonly context: ApiContext;
-  /** Messages on job subjects that an earlier service has left. */
-  readonly received?: readonly ReceivedMessage[] | undefined;
 }
 
 interface TransportOptions {
@@ -33,6 +32,17 @@ interface TransportOptions {
   readonly nodeName: string;
   readonly version: string;
   readonly door: NatsEndpoint;
+  /** Released once this service has subscribed, so that there is always a subscriber. */
+  readonly held?: HeldService | undefined;
+}
+
+/** The frozen server's service. It is still subscribed, and holds what it receives. */
+export interface HeldService {
+  /** Passes on what it holds and what still arrives, in order, and disconnects. The successor sends the responses. */
+  release(successor: {
+    request(request: Omit<NatsRequest, 'respond'>): void;
+    message(job: string, message: JobMessage): void;
+  }): Promise<void>;
 }
 
 export interface NatsService {
@@ -46,7 +56,7 @@ export interface NatsService {
 
 export function startNatsService(options: NatsServiceOptions): NatsService {
   const { context, cluster } = options;
-  const subjects = new JobSubjects(context, queueOf(cluster), options.received);
+  const subjects = new JobSubjects(context, queueOf(cluster));
   return new NatsApiService(options, (operation, call) => dispatchRequest(context, 'nats', operation, call), subjects);
 }
 
@@ -60,6 +70,8 @@ const RESTART_MS = 5_000;
 const LINES_PER_MINUTE = 6;
 /** Extra time at shutdown for NATS to confirm that the service has left. */
 const LEAVE_MS = 500;
+/** A server that does not become ready releases the held service after this time, which leaves the traffic to the others. */
+const HELD_MS = 30_000;
 
 /** The service's own subjects, which no job can subscribe to. */
 const SERVICE_SUBJECT = /^(carillon\.|\$)/;
@@ -80,6 +92,8 @@ class NatsApiService implements NatsService {
   readonly #busy = new BusyServers();
   #retry: Timer | undefined;
   #restart: Timer | undefined;
+  readonly #heldLimit: Timer | undefined;
+  #released: Promise<void> | undefined;
   /** Serialises starting and stopping the service. */
   #changes: Promise<void> = Promise.resolve();
 
@@ -92,6 +106,7 @@ class NatsApiService implements NatsService {
     this.connected = new Promise((resolve) => {
       this.#resolveConnected = resolve;
     });
+    this.#heldLimit = options.held && options.context.clock.after(HELD_MS, () => void this.#releaseHeld());
     this.#gauge(0);
     void this.#connect();
   }
@@ -111,6 +126,7 @@ class NatsApiService implements NatsService {
     this.#retry?.cancel();
     this.#restart?.cancel();
     this.#change();
+    await this.#releaseHeld();
     await this.#subjects?.close();
     await new Promise<void>((resolve) => {
       // A hung NATS server never confirms.
@@ -229,11 +245,31 @@ class NatsApiService implements NatsService {
     }
     this.#service = service;
     void service.stopped.then((error) => this.#onServiceEnd(service, connection, error));
+    if (this.#options.held !== undefined) await this.#subjects?.refresh();
     await connection.flush();
+    void this.#releaseHeld();
     if (this.#hasEnded && !service.isStopped) {
       this.#hasEnded = false;
       this.#log.info('the NATS service answers again');
     }
+  }
+
+  #releaseHeld(): Promise<void> | undefined {
+    const { held, cluster, context } = this.#options;
+    this.#heldLimit?.cancel();
+    this.#released ??= held?.release({
+      message: (job, message) => this.#subjects?.add(job, message),
+      request: ({ subject, reply, headers, data }) => {
+        const operation = context.operations.find(({ nats }) => subject === `carillon.${cluster}.api.${nats}`);
+        // The connection that received the request is about to close.
+        const respond: ServiceMsg['respond'] = (body, options) => {
+          if (reply) this.#connection?.publish(reply, body, options);
+          return Boolean(reply);
+        };
+        if (operation !== undefined) void this.#requests.answer(operation, { subject, reply, headers, data, respond });
+      },
+    });
+    return this.#released;
   }
 
   async #answer(operation: Operation, message: ServiceMsg, stats: EndpointStats): Promise<void> {

@@ -2,16 +2,15 @@
  * Subscribes to the jobs' `nats_subjects` and starts a run for each message. All servers share a queue group, so each
  * message reaches one of them. Subscriptions are updated whenever a job with subjects changes.
  */
-import { headers as createHeaders, type Msg, type MsgHdrs, type NatsConnection, type Subscription } from 'nats';
+import type { Msg, MsgHdrs, NatsConnection, Subscription } from 'nats';
 import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { shorten, writeJson } from '../json.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
-import { limitHeader } from './header-limit.ts';
-import { type JobMessage, MessageBuffer, type ReceivedMessage } from './nats-buffer.ts';
-import { errorLineOf } from './nats-requests.ts';
+import { type JobMessage, MessageBuffer } from './nats-buffer.ts';
+import { responseHeaders } from './nats-requests.ts';
 import { readNatsCaller } from './read-caller.ts';
 
 const RETRY_MS = 500;
@@ -37,17 +36,14 @@ export class JobSubjects {
   readonly #buffer: MessageBuffer;
   /** The connection for responses. It is kept after `use(null)`, so that buffered messages are still answered. */
   #responding: NatsConnection | null = null;
-  /** Messages from an earlier service, which wait for a connection on which they can be answered. */
-  readonly #inherited: ReceivedMessage[];
   #drained: Promise<unknown> = Promise.resolve();
 
-  constructor(context: ApiContext, queue: string, received: readonly ReceivedMessage[] = []) {
+  constructor(context: ApiContext, queue: string) {
     this.#context = context;
     this.#queue = queue;
     this.#log = rateLimited(context.log, context.clock, LINES_PER_MINUTE);
     this.#buffer = new MessageBuffer(context, (reply, answer) => this.#respond(reply, answer));
     context.metrics.count(DISCONNECTS, {}, 0);
-    this.#inherited = [...received];
   }
 
   /** Null stops consuming messages. */
@@ -65,7 +61,6 @@ export class JobSubjects {
       return;
     }
     this.#responding = connection;
-    this.#submitInherited();
     // Check on every change: after a snapshot, the new state is readable only a moment after its notification.
     this.#stopListening ??= this.#context.backend.listen(() => {
       if (this.#context.backend.subjectsIndex() !== this.#index) this.#read();
@@ -83,7 +78,6 @@ export class JobSubjects {
   /** Unsubscribes, and settles all buffered messages. */
   async close(): Promise<void> {
     this.use(null);
-    this.#submitInherited();
     await new Promise<void>((resolve) => {
       const timer = this.#context.clock.after(DRAIN_MS, resolve);
       void this.#drained.then(() => {
@@ -94,8 +88,15 @@ export class JobSubjects {
     await this.#buffer.close();
   }
 
-  #submitInherited(): void {
-    for (const { job, message } of this.#inherited.splice(0)) this.#buffer.add(job, message);
+  /** Takes a message that another subscriber has received. */
+  add(job: string, message: JobMessage): void {
+    this.#buffer.add(job, message);
+  }
+
+  /** Updates the subscriptions without waiting for a change notification. */
+  refresh(): Promise<void> {
+    this.#read();
+    return this.#reading;
   }
 
   /** Reads are serialised; the next one picks up whatever this one missed. */
@@ -155,14 +156,8 @@ export class JobSubjects {
 
   /** Errors have the same headers as those of the API. */
   #respond(reply: string, answer: ApiResponse): void {
-    const headers = createHeaders();
     try {
-      for (const [name, value] of Object.entries(answer.headers)) headers.set(name, limitHeader(value));
-      if (answer.isProblem === true) {
-        headers.set('Nats-Service-Error-Code', String(answer.status));
-        headers.set('Nats-Service-Error', errorLineOf(answer));
-      }
-      this.#responding?.publish(reply, writeJson(answer.body), { headers });
+      this.#responding?.publish(reply, writeJson(answer.body), { headers: responseHeaders(answer) });
     } catch (error) {
       this.#log.warn('a response could not be sent', { reply: shorten(reply, 100), error: messageOf(error) });
     }

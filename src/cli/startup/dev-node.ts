@@ -54,7 +54,8 @@ export async function startDevNode(
   const temporary = settings.dataDir === '' ? temporaryDirectory('carillon-dev-') : null;
   const directory = temporary?.path ?? resolve(settings.dataDir);
   const disk = await openSystemDisk(directory);
-  const startingNats = settings.natsUrl === '' ? startDevNats(log) : Promise.resolve(null);
+  const devNats = predecessor?.devNats ?? null;
+  const startingNats = settings.natsUrl === '' && devNats === null ? startDevNats(log) : Promise.resolve(devNats);
   // Awaited below; avoid an unhandled rejection until then.
   startingNats.catch(() => {});
   const removeTemporary = async () => {
@@ -162,7 +163,7 @@ async function startNatsApi({ settings, version, predecessor }: StartOptions, co
   // Loaded late, so that it does not delay HTTP or the first run.
   const { startNatsService } = await import('../../api/transports/nats-service.ts');
   const { cluster, nodeName } = settings;
-  const service = startNatsService({ context, cluster, nodeName, version, door, received: predecessor?.messages });
+  const service = startNatsService({ context, cluster, nodeName, version, door, held: predecessor?.natsService });
   // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
   return service;

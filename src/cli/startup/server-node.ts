@@ -73,7 +73,7 @@ export async function startServerNode(
   const issued = await startClusterCertificate(settings, secrets.clusterKey, { log, metrics });
   const certificate = renewal.certificate ?? issued;
   const encryption = openNatsEncryption(settings, issued, secrets.authorities, log);
-  const managed = { settings, secrets, apiToken, encryption, log };
+  const managed = { settings, secrets, apiToken, encryption, log, inherited: predecessor?.managedNats };
   const agents = admitsIdentities(settings) ? new KnownAgents() : undefined;
   const nats = peers === null ? undefined : await startManagedNats({ ...managed, peers, agents });
   const own = nats === undefined ? undefined : await OwnAddress.find(settings, nats.port, peers?.addresses ?? []);
@@ -189,7 +189,7 @@ export async function startServerNode(
     nodeName,
     version,
     door: natsAccess.door,
-    received: predecessor?.messages,
+    held: predecessor?.natsService,
   });
   // Start even if NATS is unreachable; the service connects when it can.
   service.connected.catch(() => {});
@@ -211,10 +211,7 @@ export async function startServerNode(
     member.connection.tryOther();
     moveNats();
   };
-  let onServing = (): void => {};
-  const serving = new Promise<void>((resolve) => (onServing = resolve));
-  void Promise.race([serving, stop.asked, removed]).then(() => predecessor?.stopAnsweringNats());
-  const endWatching = watchHealth({ service, backend, clock, log, onLeader, onServing });
+  const endWatching = watchHealth({ service, backend, clock, log, onLeader });
   const { connection } = member;
   const gateway =
     agents &&
@@ -258,10 +255,8 @@ function watchHealth(parts: {
   readonly clock: Clock;
   readonly log: Log;
   readonly onLeader: (hasLeader: boolean) => void;
-  /** Called on each poll after the one at which the service joined the queue group. */
-  readonly onServing: () => void;
 }): () => void {
-  const { service, backend, clock, log, onLeader, onServing } = parts;
+  const { service, backend, clock, log, onLeader } = parts;
   const group = new QueueGroupMembership(clock.monotonic());
   const leadership = new LeadershipLog(log);
   let isReady = false;
@@ -271,7 +266,6 @@ function watchHealth(parts: {
   };
   const poll = async () => {
     timer = schedulePoll();
-    if (isReady) onServing();
     const health = await backend.health();
     isReady = group.belongs(health.checks, clock.monotonic());
     service.setReady(isReady);

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { NodeConnectionOptions } from 'nats';
 import type { Begun } from '../cluster.ts';
 import { beginNode, type DevNode, MAIN, type Reply, temporaryDirectory, until } from '../dev-node.ts';
 import { freeJoinPort, freePort } from '../free-port.ts';
@@ -67,6 +68,13 @@ export class MixedCluster {
   /** A node's data directory, or a file of the test. */
   path(...names: readonly string[]): string {
     return join(this.folder, ...names);
+  }
+
+  /** How a client connects to the external NATS, or to the built-in one of this server. */
+  natsLogin(name: string): NodeConnectionOptions {
+    if (this.nats !== null) return { servers: new URL(this.nats.url).host, token: this.nats.token };
+    const tls = { caFile: this.path(name, 'cluster-ca.pem') };
+    return { servers: this.#joinAddresses.get(name) ?? '', user: 'client', pass: this.token, tls };
   }
 
   /** Starts a server without waiting for it. */

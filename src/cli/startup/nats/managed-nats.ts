@@ -6,6 +6,7 @@
  *   server s1 ── nats-server ══ routes ══ nats-server ── server s2
  *                     └── agents, clients
  */
+import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
@@ -17,6 +18,7 @@ import { pauseFor, SystemClock } from '../../../base/system-clock.ts';
 import type { Log } from '../../../base/telemetry.ts';
 import type { KnownAgents } from '../../../cluster/agents/known-agents.ts';
 import { lacksClientAuth } from '../../../cluster/links/system-route-probe.ts';
+import type { DetachedNats } from '../../../format-1/nats-contract.ts';
 import type { NodeSettings } from '../../settings/table.ts';
 import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from './managed-nats-config.ts';
 import type { NatsEncryption } from './nats-encryption.ts';
@@ -43,6 +45,7 @@ interface ManagedNatsOptions {
   /** Null if NATS does not use the cluster's CA. */
   readonly encryption: NatsEncryption | null;
   readonly agents: KnownAgents | undefined;
+  readonly inherited?: DetachedNats | undefined;
   readonly log: Log;
 }
 
@@ -53,11 +56,11 @@ export interface ManagedNats {
 }
 
 /**
- * Starts the `nats-server`. Restarts it if it exits, and reloads it when its peers, users or
+ * Starts or adopts the `nats-server`. Restarts it if it exits, and reloads it when its peers, users or
  * certificate change. Throws `settings` if it is not installed.
  */
 export async function startManagedNats(options: ManagedNatsOptions): Promise<ManagedNats> {
-  const { settings, log } = options;
+  const { settings, inherited, log } = options;
   const binary = findNatsServer();
   if (binary === undefined) {
     const message = `${nameOf(settings)}: there is no nats-server on the PATH; install it (Debian: nats-server), or give --nats-url`;
@@ -66,14 +69,16 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   const directory = resolve(settings.dataDir);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const file = join(directory, FILE);
-  const port = await ownPort(settings);
-  let written = await readDesired(options, port);
-  await writeFile(file, written.config, { mode: 0o600 });
+  const port = inherited?.port ?? (await ownPort(settings));
+  // An empty list would disconnect the agents.
+  if (inherited?.agents !== undefined) await options.agents?.update(inherited.agents);
+  let written = inherited?.written ?? (await readDesired(options, port));
+  if (inherited === undefined) await writeFile(file, written.config, { mode: 0o600 });
   // Rate-limit the logged errors, because rejected clients retry every second.
   const faults = rateLimited(log, new SystemClock(), ERRORS_PER_MINUTE);
   let isStopped = false;
-  const start = () => {
-    const started = startNatsServer(binary, ['--config', file]);
+  const start = (): ChildProcess => watch(startNatsServer(binary, ['--config', file]));
+  const watch = (started: ChildProcess): ChildProcess => {
     started.stderr?.setEncoding('utf8').on('data', (text: string) => logErrors(text, faults));
     started.once('exit', (code) => {
       if (isStopped) return;
@@ -84,7 +89,9 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
     });
     return started;
   };
-  let child = start();
+  inherited?.child.stderr?.removeAllListeners('data');
+  const isRunning = inherited?.child.exitCode === null && inherited.child.signalCode === null;
+  let child = isRunning ? watch(inherited.child) : start();
   const reloadIfChanged = async (): Promise<void> => {
     if (isStopped) return;
     const wanted = await readDesired(options, port);
@@ -109,7 +116,8 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   options.peers.onChange = () => void reload();
   options.encryption?.onChange(() => void reload());
   await warnOfCertificate(settings, log);
-  log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
+  if (isRunning) await reload();
+  else log.info('starting the local nats-server', { port, peers: options.peers.addresses.join(',') });
   return {
     port,
     async stop() {
@@ -135,7 +143,7 @@ interface DesiredConfig {
 }
 
 async function readDesired(
-  { settings, peers, secrets, apiToken, encryption, agents }: ManagedNatsOptions,
+  { settings, peers, secrets, apiToken, encryption, agents, inherited }: ManagedNatsOptions,
   port: number,
 ): Promise<DesiredConfig> {
   const { natsTlsCert, natsTlsKey } = settings;
@@ -149,7 +157,7 @@ async function readDesired(
       secrets,
       apiToken?.() ?? null,
       port,
-      INSTANCE_ID,
+      inherited?.instanceId ?? INSTANCE_ID,
       clusterTls,
       agents?.directory,
     ),

@@ -1,0 +1,68 @@
+/** NATS clients that neither retry nor reconnect, during the switch to data format 2. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connect, type NatsConnection, headers as natsHeaders } from 'nats';
+import { OPERATIONS } from '../../src/api/operation-table.ts';
+import { dataFormatOf } from '../helpers/data-format.ts';
+import { CLUSTER, eventually, MixedCluster, SERVERS, WAIT_MS } from '../helpers/format-upgrade/mixed-cluster.ts';
+
+const INTERVAL_MS = 50;
+/** Clients start with `health`, and do not retry it. A consistent read needs a leader. */
+const REQUESTS = [
+  [OPERATIONS.health.nats, ''],
+  ['job.get', '{"name":"order"}'],
+  ['job.get', '{"name":"order","consistent":true}'],
+] as const;
+
+for (const nats of ['external', 'built-in'] as const) {
+  test(`with ${nats} NATS, the switch answers every request and starts one run for every message`, async (t) => {
+    const cluster = await MixedCluster.create(nats);
+    t.after(() => cluster.close());
+    await cluster.form();
+    const job = { name: 'order', executor: 'worker', targets: 1, nats_subjects: ['orders.*'] };
+    await cluster.call('POST', '/v1/jobs', { body: job, status: 201 });
+    await cluster.restart(['s1', 's2']);
+    await cluster.stop('s3');
+    const connection = await connect({ ...cluster.natsLogin('s1'), reconnect: false });
+    t.after(() => connection.close());
+    const responses: Promise<string | null>[] = [];
+
+    const sending = setInterval(() => {
+      if (!connection.isClosed()) connection.publish('orders.paid', String(responses.length));
+      responses.push(send(connection, cluster.token, responses.length).catch(String));
+    }, INTERVAL_MS);
+    t.after(() => clearInterval(sending));
+    await cluster.start('s3');
+    for (const server of SERVERS) {
+      await eventually(`${server} is in format 2`, () => dataFormatOf(cluster.path(server)) === 2);
+      await cluster.call('GET', '/readyz', { server });
+    }
+    const sent = responses.length;
+    await eventually('more messages have been sent', () => responses.length > sent + 40);
+    clearInterval(sending);
+
+    assert.deepEqual((await Promise.all(responses)).filter(Boolean), []);
+    const runs = async (cursor = ''): Promise<number> => {
+      const { body } = await cluster.call('GET', `/v1/runs?job=order&consistent=true${cursor}`);
+      return (
+        (body['items'] as unknown[]).length +
+        (body['next'] ? await runs(`&cursor=${encodeURIComponent(String(body['next']))}`) : 0)
+      );
+    };
+    await eventually('every message has a run', async () => (await runs()) >= responses.length);
+    assert.equal(await runs(), responses.length);
+    await cluster.stop('s1');
+  });
+}
+
+/** Returns the error, if any. A busy machine may hold a request until the limit of 4.5 s, which is not an error. */
+async function send(connection: NatsConnection, token: string, index: number): Promise<string | null> {
+  const headers = natsHeaders();
+  headers.set('Authorization', `Bearer ${token}`);
+  const [operation, body] = REQUESTS[index % REQUESTS.length] ?? [];
+  const sentMs = performance.now();
+  const options = { headers, timeout: WAIT_MS };
+  const response = await connection.request(`carillon.${CLUSTER}.api.${operation}`, body, options);
+  if (response.headers?.get('Nats-Service-Error-Code') === '503' && performance.now() - sentMs > 4_400) return null;
+  return response.headers?.has('Nats-Service-Error') ? `${operation} ${body}: ${response.string()}` : null;
+}
