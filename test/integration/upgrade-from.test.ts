@@ -8,7 +8,6 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { connect } from '../../src/client/connect.ts';
@@ -65,31 +64,21 @@ test('servers are upgraded one by one, and keep token, jobs, clients, waiting ru
     cluster.command = undefined;
     await (name === 'a1' ? cluster.startAgent(name) : cluster.startServer(name));
   };
-  const untilSwitched = async (): Promise<void> => {
-    for (const [name, { directory }] of cluster.servers)
-      await until(`${name} is in data format 2`, async () => dataFormatOf(directory) === 2 || undefined);
-    await cluster.untilNewestLevel();
-  };
-  // A server refuses NATS requests while it switches, and the command line does not retry its first request.
-  const runByHand = (retries = 5): Promise<string> =>
-    client('job', 'run', 'by-hand').catch((error) => {
-      if (retries > 0 && error.stderr?.includes('it is switching to data format 2'))
-        return pause(500).then(() => runByHand(retries - 1));
-      throw error;
-    });
 
   for (const name of [...SERVERS, 'a1']) {
     await Promise.all([upgrade(name), name === 'a1' || queued.enqueueRound()]);
-    if (name === SERVERS.at(-1)) await untilSwitched();
     // Without a node that takes work a run by hand is refused.
     await until('the agent takes work', async () => {
       const { items } = await cluster.call('GET', '/v1/members');
       return items.some((member) => member['Name'] === 'a1' && member['statusText'] === 'alive') || undefined;
     });
     // A client of the earlier build, over NATS, which any server answers.
-    assert.match(await runByHand(), /done/);
+    assert.match(await client('job', 'run', 'by-hand'), /done/);
   }
 
+  for (const [name, { directory }] of cluster.servers)
+    await until(`${name} is in data format 2`, async () => dataFormatOf(directory) === 2 || undefined);
+  await cluster.untilNewestLevel();
   await cluster.call('POST', '/v1/tokens/ann', { status: 201, body: { role: 'viewer' } });
   for (const server of cluster.servers.values()) {
     assert.equal((await server.call('GET', '/v1/jobs', { headers: withToken })).status, 200);
