@@ -12,8 +12,10 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FinishedRow, MetaRow, StateRow } from '../../scheduler/state/model/rows.ts';
 import { historyEntry, historyText } from '../../scheduler/state/model/run-history.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { JoinRow, TriggerRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { convertOverrides, type OldOverrides } from './convert-overrides.ts';
 import { convertAttempt } from './convert-runs.ts';
+import { storeJoin, storeTrigger, storeTriggerList } from './convert-workflows.ts';
 import { type OldLine, type OldMeta, type OldRow, type OldStatus, prefixOf } from './old-rows.ts';
 
 /** Old indexes, whose replacements follow from the runs. */
@@ -26,14 +28,17 @@ export function storeOldRow(writing: Writing, key: string, old: OldRow | undefin
   if (DERIVED.has(prefix)) return;
   if (prefix === 'later') storeTimer(writing, key, old !== undefined);
   else if (prefix === 'finished') storeInHistory(state, key, old as FinishedRow | undefined);
+  else if (prefix === 'trigger') storeTrigger(writing, key, old as TriggerRow | undefined);
+  else if (prefix === 'join') storeJoin(writing, key, old as JoinRow | undefined);
   else if (old === undefined) state.delete(key);
   else if (old.type === 'status') state.put(key, convertStatus(old, state.get<StatusRow>(key) ?? NEW_STATUS));
   else state.put(key, convertRow(old));
 }
 
-/** Returns the new `meta` row, with the counters of the rows converted so far. */
-export function convertMeta({ state }: Writing, { indexedWaits: _indexedWaits, ...old }: OldMeta): MetaRow {
-  const { waits, lanes = 0, later = 0 } = state.meta;
+/** Stores the trigger list, and returns the new `meta` row, with the counters of the rows converted so far. */
+export function convertMeta(writing: Writing, { indexedWaits: _indexedWaits, triggers, ...old }: OldMeta): MetaRow {
+  storeTriggerList(writing, triggers);
+  const { waits, lanes = 0, later = 0 } = writing.state.meta;
   return { ...old, waits, lanes, later };
 }
 

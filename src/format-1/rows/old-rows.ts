@@ -75,6 +75,8 @@ export interface OldPurge extends PurgeRow {
 }
 
 export interface OldMeta extends MetaRow {
+  /** The bounds of the `trigger/<n>` list. */
+  readonly triggers?: { readonly first: number; readonly next: number };
   readonly indexedWaits?: number;
 }
 

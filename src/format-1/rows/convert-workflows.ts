@@ -1,0 +1,29 @@
+/**
+ * The cluster-wide list of pending triggers becomes the list of a uid that no job has, which is drained before any
+ * job's own. Workflow runs, steps and joins are valid as they are, but joins need an index.
+ */
+import type { Writing } from '../../scheduler/state/core/apply-context.ts';
+import { addTimer, removeTimer } from '../../scheduler/state/core/timers.ts';
+import { CONVERTED_LIST, triggerTimerOf } from '../../scheduler/state/dependencies/trigger-lists.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { JoinRow, TriggerRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { OldMeta } from './old-rows.ts';
+
+export function storeTrigger({ state }: Writing, key: string, old: TriggerRow | undefined): void {
+  state.replace(keys.trigger(CONVERTED_LIST, Number(key.slice('trigger/'.length))), old ?? null);
+}
+
+export function storeTriggerList(writing: Writing, bounds: OldMeta['triggers']): void {
+  const { first = 0, next = 0 } = bounds ?? {};
+  const isEmpty = first === next;
+  writing.state.replace(keys.triggers(CONVERTED_LIST), isEmpty ? null : { type: 'triggers', first, next, timerMs: 0 });
+  (isEmpty ? removeTimer : addTimer)(writing, triggerTimerOf(CONVERTED_LIST), 0);
+}
+
+export function storeJoin({ state }: Writing, key: string, old: JoinRow | undefined): void {
+  const cut = key.lastIndexOf('/');
+  const slots = state.index(keys.joins(keys.uidAtEnd(key.slice(0, cut))));
+  state.replace(key, old ?? null);
+  if (old === undefined) slots.delete(key.slice(cut + 1));
+  else slots.add(key.slice(cut + 1));
+}
