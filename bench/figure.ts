@@ -18,6 +18,7 @@ export const MEASURES = [
   'syncedWrites',
   'writtenBytes',
   'rowsRead',
+  'rowsChanged',
   'readBytes',
   'nodeCpuUs',
   'clientCpuUs',

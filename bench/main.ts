@@ -36,6 +36,7 @@ import { raft, raftSlowDisk } from './raft.ts';
 import { failover } from './raft-failover.ts';
 import { jobPut } from './raft-job-put.ts';
 import { makeReport, type Section, writeMarkdown } from './report.ts';
+import { ROW_TARGETS, rows } from './rows.ts';
 import { runAndWait } from './run-and-wait.ts';
 import { measureWakeUp } from './wake-up.ts';
 import { way } from './way.ts';
@@ -63,6 +64,7 @@ const QUESTIONS: ReadonlyMap<string, Question> = new Map([
   ['failover', failover],
   ['etcd', etcd],
   ['entries', entries],
+  ['rows', rows],
   ['cost', cost],
   ['dkron', dkron],
   ['queues', queues],
@@ -112,6 +114,7 @@ const floors = [
   ...(isCluster || urls.length > 0 ? CLUSTER_FLOORS : FLOORS),
   ...RAFT_FLOORS,
   ...ENTRY_FLOORS,
+  ...ROW_TARGETS,
   ...JOBS_FLOORS,
   ...backlogFloors(scale.isFillOnly ? [] : scale.backlogs),
   ...formatSwitchFloors(scale),

@@ -102,6 +102,7 @@ const TITLES: Readonly<Record<Measure, string>> = {
   syncedWrites: 'synced log writes',
   writtenBytes: 'bytes written',
   rowsRead: 'rows read',
+  rowsChanged: 'rows changed',
   readBytes: 'bytes read from disk',
   nodeCpuUs: 'node CPU µs each',
   clientCpuUs: 'client CPU µs each',

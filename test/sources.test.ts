@@ -90,6 +90,14 @@ test('only entry points draw from Math.random; all others are handed a source of
   );
 });
 
+test('only the transitions and the conversion of old data give a run its phase', () => {
+  const storing = SOURCES.filter(
+    ({ path, text }) => !path.startsWith('src/format-1/') && /\bstoreRun\(/.test(code(text)),
+  );
+
+  assert.deepEqual(storing.map(({ path }) => posix.basename(path)).sort(), ['run-store.ts', 'transitions.ts']);
+});
+
 test('actors never await', () => {
   const wrong = SOURCES.filter(({ path, text }) => path.endsWith('-actor.ts') && /\bawait\s/.test(code(text)));
 

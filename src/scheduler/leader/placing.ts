@@ -4,7 +4,6 @@
  * that `wait-queue.ts` gives. After a pass that ends early the next one continues, so every lane is reached.
  */
 import type { Random } from '../../base/random.ts';
-import { partsOfRun } from '../../jobs/ids.ts';
 import {
   hasFreeUnits,
   limitTooSmall,
@@ -18,16 +17,15 @@ import {
 } from '../../jobs/placement/concurrency-limit.ts';
 import { hasExecutor } from '../../jobs/placement/node-executors.ts';
 import { isCandidate, runsOnAllNodes } from '../../jobs/placement/placement.ts';
-import type { JobOfRun } from '../../jobs/run.ts';
 import type { Blocker } from '../../jobs/runs/blockers.ts';
-import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
+import { jobOfRun, statusRow, withPlacement } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type Target } from '../state/model/command.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Wait } from '../state/model/run-row.ts';
-import { blockerOf, needsUnits } from '../state/queue/blocker.ts';
+import { blockerOf, type Circumstances, needsUnits } from '../state/queue/blocker.ts';
 import { forbidsOverlapPerNode, placeAfterWait } from '../state/queue/busy-nodes.ts';
 import { isAnyRunning, mustStartAlone } from '../state/queue/long-waits.ts';
 import { RESTART_MS } from '../state/queue/start-deadlines.ts';
@@ -55,11 +53,13 @@ export interface PlacementResult {
   readonly leftForDue: number;
 }
 
+type JobFacts = Pick<Circumstances, 'isBlackout' | 'status'>;
+
 interface PlacementPass {
   readonly nowMs: number;
   readonly queues: number;
-  /** By job uid: whether the job is in a blackout. */
-  readonly blackouts: Map<string, boolean>;
+  /** By job uid: what does not change during a pass. */
+  readonly jobs: Map<string, JobFacts>;
   /** By job uid, for jobs that forbid overlap: whether a run is running or was placed by this pass. */
   readonly running: Map<string, boolean>;
   /** The limits including this pass's placements. */
@@ -118,7 +118,7 @@ export class Placing {
     const search: PlacementPass = {
       nowMs,
       queues: priorities.length,
-      blackouts: new Map(),
+      jobs: new Map(),
       running: new Map(),
       limits: state.limits,
       rateMs: Number.POSITIVE_INFINITY,
@@ -194,18 +194,18 @@ export class Placing {
 
   /** Returns the nodes for a wait and counts it as started in this pass, or returns what blocks it. */
   #try(head: Head, search: PlacementPass): readonly Target[] | Blocker {
-    const { run, wait } = head;
+    const { job: row, run, wait } = head;
     const { state } = this.#options;
     const { nowMs } = search;
-    const [uid] = partsOfRun(wait.run);
-    const row = jobRow(state, uid) as JobRow;
+    const { uid } = row;
     const units = row.job.limits;
-    const blocker = blockerOf(state, run, wait, {
+    const circumstances = {
       nowMs,
       limits: search.limits,
-      isBlackout: this.#isBlackout(row, search),
+      ...this.#factsOf(row, search),
       isAnyRunning: () => this.#isAnyRunning(uid, search),
-    });
+    };
+    const blocker = blockerOf(state, run, wait, circumstances, row);
     if (blocker === 'limit' || blocker === 'rate') this.#awaitLimits(head, units, search);
     if (blocker !== null) return blocker;
     const found = this.#find(head, nowMs);
@@ -228,10 +228,14 @@ export class Placing {
     return isRunning;
   }
 
-  #isBlackout(row: JobRow, { blackouts, nowMs }: PlacementPass): boolean {
-    const isBlackout = blackouts.get(row.uid) ?? this.#options.schedules.isBlackout(row, nowMs);
-    blackouts.set(row.uid, isBlackout);
-    return isBlackout;
+  #factsOf(row: JobRow, { jobs, nowMs }: PlacementPass): JobFacts {
+    const { state, schedules } = this.#options;
+    const facts = jobs.get(row.uid) ?? {
+      isBlackout: schedules.isBlackout(row, nowMs),
+      status: statusRow(state, row.uid),
+    };
+    jobs.set(row.uid, facts);
+    return facts;
   }
 
   #awaitLimits(head: Head, units: Units | null, search: PlacementPass): void {
@@ -282,11 +286,11 @@ export class Placing {
     return mayReturn && runsOnAllNodes(job, state.meta.settings.defaultTargets) ? node : null;
   }
 
-  #find({ run: row, wait }: Head, nowMs: number): Placed {
+  #find({ job: owner, run: row, wait }: Head, nowMs: number): Placed {
     const { state, cache, random } = this.#options;
     const { roster } = cache;
     const { run, ordinal, avoid } = wait;
-    const job = jobOfRun(state, run) as JobOfRun;
+    const job = withPlacement(owner.job, row.change);
     if (ordinal === null) {
       const placed = roster.place(job, state.meta.settings.defaultTargets, random);
       const isAllBusy = placed.type === 'placed' && placeAfterWait(state, row, placed.targets).targets.length === 0;

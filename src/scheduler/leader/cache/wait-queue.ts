@@ -10,11 +10,11 @@
  * A lane that a free slot would not help, such as one without a worker, sleeps, so passes do not look at it.
  */
 import { partsOfRun } from '../../../jobs/ids.ts';
-import type { Job } from '../../../jobs/job.ts';
 import type { Cause } from '../../../jobs/run.ts';
 import { jobRow } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
 import { keys } from '../../state/model/row-keys.ts';
+import type { JobRow } from '../../state/model/rows.ts';
 import { firstIn, idsIn, lanePrefix } from '../../state/model/run-index.ts';
 import { findRun, type RunRow, type Wait, type WaitId, waitOf } from '../../state/model/run-row.ts';
 import { priorityOfLane } from '../../state/queue/lanes.ts';
@@ -29,6 +29,7 @@ export interface Lane {
 /** The first wait of a lane that is not being assigned. */
 export interface Head {
   readonly lane: Lane;
+  readonly job: JobRow;
   readonly run: RunRow;
   readonly wait: Wait;
 }
@@ -115,18 +116,17 @@ export class WaitQueue {
     const started = new Map<string, OpenLane[]>();
     // A job whose turn has ended moves to the end of the map, where this loop reaches it again.
     for (const [uid, ids] of this.#awake.get(priority) ?? []) {
-      const job = jobRow(this.#state, uid)?.job;
       const lanes = started.get(uid) ?? [];
       for (let unread = started.has(uid) ? 0 : ids.size; lanes.length > 0 || unread > 0; ) {
         if (lanes.length === 0) {
-          lanes.push(...this.#readLanes(uid, job, ids, Math.min(unread, ORDERED_LANES_MAX)));
+          lanes.push(...this.#readLanes(uid, ids, Math.min(unread, ORDERED_LANES_MAX)));
           unread -= ORDERED_LANES_MAX;
           continue;
         }
         const [first] = lanes.splice(indexOfFirst(lanes), 1) as [OpenLane];
         yield first;
         if (!this.#isReserved(first.wait)) continue;
-        lanes.push(...this.#advance(first.lane, job, first.rest));
+        lanes.push(...this.#advance(first.lane, first.job, first.rest));
         break;
       }
       started.set(uid, lanes);
@@ -159,7 +159,8 @@ export class WaitQueue {
   }
 
   /** Reads the heads of the job's first `count` lanes. If it has more, these move to the end. */
-  #readLanes(uid: string, job: Job | undefined, ids: Set<string>, count: number): OpenLane[] {
+  #readLanes(uid: string, ids: Set<string>, count: number): OpenLane[] {
+    const job = jobRow(this.#state, uid);
     const chosen: string[] = [];
     for (const id of ids) if (chosen.push(id) === count) break;
     for (const id of ids.size > count ? chosen : []) if (ids.delete(id)) ids.add(id);
@@ -172,12 +173,13 @@ export class WaitQueue {
   }
 
   /** Returns the lane with its next wait that is not being assigned, if there is one. */
-  #advance(lane: Lane, job: Job | undefined, rest: Iterator<WaitId, undefined>): OpenLane[] {
+  #advance(lane: Lane, job: JobRow | undefined, rest: Iterator<WaitId, undefined>): OpenLane[] {
     if (job === undefined) return [];
     for (let id = rest.next().value; id !== undefined; id = rest.next().value) {
       const run = this.#isReserved(id) ? undefined : findRun(this.#state, id.run);
       const wait = waitOf(this.#state, run, id.ordinal);
-      if (run && wait) return [{ lane, run, wait, rest, rank: rankOf(job, priorityOfLane(lane.id), wait.fromMs) }];
+      if (run && wait)
+        return [{ lane, job, run, wait, rest, rank: rankOf(job.job, priorityOfLane(lane.id), wait.fromMs) }];
     }
     return [];
   }

@@ -74,7 +74,7 @@ export function statusRow(state: Pick<State, 'get'>, uid: string): StatusRow {
   return row;
 }
 
-/** A status row that was read earlier in the entry may or may not show the change, so take its values first. */
+/** Returns the entry's own copy, which later patches change in place. Take values from an earlier read before patching. */
 export function patchStatus(state: State, uid: string, change: Partial<StatusRow>): StatusRow {
   return state.patch(keys.status(uid), statusRow(state, uid), change);
 }
@@ -129,7 +129,12 @@ export function jobOfRun(state: Pick<State, 'get'>, run: string): JobOfRun | und
   const [uid] = partsOfRun(run);
   const job = jobRow(state, uid)?.job;
   const change = job === undefined ? undefined : overridesOfRun(state, run);
-  return job === undefined || change === undefined ? job : { ...job, ...change, executor: executorOfRun(job, change) };
+  return job && withPlacement(job, change);
+}
+
+/** Returns the job with the overrides that decide where a run executes. */
+export function withPlacement(job: Job, change: RunOverrides | undefined): JobOfRun {
+  return change === undefined ? job : { ...job, ...change, executor: executorOfRun(job, change) };
 }
 
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
@@ -156,8 +161,11 @@ export function countInMeta(state: State, counter: 'waits' | 'lanes' | 'later', 
 }
 
 /** Returns what orders and identifies the job's next run or workflow run. */
-export function nextRunOrder({ state, loggedMs, index }: ApplyContext, uid: string): RunOrder {
-  const status = statusRow(state, uid);
+export function nextRunOrder(
+  { state, loggedMs, index }: ApplyContext,
+  uid: string,
+  status = statusRow(state, uid),
+): RunOrder {
   const { groupMs, groupOrdinal } = status;
   const createdMs = Math.max(loggedMs, groupOrdinal + 1 >= 1_000_000 ? groupMs + 1 : groupMs);
   const ordinal = createdMs === groupMs ? groupOrdinal + 1 : 0;

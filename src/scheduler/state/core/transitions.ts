@@ -7,11 +7,10 @@
  *
  * Each function stores `run` in its new phase, together with any other fields that the caller has changed.
  */
-import type { FireReason } from '../../../jobs/fire.ts';
-import { partsOfRun } from '../../../jobs/ids.ts';
 import { RUN_PHASES, type RunEnd, type RunPhase } from '../../../jobs/run.ts';
 import {
   type EndedRun,
+  type Ending,
   isBackoff,
   type Phase,
   type Run,
@@ -19,7 +18,7 @@ import {
   type Tally,
   type Wait,
 } from '../model/run-row.ts';
-import { type ApplyContext, statusRow } from './apply-context.ts';
+import type { ApplyContext } from './apply-context.ts';
 import { trackForPurge } from './purged-runs.ts';
 import { storeRun, storeTargetWait } from './run-store.ts';
 
@@ -65,9 +64,13 @@ export function markRunning(applying: ApplyContext, run: Run, tally: Tally | und
 }
 
 /** The caller must add the run to its job's history. */
-export function markEnded(applying: ApplyContext, run: RunRow, phase: RunEnd, reason: FireReason): EndedRun {
-  const number = statusRow(applying.state, partsOfRun(run.id)[0]).finishedNext;
-  return move(applying, run, { phase, reason, finishedMs: applying.loggedMs, number }) as EndedRun;
+export function markEnded(
+  applying: ApplyContext,
+  run: RunRow,
+  phase: RunEnd,
+  ending: Pick<Ending, 'reason' | 'number'>,
+): EndedRun {
+  return move(applying, run, { phase, finishedMs: applying.loggedMs, ...ending }) as EndedRun;
 }
 
 export function keepPhase(applying: ApplyContext, run: RunRow): void {

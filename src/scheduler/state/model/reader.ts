@@ -19,8 +19,11 @@ export interface RowSource {
 /** Rows together with the cluster-wide values. */
 export type StateSource = RowSource & { readonly meta: MetaRow };
 
-export function jobView(source: RowSource, row: JobRow): JobView {
-  const status = source.get<StatusRow>(keys.status(row.uid)) as StatusRow;
+export function jobView(
+  source: RowSource,
+  row: JobRow,
+  status = source.get(keys.status(row.uid)) as StatusRow,
+): JobView {
   const dependentJobs = status.children.flatMap((uid) => source.get<JobRow>(keys.job(uid))?.job.name ?? []);
   return {
     uid: row.uid,
@@ -169,10 +172,15 @@ export function finishedRun(
   uid: string,
   run: RunRow,
   executions = executionsOf(source, run),
+  job = viewOfJob(source, uid),
 ): FinishedRun {
-  const job = source.get<JobRow>(keys.job(uid));
   const whole = executions.map((view) => withStoredResult(source, run, view));
-  return { run: runView(run), executions: whole, job: job === undefined ? null : jobView(source, job) };
+  return { run: runView(run), executions: whole, job };
+}
+
+function viewOfJob(source: RowSource, uid: string): JobView | null {
+  const row = source.get<JobRow>(keys.job(uid));
+  return row === undefined ? null : jobView(source, row);
 }
 
 /** Returns all executions of a run, ordered by target and then by attempt. */

@@ -22,6 +22,7 @@ import {
 
 export function notifyStart(applying: ApplyContext, row: JobRow, run: RunRow): void {
   const { state, loggedMs } = applying;
+  if (row.job.mustStartWithinMs === null && !mayHaveSubscribers(state, row.job)) return;
   meetDeadlines(state, row.uid, 'not-started', run.createdMs, () => loggedMs);
   if (!hasSubscribers(state, row.job, 'started')) return;
   notifySubscribers(applying, row, {
@@ -47,6 +48,7 @@ export function notifyMiss(
 export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): void {
   const { state } = applying;
   const { uid, job } = row;
+  if (job.mustSucceedBy === null && !mayHaveSubscribers(state, job)) return;
   if (run.phase === 'succeeded' && affectsStatus(run))
     meetDeadlines(state, uid, 'not-succeeded', run.createdMs, () => endOfRun(state, run));
   if (!mayHaveSubscribers(state, job)) return;

@@ -13,6 +13,7 @@ import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { isBackoff, type RunRequest, type RunRow, type Wait } from '../model/run-row.ts';
+import type { StatusRow } from '../model/status-row.ts';
 import { isHeldByKeyRate } from './key-limits.ts';
 import { isAnyRunning, mustStartAlone } from './long-waits.ts';
 import { pauseOfRun, pausesOfJob } from './pauses.ts';
@@ -20,6 +21,8 @@ import { pauseOfRun, pausesOfJob } from './pauses.ts';
 /** What the rows do not say. A caller omits what it cannot know: `apply` evaluates no calendar and chooses no node. */
 export interface Circumstances {
   readonly nowMs: number;
+  /** The job's status row, if the caller has read it. */
+  readonly status?: StatusRow;
   /** The job is in a blackout. */
   readonly isBlackout?: boolean;
   /** The shared limits, with the units that are promised to other runs. Default: as stored. */
@@ -38,13 +41,14 @@ export function blockerOf(
   run: RunRow,
   wait: Wait | undefined,
   circumstances: Circumstances,
+  row = jobRow(source, partsOfRun(run.id)[0]) as JobRow,
 ): Blocker | null {
   if (isPurged(source, run)) return 'purged';
   if (run.phase === 'delayed') return 'time';
   if (run.on === 'key') return blockerOfKey(source, run, circumstances.nowMs);
   if (wait === undefined) return run.on === 'overlap' ? 'overlap' : null;
   if (isBackoff(wait) && wait.fromMs > circumstances.nowMs) return 'backoff';
-  return startBlocker(source, jobRow(source, partsOfRun(run.id)[0]) as JobRow, run, wait, circumstances);
+  return startBlocker(source, row, run, wait, circumstances);
 }
 
 /** The same for a due run that has a turn of its key. A new run has no `wait`. */
@@ -57,7 +61,7 @@ export function startBlocker(
 ): Blocker | null {
   const { nowMs, isBlackout = false, limits = source.meta.limits ?? [], attempts = 1, lack } = circumstances;
   const { uid, job } = row;
-  const status = statusRow(source, uid);
+  const { status = statusRow(source, uid) } = circumstances;
   if (status.quarantine !== null) return 'quarantined';
   if (isBlackout) return 'blackout';
   const pause = pauseOfRun(job, run, pausesOfJob(source, row, status, nowMs));

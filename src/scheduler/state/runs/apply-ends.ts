@@ -22,7 +22,7 @@ import { affectsStatus, statusAfterRun } from '../history/job-status.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-run.ts';
 import { releaseUnits } from '../limits/shared-limits.ts';
 import type { Command } from '../model/command.ts';
-import { finishedRun, jobView, runView } from '../model/reader.ts';
+import { executionsOf, finishedRun, jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
 import { type EndedRun, hasEnded, ONE_TARGET, type RunRow, stateOf, waitOf } from '../model/run-row.ts';
@@ -46,6 +46,7 @@ export function settleTarget(
   before: RunRow,
   outcome: ExecutionOutcome | 'left-out',
   last: RunRow['judgedBy'],
+  job = jobRow(applying.state, partsOfRun(before.id)[0]) as JobRow,
 ): void {
   const hasFailed = !COUNTED_ELSEWHERE.has(outcome);
   const { open, succeeded, cancelled, failed } = before.tally ?? ONE_TARGET;
@@ -57,41 +58,47 @@ export function settleTarget(
   };
   const run = hasFailed && last !== undefined && before.targets > 1 ? { ...before, judgedBy: last } : before;
   if (tally.open > 0) markRunning(applying, run, tally);
-  else if (run.hasStarted === true || tally.cancelled > 0) endRun(applying, run, finalRunState(tally), '');
+  else if (run.hasStarted === true || tally.cancelled > 0) endRun(applying, run, finalRunState(tally), '', job);
   else if (
     outcome !== 'lost' &&
     outcome !== 'refused' &&
     isOwed(run) &&
     (run.startByMs ?? NEVER_MS) > applying.loggedMs
   )
-    requeue(applying, jobRow(applying.state, partsOfRun(run.id)[0]) as JobRow, run, run.beginsMs ?? run.createdMs);
+    requeue(applying, job, run, run.beginsMs ?? run.createdMs);
   else endRun(applying, run, 'missed', outcome === 'refused' ? 'window-passed' : 'no-target');
 }
 
-export function endRun(applying: ApplyContext, before: RunRow, end: RunEnd, reason: FireReason): void {
+export function endRun(
+  applying: ApplyContext,
+  before: RunRow,
+  end: RunEnd,
+  reason: FireReason,
+  job = jobRow(applying.state, partsOfRun(before.id)[0]) as JobRow,
+): void {
   const { state, events } = applying;
   const { id } = before;
-  const [uid] = partsOfRun(id);
-  const job = jobRow(state, uid) as JobRow;
-  const run = markEnded(applying, withWorkflow(applying, before), end, reason);
+  const { uid } = job;
+  const stored = statusRow(state, uid);
+  const { finishedNext: number, children } = stored;
+  const status = state.patch(keys.status(uid), stored, { finishedNext: number + 1 });
+  const run = markEnded(applying, children.length === 0 ? before : withWorkflow(applying, before), end, {
+    reason,
+    number,
+  });
   if (run.request !== undefined) relistResponse(applying, run.request);
   releaseUnits(state, run.holds);
   releaseKey(applying, run);
   countInBatch(applying, run);
   recordOutcome(applying, uid, run);
-  retainRun(applying, job, run);
-  const status = statusRow(state, uid);
-  const { queued, children } = state.patch<StatusRow>(
-    keys.status(uid),
-    status,
-    statusAfterRun(applying, job, status, run),
-  );
-  if (queued !== null) overtakeLongWaits(applying, job, true);
+  retainRun(applying, job, status, run);
+  state.patch<StatusRow>(keys.status(uid), status, statusAfterRun(applying, job, status, run));
+  if (status.queued !== null) overtakeLongWaits(applying, job, true);
   leaveKey(applying, job, run);
   notifyEnd(applying, job, run);
   // Keep the entry cheap: a large run is left out of the event, and waiting clients read its rows instead.
   const isKept = !job.job.ephemeral && (isLarge(run) || children.length > ATTEMPTS_PER_ENTRY_MAX);
-  const finished = isKept ? null : finishedRun(state, uid, run);
+  const finished = isKept ? null : finishedRun(state, uid, run, executionsOf(state, run), jobView(state, job, status));
   events.push({ type: 'run-ended', run: id, job: job.job.name, state: end, reason, finished });
   scheduleRemoval(state, job);
   endStepOfRun(applying, run);

@@ -63,16 +63,17 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   }
 
   const target = [parts.ordinal, parts.attempt] as const;
-  if (run.isStopped === true) return settleTarget(applying, run, hasStarted ? finish.outcome : 'cancelled', target);
-  if (finish.reasonCode === RESTORED) return settleTarget(applying, run, finish.outcome, target);
+  if (run.isStopped === true)
+    return settleTarget(applying, run, hasStarted ? finish.outcome : 'cancelled', target, job);
+  if (finish.reasonCode === RESTORED) return settleTarget(applying, run, finish.outcome, target, job);
   const tries = row.tries + (hasStarted && free === null ? 1 : 0);
   const retry = free?.retry ?? retryAfter(withRunOptions(job.job, run.options), finish, reported, Math.max(1, tries));
-  if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target);
+  if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target, job);
   const isRetry = retry.type === 'retry';
   const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
   // A retry gets a new start deadline; a refused attempt keeps its existing one.
   const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : reassignDeadlineMs(applying, run, row);
-  if (untilMs === null) return settleTarget(applying, run, 'refused', target);
+  if (untilMs === null) return settleTarget(applying, run, 'refused', target, job);
   if (isUndelivered(state, job, run, row, finish)) return redeliver(applying, job, withStartBy(run, untilMs), fromMs);
   const { holds, ...withoutUnits } = run;
   const releasesUnits = job.job.releaseLimits === 'after-attempt' && run.targets === 1;

@@ -3,7 +3,7 @@ import { executionIdOf, orderedRunIdOf, runIdOf } from '../../../jobs/ids.ts';
 import { CAUSE, type Cause, isRequestedCause } from '../../../jobs/run.ts';
 import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
-import { type ApplyContext, groupOf, nextRunOrder } from '../core/apply-context.ts';
+import { type ApplyContext, groupOf, nextRunOrder, statusRow } from '../core/apply-context.ts';
 import { storeAttempt } from '../core/run-store.ts';
 import { markBehindKey, markDelayed, markQueued, markRunning } from '../core/transitions.ts';
 import { parentRunsSince } from '../dependencies/parent-runs.ts';
@@ -44,12 +44,14 @@ export function createRun(
 ): RunRow {
   const { uid, job } = row;
   const { cause, scheduledAtMs } = request;
-  const order = nextRunOrder(applying, uid);
+  const status = statusRow(applying.state, uid);
+  const order = nextRunOrder(applying, uid, status);
   // A scheduled time fires once, so it identifies its run. No other id depends on text that a caller supplies.
   const id =
     cause === CAUSE.schedule ? runIdOf(uid, cause, scheduledAtMs as number) : orderedRunIdOf(uid, cause, order);
   const run: Run = { type: 'run', id, job: job.name, group: groupOf(order), targets: 0, attempts: 0, ...request };
-  const workflow = enterWorkflow(applying, row, run, { lineage, order });
+  const mayBeStep = lineage.type !== 'root' || status.children.length > 0;
+  const workflow = mayBeStep ? enterWorkflow(applying, row, run, { lineage, order }) : undefined;
   holdPayload(applying.state, run);
   return followAdmission(applying, row, workflow === undefined ? run : { ...run, workflow }, admission);
 }
@@ -79,7 +81,7 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const { targets, ...leftOut } =
     ordinal === null ? placeAfterWait(state, run, item.targets) : { targets: item.targets.slice(0, 1) };
   const nodes = openNodes(state, targets);
-  if (nodes === null || blockerOf(state, run, wait, { nowMs: loggedMs, attempts: nodes.length }) !== null)
+  if (nodes === null || blockerOf(state, run, wait, { nowMs: loggedMs, attempts: nodes.length }, row) !== null)
     return void events.push({ type: 'waiting', wait });
   if (ordinal === null) {
     const parents = run.needsSinceMs === undefined ? null : parentRunsSince(state, row, run.needsSinceMs);

@@ -40,8 +40,8 @@ const ROWS_PER_RUN = 5;
 const SLACK_MS = 60_000;
 const SLACK_SHARE = 0.1;
 
-/** Adds an ended run to its job's history. */
-export function retainRun(applying: ApplyContext, row: JobRow, run: EndedRun): void {
+/** Adds an ended run to its job's history. `status` is the entry's own copy. */
+export function retainRun(applying: ApplyContext, row: JobRow, status: StatusRow, run: EndedRun): void {
   const { state } = applying;
   const [uid, key] = partsOfRun(run.id);
   const { number = 0, phase, targets, attempts, change, finishedMs } = run;
@@ -50,7 +50,7 @@ export function retainRun(applying: ApplyContext, row: JobRow, run: EndedRun): v
   const seal = isPlain && { finishedMs, isSubmitted: isSubmitted(run), hash: state.seal(keys.run(uid, key)) };
   state.index(keys.history(uid)).add(historyText(seal ? { number, run: key, seal } : { number, run: key }));
   if (isWorthKeeping(row.job, run) && retentionPolicy(row.job).failuresForMs > 0) addFailure(applying, run, number);
-  trim(applying, row, patchStatus(state, uid, { finishedNext: number + 1 }), TRIMMED_PER_RUN);
+  trim(applying, row, status, TRIMMED_PER_RUN);
 }
 
 /** Removes up to `max` runs from each list while the entry's budget lasts, and sets the timer for the rest. */

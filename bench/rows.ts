@@ -1,0 +1,76 @@
+/**
+ * Counts how often the leader looks up and changes rows for one queued run, from its request to its removal by
+ * retention. The real state machine, scheduler and dispatcher run on a virtual clock, so the counts are exact.
+ */
+import type { State } from '../src/scheduler/state/core/state.ts';
+import { makeFinish } from '../test/scheduler/machine.ts';
+import { leadingServer, put, type Server } from '../test/scheduler/server.ts';
+import type { Figure, Floor } from './figure.ts';
+import type { BenchContext } from './harness.ts';
+
+const CALLERS = 32;
+const KEPT_RESULTS = 2_000;
+const ROUNDS = 100;
+const READS = ['get', 'has', 'seal'] as const;
+const CHANGES = ['put', 'create', 'replace', 'delete', 'remove', 'removeUnread'] as const;
+
+/** By label: the lists of runs that wait before the load starts. */
+const BACKLOGS = { 'free slots': 0, 'behind a backlog': 100 };
+
+export const ROW_TARGETS = Object.keys(BACKLOGS).flatMap((label): Floor[] => [
+  { question: 'rows', label, measure: 'rowsRead', bound: 'at most', value: 20 },
+  { question: 'rows', label, measure: 'rowsChanged', bound: 'at most', value: 6 },
+]);
+
+export async function rows({ progress }: Pick<BenchContext, 'progress'>): Promise<Figure[]> {
+  return Object.entries(BACKLOGS).map(([label, backlog]) => {
+    progress.step(`rows: ${label}`);
+    const server = leadingServer(CALLERS);
+    const uid = put(server, { targets: 1, keepResults: KEPT_RESULTS });
+    for (let list = 0; list < backlog; list += 1) enqueue(server);
+    work(server);
+    const before = server.machine.status(uid).finishedNext;
+    const [reads, changes] = [countCalls(server.machine.state, READS), countCalls(server.machine.state, CHANGES)];
+    work(server);
+    const runs = server.machine.status(uid).finishedNext - before;
+    return {
+      question: 'rows',
+      label,
+      measures: { count: runs, rowsRead: reads() / runs, rowsChanged: changes() / runs },
+    };
+  });
+}
+
+function enqueue(server: Server): void {
+  const runs = Array.from({ length: CALLERS }, (_, order) => ({ change: { payload: JSON.stringify({ order }) } }));
+  server.submit({ type: 'run-jobs', name: 'job', runs, isLast: true, isUnbatched: true });
+  server.advance(1, ['n1']);
+}
+
+/** In each round, every caller enqueues a run and every slot finishes one. */
+function work(server: Server): void {
+  for (let round = 0; round < ROUNDS; round += 1) {
+    enqueue(server);
+    const orders = server.told('n1', 'execute').flatMap(({ items }) => items);
+    server.toNodes.length = 0;
+    const finishes = orders.map(({ execution }) => makeFinish(execution, 'succeeded'));
+    server.from({ type: 'finish', node: 'n1', boot: 1, finishes });
+    server.advance(10);
+  }
+}
+
+/** A method that calls another of the list counts once. */
+function countCalls(state: State, methods: readonly (keyof State)[]): () => number {
+  let [calls, depth] = [0, 0];
+  for (const name of methods) {
+    const method = state[name] as (...given: unknown[]) => unknown;
+    const counted = (...given: unknown[]): unknown => {
+      if (depth++ === 0) calls += 1;
+      const result = method.apply(state, given);
+      depth -= 1;
+      return result;
+    };
+    Object.assign(state, { [name]: counted });
+  }
+  return () => calls;
+}
