@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
+import { NEVER_MS } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, type SeenRun } from './machine.ts';
 
@@ -87,7 +88,7 @@ test('a trigger ran once its run has begun, and is missed where it found no plac
   const [missed] = machine.openRuns(child);
   assert.ok(missed !== undefined);
 
-  machine.nowMs = missed.startByMs as number;
+  machine.nowMs = missed.startByMs ?? NEVER_MS;
   machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run: missed.id, ordinal: null }] });
 
   assert.deepEqual(machine.ledger(child), ['ran 1 12:01:00', 'missed:no-target 1 12:02:00']);
