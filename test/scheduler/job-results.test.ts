@@ -69,7 +69,7 @@ test('the ended runs of a job are deleted with its counters; open runs and outco
   assert.deepEqual([successCount, errorCount, lastSuccessMs, status, openRuns], [0, 0, null, '', 1]);
   const rows = rowsOf(machine, uid);
   assert.deepEqual(
-    rows.filter((key) => /^(?:run|finished|failed)\//.test(key)),
+    rows.filter((key) => /^(?:run|history|failed)\//.test(key)),
     [keys.run(uid, open)],
   );
   assert.deepEqual(
@@ -91,7 +91,7 @@ test('runs that are deleted again before they are all gone leave none behind, no
   while (machine.state.has(keys.purge(uid))) machine.apply({ type: 'purge', nowMs: machine.nowMs, uid });
 
   assert.deepEqual(
-    rowsOf(machine, uid).filter((key) => /^(?:run|finished|failed)\//.test(key)),
+    rowsOf(machine, uid).filter((key) => /^(?:run|history|failed)\//.test(key)),
     [],
   );
   checkState(machine);
@@ -115,7 +115,7 @@ test('a few runs are gone as soon as their deletion is answered', () => {
   machine.submit({ type: 'forget-runs', name: 'job' });
 
   assert.deepEqual(
-    rowsOf(machine, uid).filter((key) => /^(?:run|finished|failed)\//.test(key)),
+    rowsOf(machine, uid).filter((key) => /^(?:run|history|failed)\//.test(key)),
     [],
   );
 });

@@ -37,7 +37,8 @@ test('keep_runs keeps the newest ended runs with their executions', () => {
   const { machine, kept } = runAll({ keepRuns: 2 }, '+++++');
 
   assert.deepEqual(kept(), [5, 4]);
-  assert.equal([...machine.rows().values()].filter(({ type }) => type === 'execution').length, 2);
+  const attempts = [...machine.rows().values()].map((row) => (row.type === 'run' ? row.attempt : row));
+  assert.equal(attempts.filter((row) => row?.type === 'execution').length, 2);
 });
 
 test('keep_runs_for keeps ended runs that are no older, also those that failed', () => {

@@ -24,7 +24,7 @@ test('start_within bounds the wait; without it the next instant does, if there i
   for (const [changes, withinMs] of cases) {
     const { machine, uid } = setup(changes);
 
-    const startByMs = machine.openRuns(uid)[0]?.startByMs ?? 0;
+    const { startByMs = NEVER_MS } = machine.openRuns(uid)[0] ?? assert.fail('no run');
     assert.equal(startByMs - machine.nowMs, withinMs, JSON.stringify(changes));
   }
 });
