@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { findRun } from '../../src/scheduler/state/model/run-row.ts';
 import { test } from 'node:test';
 import { writeJob } from '../../src/api/job-json.ts';
 import type { DiskReader } from '../../src/api/reads/disk-reader.ts';
@@ -25,7 +26,8 @@ function world(changes: Partial<Job> = {}) {
     const source = { get: machine.state.get.bind(machine.state), pauses: [] } as Parameters<typeof jobView>[0];
     const [job] = await waiting.withJobs([jobView(source, machine.job(uid))]);
     assert.ok(job);
-    const runs = await Promise.all(machine.openRuns(uid).map((run) => waiting.withRun(runView(run))));
+    const rows = machine.openRuns(uid).flatMap(({ id }) => findRun(machine.state, id) ?? []);
+    const runs = await Promise.all(rows.map((run) => waiting.withRun(runView(run))));
     const times = [
       writeJob(job, nowMs)['waiting_since'],
       ...runs.toReversed().map((run) => writeRun(run).waiting_since),

@@ -142,7 +142,7 @@ test('a manual run started during a pause passes the runs that the pause holds',
 test('the runs of one request start in their order, although they are in different lanes', () => {
   const server = setup();
   put(server, { name: 'mail' });
-  const withPayload = { change: { executor: 'shell', executorConfig: { payload: 'YQ==' } } };
+  const withPayload = { change: { payload: '{}', acceptedFor: 'shell' } };
   const runs = enqueue(server, 'mail', [{}, withPayload, {}, withPayload, withPayload, {}]);
 
   finish(server, 5);
@@ -157,7 +157,7 @@ test('after a change of executor, a run that must keep the old one does not hold
   const [first, , following] = enqueue(server, 'mail', [
     {},
     withOptions({ env: 'A=1' }),
-    withOptions({ payload: 'YQ==' }),
+    { change: { payload: '{}', acceptedFor: 'shell' } },
   ]);
 
   put(server, { name: 'mail', executor: 'worker', executorConfig: null });
@@ -287,9 +287,9 @@ test('a new leader reads no waiting run but the first of each lane', (context) =
   failOver(server);
   finish(server);
 
-  const read = get.mock.calls.map((call) => call.arguments[0]).filter((key) => key.startsWith('wait/'));
-  assert.ok(new Set(read).size <= 3, `${new Set(read).size} waits were read`);
-  assert.ok(scan.mock.calls.every((call) => call.arguments[0].from !== 'wait/'));
+  const read = get.mock.calls.map((call) => call.arguments[0]).filter((key) => key.startsWith('run/'));
+  assert.ok(new Set(read).size <= 3, `${new Set(read).size} runs were read`);
+  assert.ok(scan.mock.calls.every((call) => !call.arguments[0].from.startsWith('run/')));
   assert.deepEqual(started(server), runs.slice(0, 2));
 });
 

@@ -200,13 +200,6 @@ export const LARGEST: Entries = {
     const execution = endedRuns(machine, { name: 'job' })[0]?.execution ?? '';
     return { type: 'stage-result', nowMs: machine.nowMs, execution, index: 0, text: '€'.repeat(RESULT_PART_LENGTH) };
   },
-  'start-children': (machine) => {
-    family(machine);
-    nodes(machine, 1);
-    const made = machine.submit({ type: 'run-job', name: 'parent' });
-    machine.finish(`${made.type === 'run' && made.run.id}-0-1`, 'succeeded');
-    return { type: 'start-children', nowMs: machine.nowMs };
-  },
   'open-session': ({ nowMs }) => ({
     ...{ type: 'open-session', nowMs, node: 'n', boot: 1, name: 'n', isServer: false, slots: 1, version: '' },
     ...{ address: '', tags: Object.fromEntries(many(100, (place) => [`tag-${place}`, 'x'])) },
@@ -251,6 +244,19 @@ export const LARGEST: Entries = {
     return { type: 'purge', nowMs: machine.nowMs, uid };
   },
 };
+
+/** The other large `end-delays` entry: each timer ends a backoff of a different job. */
+export function largestEndOfBackoffs(machine: Machine): Command {
+  nodes(machine, 1);
+  const ids = many(COMMAND_ITEMS_MAX, (place) => {
+    machine.put({ name: `job-${place}`, retries: 1 });
+    const run = runOf(machine, `job-${place}`);
+    machine.finish(`${run}-0-1`, 'failed');
+    return `${run}.0`;
+  });
+  machine.nowMs += MINUTE_MS;
+  return { type: 'end-delays', nowMs: machine.nowMs, ids };
+}
 
 const WISHES = many(100, () => ({
   happenings: ['failed', 'missed', 'slow', 'started'] as const,

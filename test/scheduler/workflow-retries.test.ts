@@ -79,14 +79,14 @@ test('run again of a step continues its workflow run, and keeps its parents', ()
   assert.deepEqual([parentRuns(again), parentRuns(d), d.workflow?.id], [[a.id], [again.id, c.id].sort(), id]);
 });
 
-test('run again starts a workflow run with the same logical time if a descendant is still running', () => {
+test('run again stays in its workflow run even if a descendant is still running', () => {
   const { id, b, c, submit, end, advance } = failed({ alarm: 'b failed' });
   advance(HOUR_MS);
 
   submit({ type: 'settle-failures', name: 'b', action: 'replay', runs: [b.id] });
   const [again, d] = [end('b'), end('d')];
 
-  assert.notEqual(d.workflow?.id, id);
+  assert.equal(d.workflow?.id, id);
   assert.deepEqual([parentRuns(d), d.workflow?.logicalMs], [[again.id, c.id].sort(), NOON_MS]);
 });
 
@@ -167,7 +167,7 @@ test('the workflow runs of a deleted root are removed after an hour', () => {
   advance(2 * HOUR_MS);
 
   assert.deepEqual(
-    [...machine.rows().keys()].filter((key) => /workflow|step|later/.test(key)),
+    [...machine.rows().keys()].filter((key) => /workflow|step|later|timers|trigger/.test(key)),
     [],
   );
 });

@@ -75,8 +75,7 @@ export function apply(
   if ('request' in command) applyContainedRequest(applying, command);
   else if (command.type === 'gathered') for (const one of command.commands) applyContainedRequest(applying, one);
   else contain(applying, undefined, () => applyInternal(applying, command));
-  if (applying.work.hasEndedSteps === true && !isRestoring(state))
-    contain(applying, undefined, () => notifyChildren(applying));
+  notifyChildren(applying);
   state.endEntry();
   return applying.events;
 }
@@ -247,9 +246,6 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       return void containUnlessSuspended(applying, uidOfExecution(command.execution), () =>
         stageResult(applying, command),
       );
-    case 'start-children':
-      notifyChildren(applying);
-      return void events.push({ type: 'children-started' });
     case 'open-session':
       return openSession(applying, command);
     case 'close-session':

@@ -21,7 +21,7 @@ import { endTargetWait, setWait } from '../queue/job-queue.ts';
 import { isOnAllNodes, retryUntilMs, withRecheck, withStartBy } from '../queue/start-deadlines.ts';
 import { settleTarget } from './apply-ends.ts';
 import { acceptsLateResult, freeAttempt, isUndelivered, redeliver } from './redelivery.ts';
-import { lacksResult, storedResultFields } from './stored-results.ts';
+import { lacksResult, settleResult } from './stored-results.ts';
 
 export function finishExecution(applying: ApplyContext, reported: Finish): void {
   const { state, events, loggedMs } = applying;
@@ -42,8 +42,8 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   if (lacksResult(state, before, reported)) return void events.push({ type: 'finish-deferred', execution });
   if (isLate) endTargetWait(applying, before, parts.ordinal);
   const free = isLate ? null : freeAttempt(job, before, row, reported);
-  const finish = free?.finish ?? reclassifyFinish(before, reported);
-  const ended = Object.assign(finishedRow(row, finish), storedResultFields(before, finish));
+  const finish = free?.finish ?? reclassifyFinish(before, settleResult(before, reported));
+  const ended = finishedRow(row, finish);
   // An execution that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
   const run = { ...(free?.run ?? before), ...storeAttempt(state, before, ended), ...(hasStarted && { hasStarted }) };
@@ -63,16 +63,17 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   }
 
   const target = [parts.ordinal, parts.attempt] as const;
-  if (run.isStopped === true) return settleTarget(applying, run, hasStarted ? finish.outcome : 'cancelled', target);
-  if (finish.reasonCode === RESTORED) return settleTarget(applying, run, finish.outcome, target);
+  if (run.isStopped === true)
+    return settleTarget(applying, run, hasStarted ? finish.outcome : 'cancelled', target, job);
+  if (finish.reasonCode === RESTORED) return settleTarget(applying, run, finish.outcome, target, job);
   const tries = row.tries + (hasStarted && free === null ? 1 : 0);
   const retry = free?.retry ?? retryAfter(withRunOptions(job.job, run.options), finish, reported, Math.max(1, tries));
-  if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target);
+  if (retry.type === 'none') return settleTarget(applying, run, finish.outcome, target, job);
   const isRetry = retry.type === 'retry';
   const fromMs = loggedMs + (isRetry ? retry.delayMs : reassignBackoffMs(parts.attempt - tries));
   // A retry gets a new start deadline; a refused attempt keeps its existing one.
   const untilMs = isRetry ? retryUntilMs(applying, job, run, fromMs) : reassignDeadlineMs(applying, run, row);
-  if (untilMs === null) return settleTarget(applying, run, 'refused', target);
+  if (untilMs === null) return settleTarget(applying, run, 'refused', target, job);
   if (isUndelivered(state, job, run, row, finish)) return redeliver(applying, job, withStartBy(run, untilMs), fromMs);
   const { holds, ...withoutUnits } = run;
   const releasesUnits = job.job.releaseLimits === 'after-attempt' && run.targets === 1;
@@ -106,6 +107,7 @@ function finishedRow({ reasonCode: _ofLoss, ...row }: ExecutionRow, finish: Fini
     exitCode: finish.exitCode,
     signal: finish.signal,
     result: finish.result,
+    ...(finish.resultParts !== undefined && { resultParts: finish.resultParts }),
     outputTail: finish.outputTail,
     outputBytes: finish.outputBytes,
     storedBytes: finish.storedBytes,

@@ -29,6 +29,7 @@ import { endTargetWait } from '../queue/job-queue.ts';
 import { dropKey } from '../queue/key-turns.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
+import { purgeJoin } from '../workflows/matching.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';
 import { trimWorkflows } from '../workflows/workflow-retention.ts';
 import { deleteResult } from './stored-results.ts';
@@ -102,7 +103,7 @@ function purgeOne(applying: ApplyContext, uid: string, row: PurgeRow): { rest: P
       removed: run !== undefined && stateOf(run) === 'delayed' ? ROWS_OF_DELAYED : 1 + (run?.targets ?? 0),
     };
   };
-  const payloadRows = purgePayload(applying, uid);
+  const payloadRows = purgeJoin(applying, uid) || purgePayload(applying, uid);
   if (payloadRows > 0) return { rest: row, removed: payloadRows };
   const active = state.has(keys.job(uid)) ? undefined : nextActive(state, uid, row);
   if (active !== undefined) return dropPart(active.run, active.rest);

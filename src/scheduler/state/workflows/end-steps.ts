@@ -4,10 +4,12 @@ import { inputsOfRun } from '../../../jobs/workflows/run-inputs.ts';
 import { type LogicalTime, stepOutcomeOf } from '../../../jobs/workflows/workflow.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { childrenOf, deferChildren } from '../dependencies/children.ts';
+import { childrenOf } from '../dependencies/children.ts';
+import { appendTrigger } from '../dependencies/trigger-lists.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import type { JobRow } from '../model/rows.ts';
 import { attemptOf, type RunRow, stateOf } from '../model/run-row.ts';
+import { linkTo } from '../model/workflow-branches.ts';
 import type { Outcome } from './join.ts';
 import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow } from './steps.ts';
 
@@ -23,7 +25,7 @@ export function endStepOfRun(applying: ApplyContext, run: RunRow): void {
 }
 
 function endedStepOf(state: State, run: RunRow, workflow: string, hasChildren: boolean): Step {
-  const step = stepRow(state, workflow, run.job);
+  const step = stepRow(state, workflow, run.job, run.workflow?.branch);
   if (step?.run !== run.id || step.state !== 'active') throw new Error(`run ${run.id} is no step of ${workflow}`);
   const attempt = (number: number) => attemptOf(state, run, 0, number);
   const last = run.targets === 1 ? attempt(run.attempts) : undefined;
@@ -70,6 +72,5 @@ function endStep(
   if (children.length === 0) return putStep(applying, workflow, { ...step, endedMs: atMs });
   putStep(applying, workflow, { ...step, endedMs: atMs, isNotifying: true });
   const restored = state.meta.restoring === undefined ? {} : { isRestored: true as const };
-  deferChildren(applying, { workflow, step: step.job, atMs, ...restored }, children);
-  applying.work.hasEndedSteps = true;
+  appendTrigger(applying, step.uid, { workflow, step: linkTo(step), atMs, ...restored }, children);
 }
