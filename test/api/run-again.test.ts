@@ -69,7 +69,9 @@ test('a replayed run keeps its concurrency key and priority', async () => {
 
   const { json } = await api.ask('admin', 'POST', '/v1/runs/again');
 
-  const { state, concurrencyKey, priority } = rowView(findRun(api.machine.state, String(at(json, 'items.0.id'))) as RunRow);
+  const { state, concurrencyKey, priority } = rowView(
+    findRun(api.machine.state, String(at(json, 'items.0.id'))) as RunRow,
+  );
   assert.deepEqual([state, concurrencyKey, priority], ['pending', 'customer 7', 5]);
 });
 

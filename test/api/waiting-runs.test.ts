@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { findRun } from '../../src/scheduler/state/model/run-row.ts';
 import { test } from 'node:test';
 import { writeJob } from '../../src/api/job-json.ts';
 import type { DiskReader } from '../../src/api/reads/disk-reader.ts';
@@ -8,6 +7,7 @@ import { writeRun } from '../../src/api/view-json.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { jobView, runView } from '../../src/scheduler/state/model/reader.ts';
+import { findRun } from '../../src/scheduler/state/model/run-row.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
