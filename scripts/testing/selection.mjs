@@ -55,6 +55,7 @@ const REPEATED = [
   'cli/memory-settings',
   'cli/pid-one',
   'cluster/formation-genesis',
+  'format-1/conversion-properties',
   'jobs/next',
   'scheduler/delayed-runs',
   'scheduler/law',

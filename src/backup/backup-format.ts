@@ -12,6 +12,8 @@ const BACKUP_FORMAT = 1;
 
 export interface BackupHead {
   readonly format: 1;
+  /** The format of the rows. Absent for data format 1. */
+  readonly dataFormat?: 2;
   readonly cluster: string;
   readonly uuid: string;
   /** The last log entry applied to the rows. */

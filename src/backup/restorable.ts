@@ -7,7 +7,7 @@ import { CodedError } from '../base/errors.ts';
 import { depthOfJson } from '../base/text/decode.ts';
 import { DEFAULT_LIMITS, ENTRY_HEADROOM_BYTES } from '../raft/core/state.ts';
 import { isKnownKind, isRestoredKind } from '../scheduler/state/cluster/restore.ts';
-import { KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
+import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import { encodeRow, readRow } from '../scheduler/state/model/row-bytes.ts';
 import type { StateRow } from '../scheduler/state/model/rows.ts';
 import { isStorageKey } from '../store/storage.ts';
@@ -35,6 +35,19 @@ export function whyUnrestorable(row: BackupRow): string | undefined {
 /** Only a build that knows a backup's feature level can judge its rows. */
 export function canCheckRows({ featureLevel }: BackupHead): boolean {
   return featureLevel <= KNOWN_LEVEL;
+}
+
+/** A frozen server that has halted for the switch reports the first level of format 2, but has the rows of format 1. */
+export function levelOfRows({ featureLevel, dataFormat }: BackupHead): number {
+  return featureLevel === FORMAT_2_LEVEL && dataFormat === undefined ? featureLevel - 1 : featureLevel;
+}
+
+/** Whether the row stands for an unfinished attempt. In format 1, each of them has an `open/` row. */
+export function isOpenAttempt({ dataFormat }: BackupHead, { key, value }: BackupRow): boolean {
+  if (dataFormat === undefined || !value.includes('"state":"assigned"')) return key.startsWith('open/');
+  const row = decode(value);
+  const attempt = row?.type === 'run' ? row.attempt : row;
+  return attempt?.type === 'execution' && attempt.state === 'assigned';
 }
 
 /** Finds the first row of a backup that a restore would reject or skip. */

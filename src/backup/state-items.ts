@@ -15,6 +15,7 @@ import { isPartial } from '../scheduler/state/model/meta-fields.ts';
 import { decodeRow, metaForBackup } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, MetaRow } from '../scheduler/state/model/rows.ts';
+import type { RunRow } from '../scheduler/state/model/run-row.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
 import { type BackupHead, type BackupItem, type BackupOutput, writeItem } from './backup-format.ts';
 
@@ -36,6 +37,7 @@ export interface StateSource extends BackupScope, Pick<BackupHead, 'uuid' | 'ver
 /** Key prefixes, in key order. */
 const ALL_ROWS = [''];
 const JOBS_ONLY = ['calendar/', 'job/', keys.meta, 'status/'];
+const WITH_ATTEMPTS = ['execution/', 'run/'];
 const ROWS_PER_PAGE = 200;
 const OUTPUT_CONCURRENCY = 8;
 /** The throttle's rate. A 1 GB backup then takes about a minute, and uses a quarter of a CPU core. */
@@ -62,7 +64,7 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
     }
     if (!isJobsOnly && sum !== head.rowHash) throw damaged(head);
     if (!hasOutputs) return;
-    for await (const rows of pagesOf(snapshot, 'execution/')) {
+    for (const prefix of WITH_ATTEMPTS) for await (const rows of pagesOf(snapshot, prefix)) {
       for await (const outputs of readOutputs(source, rows)) {
         yield outputs.map((output) => ({ type: 'output', output }));
         await throttle.rest(outputs.reduce((bytes, output) => bytes + (output.bytes?.length ?? 0), 0));
@@ -88,7 +90,8 @@ async function readHead(snapshot: StorageSnapshot, source: StateSource): Promise
   refusePartial(row);
   const { cluster, appliedIndex: index, loggedMs, featureLevel } = row;
   const rowHash = Number(textOf(hash));
-  return { format: 1, cluster, uuid, index, loggedMs, rowHash, featureLevel, version, isJobsOnly, hasOutputs };
+  const origin = { cluster, uuid, index, loggedMs, rowHash, featureLevel, version };
+  return { format: 1, dataFormat: 2, ...origin, isJobsOnly, hasOutputs };
 }
 
 function damaged({ index }: BackupHead): CodedError {
@@ -101,7 +104,8 @@ function damaged({ index }: BackupHead): CodedError {
 /** Reads the full output of each execution whose row holds only the end of it, a few at a time. */
 async function* readOutputs(source: StateSource, rows: readonly Row[]): AsyncGenerator<readonly BackupOutput[]> {
   const executions = rows
-    .map(({ value }) => decodeRow<ExecutionRow>(value))
+    .map(({ value }) => decodeRow<ExecutionRow | RunRow>(value))
+    .flatMap((row) => (row.type === 'run' ? (row.attempt ?? []) : row))
     .filter(({ storedBytes, outputTail }) => storedBytes > Buffer.byteLength(outputTail))
     .map(({ id }) => id);
   for (let from = 0; from < executions.length; from += OUTPUT_CONCURRENCY) {

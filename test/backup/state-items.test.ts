@@ -43,13 +43,13 @@ describe('the state as a backup', () => {
 
   test('has the outputs that are longer than their rows say, and names those that no server has', async () => {
     const { source } = await setup();
-    const readOutput = async (execution: string) => (execution === 'long' ? Buffer.from('all of it') : undefined);
+    const readOutput = async (execution: string) => (execution.startsWith('long') ? Buffer.from('all of it') : undefined);
     const contents = new BackupContents();
 
     const items = await all(stateItems({ ...source, hasOutputs: true, readOutput }));
 
     contents.add(items);
-    assert.deepEqual([contents.counts.outputs, contents.missing], [1, ['lost']]);
+    assert.deepEqual([contents.counts.outputs, contents.missing], [2, ['lost', 'lost latest']]);
     assert.equal(contents.counts.jobs, 1);
   });
 
@@ -118,7 +118,9 @@ async function setup(): Promise<{ readonly state: State; readonly storage: Stora
   state.put('token/ci', { type: 'record', name: 'ci' } as never);
   for (const [id, storedBytes] of Object.entries({ short: 5, long: 9, lost: 9 })) {
     const { outputTail, ...finish } = makeFinish(id, 'succeeded', { outputTail: 'of it' });
-    state.put(`execution/${id}`, { type: 'execution', id, ...finish, outputTail, storedBytes } as never);
+    const attempt = { type: 'execution', id, ...finish, outputTail, storedBytes };
+    state.put(`execution/${id}`, attempt as never);
+    state.put(`run/${id}`, { type: 'run', attempt: { ...attempt, id: `${id} latest` } } as never);
   }
   state.meta = { ...state.meta, cluster: 'dev', appliedIndex: 70, appliedTerm: 3 };
   await flush(state);

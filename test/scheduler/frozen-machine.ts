@@ -18,6 +18,7 @@ const frozen = await loadStateMachine();
 export class FrozenMachine extends Machine {
   /** Below level 10, run IDs derive from it. */
   #requestId = '';
+  readonly flushedKeys: string[] = [];
 
   constructor(level: number) {
     super();
@@ -33,6 +34,11 @@ export class FrozenMachine extends Machine {
   override submit(intent: Intent, requestId = this.nextRequest(), callId = requestId, again?: string): Result {
     this.#requestId = requestId;
     return super.submit(intent, requestId, callId, again);
+  }
+
+  override flush(): void {
+    for (const key of this.state.unflushedKeys()) this.flushedKeys.push(key);
+    super.flush();
   }
 
   /** Decodes the stored rows with the current code, whose encoder recognises only its own default values. */

@@ -11,6 +11,7 @@ import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { type MetaRow, NEVER_MS, type StateRow } from '../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
+import { backupRowsOf } from '../format-1/old-state.ts';
 import { FrozenMachine } from './frozen-machine.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL, NOON_MS, SECOND_MS } from './machine.ts';
@@ -130,7 +131,7 @@ test('a new cluster takes over rows of every kind, but for nodes, answers to req
     ...([
       'key',
       'line',
-      'behind',
+      'index',
       'batch',
       'batch-part',
       'member',
@@ -142,7 +143,7 @@ test('a new cluster takes over rows of every kind, but for nodes, answers to req
       'due',
       'finished',
     ] as const),
-    ...(['ended', 'check', 'record', 'audit', 'version', 'versions'] as const),
+    ...(['deadline', 'check', 'record', 'audit', 'version', 'versions'] as const),
   ];
 
   const here = [...taken, 'node', 'request', 'message'].filter((type) =>
@@ -154,13 +155,13 @@ test('a new cluster takes over rows of every kind, but for nodes, answers to req
 
 test('a new cluster takes over settings and what is counted of jobs, and keeps what it knows of itself', () => {
   const taken: (keyof MetaRow)[] = [
-    ...(['settings', 'jobs', 'lanes', 'lateFinishes', 'orphans', 'triggers', 'later', 'zoneVersion'] as const),
+    ...(['settings', 'jobs', 'waits', 'lanes', 'lateFinishes', 'orphans', 'triggers', 'later', 'zoneVersion'] as const),
     ...(['pauses', 'limits', 'goneLimits', 'calendarJobs', 'subjectsIndex', 'audit'] as const),
   ];
   const own: (keyof MetaRow)[] = [
     ...(['appliedIndex', 'appliedTerm', 'featureLevel', 'featureVersion', 'cluster', 'namesIndex'] as const),
     ...(['requests', 'refusals', 'requestOldest', 'requestNewest', 'shortage', 'wishes', 'messages'] as const),
-    ...(['records', 'calendarsChanged', 'calendarsPlanned', 'ledTerm', 'restored', 'waits'] as const),
+    ...(['records', 'calendarsChanged', 'calendarsPlanned', 'ledTerm', 'restored'] as const),
   ];
   const marked = Object.fromEntries([...taken, ...own].map((field) => [field, 4711]));
 
@@ -221,7 +222,7 @@ test('a backup in which a job was being deleted is restored, with what was left 
   old.advance(MINUTE_MS, ['n1']);
   const run = old.machine.openRuns(uid)[0]?.id ?? '';
   const rows = rowsOf(old).filter(([key]) => !/^(?:job|name|status|due)\//.test(key));
-  assert.ok(rows.some(([key]) => key === keys.wait(run, null)));
+  assert.ok(rows.some(([key]) => key === keys.run(...partsOfRun(run))) && old.machine.wait(run) !== undefined);
   const server = formedAt(old.machine.clock.now());
 
   for (const step of [BEGIN, { backup, step: 'rows', rows }, { backup, step: 'end' }] as const) take(server, step);
@@ -242,7 +243,7 @@ test('a backup from any lower feature level goes on at the level of the new clus
     old.nowMs += MINUTE_MS;
     for (const job of [uid, gone]) old.fire(job, [target]);
     old.submit({ type: 'delete-job', name: 'gone' });
-    const rows = rowsOf({ machine: old });
+    const rows = backupRowsOf(old);
     const server = formedAt(old.nowMs + MINUTE_MS);
 
     for (const step of [
@@ -273,7 +274,7 @@ function enqueue(machine: Machine, ...options: EnqueueOptions[]): string[] {
 function restoredFrom(machine: FrozenMachine): Server {
   const server = formedAt(machine.nowMs + 2 * MINUTE_MS);
   take(server, { ...BEGIN, level: machine.state.meta.featureLevel });
-  take(server, { backup, step: 'rows', rows: rowsOf({ machine }) });
+  take(server, { backup, step: 'rows', rows: backupRowsOf(machine) });
   take(server, { backup, step: 'end' });
   server.advance(5 * SECOND_MS, ['n2']);
   return server;
@@ -288,7 +289,7 @@ test('a restore from level 9 ends waiting, retrying and overdue runs and those b
   const due = enqueue(old, {}, {}, keyed, keyed, keyed, { delayMs: MINUTE_MS });
   old.apply({ type: 'assign', nowMs: old.nowMs, items: [{ run: retrying, ordinal: null, targets }] });
   old.finish(`${retrying}-0-1`, 'failed');
-  const phases = [...old.rows().values()].flatMap((row) => (row.type === 'wait' ? [row.phase] : []));
+  const phases = [...old.rows().values()].flatMap((row) => (row.type === 'wait' ? [row.lane] : []));
   assert.deepEqual(phases, Array(4).fill(undefined));
   assert.equal(due.filter((run) => old.state.has(keys.later(NEVER_MS, run))).length, 2);
 
@@ -315,6 +316,19 @@ test('a restore from level 9 drops a wait without a run and corrects the count, 
 
   assert.deepEqual([machine.state.meta.waits, machine.state.has(keys.wait(gone, null))], [0, false]);
   assert.deepEqual([machine.run(intact)?.state, machine.status(uid).quarantine], ['missed', null]);
+});
+
+test('format-1 rows that are announced as format 2 are refused', () => {
+  const old = new FrozenMachine(10);
+  old.put();
+  enqueue(old, {});
+  const server = formedAt(old.nowMs);
+
+  take(server, BEGIN);
+  const refused = take(server, { backup, step: 'rows', rows: backupRowsOf(old) });
+
+  assert.match(JSON.stringify(refused), /taken during the switch to data format 2/);
+  assert.equal(server.machine.uid('job'), undefined);
 });
 
 /** The state of this server, which was node n1, goes on as that of a new cluster. */

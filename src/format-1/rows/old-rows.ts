@@ -78,6 +78,13 @@ export interface OldMeta extends MetaRow {
   readonly indexedWaits?: number;
 }
 
+/** Recognises the runs of format 1, and the timers of its jobs. */
+export function isOnlyInFormat1(key: string, row: object): boolean {
+  const prefix = prefixOf(key);
+  if (prefix === 'run') return 'openTargets' in row;
+  return prefix === 'later' && key.split('-').length > 2;
+}
+
 /** Returns the part of a key before its first slash. */
 export function prefixOf(key: string): string {
   const cut = key.indexOf('/');

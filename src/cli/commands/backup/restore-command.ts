@@ -1,7 +1,7 @@
 /** `carillon restore`: restores a full backup into a new cluster, or only its jobs into any cluster. */
 import { Command } from 'commander';
 import { type Backup, openBackup } from '../../../backup/backup-file.ts';
-import { restoreSteps } from '../../../backup/restorable.ts';
+import { isOpenAttempt, levelOfRows, restoreSteps } from '../../../backup/restorable.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
@@ -62,16 +62,16 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
     return parseReply(reply) as unknown as Progress;
   };
   const startedMs = performance.now();
-  const begin = { step: 'begin', level: head.featureLevel, version: head.version };
+  const begin = { step: 'begin', level: levelOfRows(head), version: head.version };
   let progress = await whenFormed(() => send(begin));
   if (progress.rows > 0) note(`resuming: the cluster has ${pluralize(progress.rows, 'row')} already`);
   const counts = { jobs: 0, runs: 0, open: 0 };
   let reportedMs = startedMs;
   for await (const part of restoreSteps(rows())) {
-    for (const { key } of part) {
+    for (const { key, value } of part) {
       if (key.startsWith('job/')) counts.jobs += 1;
       else if (key.startsWith('run/')) counts.runs += 1;
-      else if (key.startsWith('open/')) counts.open += 1;
+      if (isOpenAttempt(head, { key, value })) counts.open += 1;
     }
     if ((part.at(-1)?.key ?? '') <= progress.after) continue;
     progress = await send({ step: 'rows', rows: part.map(({ key, value }) => [key, JSON.parse(value)]) });

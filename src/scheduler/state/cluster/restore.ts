@@ -8,7 +8,7 @@
  */
 
 import { convertMeta } from '../../../format-1/rows/convert-rows.ts';
-import { OLD_TYPES, type OldRow } from '../../../format-1/rows/old-rows.ts';
+import { isOnlyInFormat1, OLD_TYPES, type OldRow } from '../../../format-1/rows/old-rows.ts';
 import { restoreOldRow } from '../../../format-1/rows/restore-rows.ts';
 import { restoreAgentRow } from '../agents/apply-agents.ts';
 import { addAuditNotes } from '../audit/audit.ts';
@@ -141,6 +141,10 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
 export const RESTORING_MESSAGE =
   'a backup is being restored, and the cluster changes and runs nothing until that is done';
 
+/** Released command lines do not know `levelOfRows`. */
+const MISLABELLED_MESSAGE =
+  'the backup was taken during the switch to data format 2: restore it into a new cluster with the command line of this version';
+
 export function restore(applying: ApplyContext, command: RestoreStep): Applied {
   const { state } = applying;
   const { backup } = command;
@@ -161,6 +165,8 @@ export function restore(applying: ApplyContext, command: RestoreStep): Applied {
     }
     case 'rows':
       if (command.rows.some(isOfPartialState)) return refused('conflict', PARTIAL_BACKUP_MESSAGE);
+      if (restoring?.isFormat1 !== true && command.rows.some(([key, [, row]]) => isOnlyInFormat1(key, row as object)))
+        return refused('conflict', MISLABELLED_MESSAGE);
       for (const row of command.rows) restoreRow(applying, row);
       break;
     case 'end':

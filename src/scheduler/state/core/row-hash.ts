@@ -46,7 +46,7 @@ export function hashRow(key: string, value: Uint8Array): number {
   return outer.reduce((all, open) => mix32(all ^ open), mix32(hash ^ sum));
 }
 
-/** The row hash of data format 1 and of backups. */
+/** The row hash of data format 1. */
 export function hashBytes(key: string, value: Uint8Array): number {
   return mix32(crc32Of(value, crc32Of(key)));
 }

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { BackupHead } from '../../src/backup/backup-format.ts';
+import { isOpenAttempt, levelOfRows, whyUnrestorable } from '../../src/backup/restorable.ts';
+import { backupRowsOf } from '../format-1/old-state.ts';
+import { FrozenMachine } from '../scheduler/frozen-machine.ts';
+
+test('the backup of a server that has halted for the switch is restored as format 1', () => {
+  const heads = [{ featureLevel: 9 }, { featureLevel: 11 }, { featureLevel: 11, dataFormat: 2 }] as BackupHead[];
+
+  assert.deepEqual(heads.map(levelOfRows), [9, 10, 11]);
+});
+
+test('the rows of both formats can be restored, and show the same unfinished attempts', () => {
+  const machine = new FrozenMachine(10);
+  for (const node of ['n1', 'n2', 'n3']) machine.node(node);
+  machine.put({ targets: 3 });
+  const started = machine.submit({ type: 'run-job', name: 'job' });
+  assert.ok(started.type === 'run');
+  machine.finish(`${started.run.id}-1-1`, 'succeeded');
+  machine.submit({ type: 'run-jobs', name: 'job', runs: Array(2).fill({ terms: { concurrencyKey: 'a' } }), isLast: true });
+
+  for (const head of [{}, { dataFormat: 2 }] as BackupHead[]) {
+    if (head.dataFormat === 2) machine.convert();
+    const rows = backupRowsOf(machine).map(([key, row]) => ({ key, value: JSON.stringify(row) }));
+
+    assert.deepEqual(rows.filter(whyUnrestorable), []);
+    assert.equal(rows.filter((row) => isOpenAttempt(head, row)).length, 2);
+  }
+});

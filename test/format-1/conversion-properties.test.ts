@@ -1,0 +1,108 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { convertState, Draft } from '../../src/format-1/conversion.ts';
+import { uidInKey } from '../../src/format-1/rows/convert-rows.ts';
+import type { OldRow, OldRun } from '../../src/format-1/rows/old-rows.ts';
+import { assignedAttempts } from '../../src/scheduler/state/history/large-run.ts';
+import { runView } from '../../src/scheduler/state/model/reader.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { behindPrefix, idsIn } from '../../src/scheduler/state/model/run-index.ts';
+import { findAttempt, findRun, hasEnded, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { testRandom } from '../helpers/seed.ts';
+import { casesBySize } from '../helpers/size.ts';
+import { checkState } from '../scheduler/invariants.ts';
+import { type Machine, MINUTE_MS } from '../scheduler/machine.ts';
+import { checkQueues, timersIn, waitsIn } from '../scheduler/queue-invariants.ts';
+import { newDisk, oldStateOf, restoredFrom, storedIn } from './old-state.ts';
+import { OldWorkload } from './old-workload.ts';
+
+const LEVELS = [10, 9, 10, 10, 9, 8, 10, 2];
+const random = testRandom();
+
+for (let round = 0; round < casesBySize(16); round += 1) {
+  const [level, seed] = [LEVELS[round % LEVELS.length] as number, Math.floor(random() * 1e9)];
+
+  test(`random work from level ${level} converts alike in every way, and runs to its end (seed ${seed})`, async () => {
+    const old = new OldWorkload(level, seed);
+    old.work(30);
+    const live = oldStateOf(old, () => void (old.random() < 0.01 && old.work(1)));
+    const [halted, drafted, direct] = [oldStateOf(old), newDisk(), newDisk()];
+
+    const draft = new Draft(drafted, 1);
+    live.takeChangedKeys();
+    await draft.write(live, () => {});
+    for (let update = 0; update < 4; update += 1) {
+      if (update === 2 && level < 10 && seed % 2 === 0) old.raiseToLevel10();
+      old.work(8);
+      await draft.update(live, live.takeChangedKeys() ?? []);
+    }
+    const isRemoving = level >= 9 && round % 3 === 0;
+    if (isRemoving) old.removeMany();
+    assert.equal(await draft.update(halted, halted.takeChangedKeys() ?? []), true);
+    const incremental = await storedIn(drafted, await draft.finish(halted));
+    const atOnce = await storedIn(direct, await convertState(halted, direct, () => {}));
+    const [before, restored] = [old.oldRows(), restoredFrom(old)];
+    old.convert();
+
+    for (const key of Object.keys({ ...incremental, ...atOnce })) assert.equal(incremental[key], atOnce[key], key);
+    assert.equal(String(old.state.rowHash()), atOnce['hash']);
+    // The other invariants hold only once a deleted job's rows are gone.
+    if (!isRemoving) checkState(old);
+    for (const machine of [old, restored]) assertSameRuns(before, machine);
+    assertSameOrder(before, old);
+    runToEnd(old);
+    checkState(old);
+  });
+}
+
+function assertSameRuns(before: ReadonlyMap<string, OldRow>, machine: Machine): void {
+  const rows = machine.rows();
+  checkQueues(machine.state.meta, rows);
+  const count = (type: string) => [...before.values()].filter((row) => row.type === type).length;
+  assert.equal(machine.state.meta.waits, count('wait'));
+  for (const [key, row] of before) {
+    const same = (now: object | undefined, fields: readonly string[]) => {
+      for (const field of fields) assert.deepEqual(Reflect.get(now ?? {}, field), Reflect.get(row, field), `${key} ${field}`);
+    };
+    if (row.type === 'run') {
+      const run = findRun(machine.state, row.id) as RunRow;
+      same(runView(run), ['state', 'reason', 'createdMs', 'finishedMs', 'group', 'targets', 'workflow', 'holds', 'key']);
+      assert.equal(run.change?.payload, row.change?.executorConfig?.['payload'] && '{"order":31}');
+    } else if (row.type === 'execution')
+      same(findAttempt(machine.state, row.id)?.row, Object.keys(row).filter((field) => field !== 'attempts'));
+    else if (row.type === 'wait') same(machine.wait(row.run, row.ordinal), ['fromMs', 'untilMs', 'attempt', 'tries', 'lane']);
+    else if (row.type === 'status') same(rows.get(key), ['openRuns', 'delayedRuns', 'queued', 'finishedNext', 'failedRuns']);
+    else if (row.type === 'held') same(rows.get(key), Object.keys(row));
+  }
+}
+
+function assertSameOrder(before: ReadonlyMap<string, OldRow>, { state }: Machine): void {
+  for (const [key, row] of before) {
+    if (row.type !== 'line') continue;
+    const [uid, linked] = [uidInKey(key), [] as string[]];
+    for (let run = row.first; run !== undefined; run = (before.get(keys.run(uid, run)) as OldRun).behind)
+      linked.push(`${uid}-${run}`);
+    const listed = [...idsIn(state, uid, { prefix: behindPrefix(key.split('/')[2] as string) })];
+    assert.deepEqual(listed.map(({ run }) => run), linked, key);
+  }
+}
+
+function runToEnd(machine: OldWorkload): void {
+  const targets = machine.targets.slice(0, 1);
+  for (let round = 0; ; round += 1) {
+    machine.nowMs += MINUTE_MS;
+    const [rows, { nowMs }] = [machine.rows(), machine];
+    const left = [...rows].filter(([, row]) => (row.type === 'run' ? !hasEnded(row) : /^(purge|open)$/.test(row.type)));
+    if (left.length === 0) return assert.deepEqual(machine.state.limits.map(({ used }) => used), [0]);
+    assert.ok(round < 200, JSON.stringify(left));
+    for (const uid of machine.state.meta.purging ?? []) machine.apply({ type: 'continue-purge', nowMs, uid });
+    for (const [key, row] of left) {
+      if (row.type === 'purge') machine.apply({ type: 'purge', nowMs, uid: keys.uidAtEnd(key) });
+      if (row.type === 'open') machine.finish(key.slice('open/'.length), 'succeeded');
+      if (row.type === 'run') for (const { id } of assignedAttempts(machine.state, row)) machine.finish(id, 'succeeded');
+    }
+    machine.apply({ type: 'end-delays', nowMs, ids: timersIn(rows).flatMap(([id, atMs]) => (atMs <= nowMs ? id : [])) });
+    const ready = waitsIn(rows).filter(({ lane }) => lane !== undefined);
+    machine.apply({ type: 'assign', nowMs, items: ready.map(({ run, ordinal }) => ({ run, ordinal, targets })) });
+  }
+}
