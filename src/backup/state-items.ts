@@ -64,12 +64,13 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
     }
     if (!isJobsOnly && sum !== head.rowHash) throw damaged(head);
     if (!hasOutputs) return;
-    for (const prefix of WITH_ATTEMPTS) for await (const rows of pagesOf(snapshot, prefix)) {
-      for await (const outputs of readOutputs(source, rows)) {
-        yield outputs.map((output) => ({ type: 'output', output }));
-        await throttle.rest(outputs.reduce((bytes, output) => bytes + (output.bytes?.length ?? 0), 0));
+    for (const prefix of WITH_ATTEMPTS)
+      for await (const rows of pagesOf(snapshot, prefix)) {
+        for await (const outputs of readOutputs(source, rows)) {
+          yield outputs.map((output) => ({ type: 'output', output }));
+          await throttle.rest(outputs.reduce((bytes, output) => bytes + (output.bytes?.length ?? 0), 0));
+        }
       }
-    }
   } finally {
     snapshot.close();
   }

@@ -18,7 +18,12 @@ test('the rows of both formats can be restored, and show the same unfinished att
   const started = machine.submit({ type: 'run-job', name: 'job' });
   assert.ok(started.type === 'run');
   machine.finish(`${started.run.id}-1-1`, 'succeeded');
-  machine.submit({ type: 'run-jobs', name: 'job', runs: Array(2).fill({ terms: { concurrencyKey: 'a' } }), isLast: true });
+  machine.submit({
+    type: 'run-jobs',
+    name: 'job',
+    runs: Array(2).fill({ terms: { concurrencyKey: 'a' } }),
+    isLast: true,
+  });
 
   for (const head of [{}, { dataFormat: 2 }] as BackupHead[]) {
     if (head.dataFormat === 2) machine.convert();

@@ -92,7 +92,7 @@ async function roundTrip(source: VirtualCluster, types: readonly StateRow['type'
     assert.ok(ofType.length > 0, `there is no ${type} row`);
     for (const [key, row] of ofType) {
       // A restore ends waiting runs, and keeps their payloads.
-      if (row.type === 'run' && row.state === 'pending') assertSame(key, at(restored.get(key), 'change'), row.change);
+      if (row.type === 'run' && row.phase === 'waiting') assertSame(key, at(restored.get(key), 'change'), row.change);
       else assertSame(key, restored.get(key), row);
     }
   }
@@ -121,12 +121,14 @@ test('random payloads and jobs at the limits of depth and size survive', async (
         `{"name":"deep","schedule":"@manually","executor":"worker","executor_config":{"input":${nested(depth)}}}`;
       const name = `q${index}`;
       const url = `jobs/${name}/run?wait=false`;
-      const length = Math.floor(
-        (64 * 1024) / Buffer.byteLength(index === 0 ? JSON.stringify(character).slice(1, -1) : character),
-      );
+      const bytes = Buffer.byteLength(index === 0 ? JSON.stringify(character).slice(1, -1) : character);
+      const [inline, length] = [Math.floor((64 * 1024) / bytes), Math.floor((1024 * 1024) / bytes)];
       await ok('PUT', `queues/${name}`, index === 0 ? QUEUE : { ...QUEUE, command: 'cat', tags: { role: 'none' } });
       await postLargest(url, run, [24, 40]);
-      await postLargest(url, (size) => ({ payload: character.repeat(size) }), [length - 4, length + 4]);
+      // The largest payloads in a run's row, and the smallest that is stored apart.
+      for (const size of [inline - 2, inline, inline + 1]) await ok('POST', url, { payload: character.repeat(size) });
+      const filler = index === 0 ? character : 'a'.repeat(bytes);
+      await postLargest(url, (size) => ({ payload: filler.repeat(size) }), [length - 4, length + 4]);
       await postLargest('jobs', job, [24, 40]);
       await ok('POST', url, { payload: nested(2_000), key: `k${key}`, concurrency_key: `k${key}` });
       await ok('POST', `jobs/${name}/runs`, `{"runs":[${run(28)}],"then":{"job":"deep","payload":${nested(27)}}}`);

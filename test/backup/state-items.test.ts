@@ -43,7 +43,8 @@ describe('the state as a backup', () => {
 
   test('has the outputs that are longer than their rows say, and names those that no server has', async () => {
     const { source } = await setup();
-    const readOutput = async (execution: string) => (execution.startsWith('long') ? Buffer.from('all of it') : undefined);
+    const readOutput = async (execution: string) =>
+      execution.startsWith('long') ? Buffer.from('all of it') : undefined;
     const contents = new BackupContents();
 
     const items = await all(stateItems({ ...source, hasOutputs: true, readOutput }));

@@ -62,16 +62,32 @@ function assertSameRuns(before: ReadonlyMap<string, OldRow>, machine: Machine): 
   assert.equal(machine.state.meta.waits, count('wait'));
   for (const [key, row] of before) {
     const same = (now: object | undefined, fields: readonly string[]) => {
-      for (const field of fields) assert.deepEqual(Reflect.get(now ?? {}, field), Reflect.get(row, field), `${key} ${field}`);
+      for (const field of fields)
+        assert.deepEqual(Reflect.get(now ?? {}, field), Reflect.get(row, field), `${key} ${field}`);
     };
     if (row.type === 'run') {
       const run = findRun(machine.state, row.id) as RunRow;
-      same(runView(run), ['state', 'reason', 'createdMs', 'finishedMs', 'group', 'targets', 'workflow', 'holds', 'key']);
+      same(runView(run), [
+        'state',
+        'reason',
+        'createdMs',
+        'finishedMs',
+        'group',
+        'targets',
+        'workflow',
+        'holds',
+        'key',
+      ]);
       assert.equal(run.change?.payload, row.change?.executorConfig?.['payload'] && '{"order":31}');
     } else if (row.type === 'execution')
-      same(findAttempt(machine.state, row.id)?.row, Object.keys(row).filter((field) => field !== 'attempts'));
-    else if (row.type === 'wait') same(machine.wait(row.run, row.ordinal), ['fromMs', 'untilMs', 'attempt', 'tries', 'lane']);
-    else if (row.type === 'status') same(rows.get(key), ['openRuns', 'delayedRuns', 'queued', 'finishedNext', 'failedRuns']);
+      same(
+        findAttempt(machine.state, row.id)?.row,
+        Object.keys(row).filter((field) => field !== 'attempts'),
+      );
+    else if (row.type === 'wait')
+      same(machine.wait(row.run, row.ordinal), ['fromMs', 'untilMs', 'attempt', 'tries', 'lane']);
+    else if (row.type === 'status')
+      same(rows.get(key), ['openRuns', 'delayedRuns', 'queued', 'finishedNext', 'failedRuns']);
     else if (row.type === 'held') same(rows.get(key), Object.keys(row));
   }
 }
@@ -83,7 +99,11 @@ function assertSameOrder(before: ReadonlyMap<string, OldRow>, { state }: Machine
     for (let run = row.first; run !== undefined; run = (before.get(keys.run(uid, run)) as OldRun).behind)
       linked.push(`${uid}-${run}`);
     const listed = [...idsIn(state, uid, { prefix: behindPrefix(key.split('/')[2] as string) })];
-    assert.deepEqual(listed.map(({ run }) => run), linked, key);
+    assert.deepEqual(
+      listed.map(({ run }) => run),
+      linked,
+      key,
+    );
   }
 }
 
@@ -93,15 +113,24 @@ function runToEnd(machine: OldWorkload): void {
     machine.nowMs += MINUTE_MS;
     const [rows, { nowMs }] = [machine.rows(), machine];
     const left = [...rows].filter(([, row]) => (row.type === 'run' ? !hasEnded(row) : /^(purge|open)$/.test(row.type)));
-    if (left.length === 0) return assert.deepEqual(machine.state.limits.map(({ used }) => used), [0]);
+    if (left.length === 0)
+      return assert.deepEqual(
+        machine.state.limits.map(({ used }) => used),
+        [0],
+      );
     assert.ok(round < 200, JSON.stringify(left));
     for (const uid of machine.state.meta.purging ?? []) machine.apply({ type: 'continue-purge', nowMs, uid });
     for (const [key, row] of left) {
       if (row.type === 'purge') machine.apply({ type: 'purge', nowMs, uid: keys.uidAtEnd(key) });
       if (row.type === 'open') machine.finish(key.slice('open/'.length), 'succeeded');
-      if (row.type === 'run') for (const { id } of assignedAttempts(machine.state, row)) machine.finish(id, 'succeeded');
+      if (row.type === 'run')
+        for (const { id } of assignedAttempts(machine.state, row)) machine.finish(id, 'succeeded');
     }
-    machine.apply({ type: 'end-delays', nowMs, ids: timersIn(rows).flatMap(([id, atMs]) => (atMs <= nowMs ? id : [])) });
+    machine.apply({
+      type: 'end-delays',
+      nowMs,
+      ids: timersIn(rows).flatMap(([id, atMs]) => (atMs <= nowMs ? id : [])),
+    });
     const ready = waitsIn(rows).filter(({ lane }) => lane !== undefined);
     machine.apply({ type: 'assign', nowMs, items: ready.map(({ run, ordinal }) => ({ run, ordinal, targets })) });
   }

@@ -16,7 +16,12 @@ const KEYED = { concurrencyKey: 'a' };
 function queueWith(options: readonly EnqueueOptions[], level = 10) {
   const machine = new FrozenMachine(level);
   const uid = machine.put();
-  const result = machine.submit({ type: 'run-jobs', name: 'job', runs: options.map((terms) => ({ terms })), isLast: true });
+  const result = machine.submit({
+    type: 'run-jobs',
+    name: 'job',
+    runs: options.map((terms) => ({ terms })),
+    isLast: true,
+  });
   assert.ok(result.type === 'runs');
   const runs = result.runs.map((one) => (one.type === 'run' ? one.run.id : assert.fail(one.message)));
   return { machine, uid, runs, waitsOn: () => runs.map((run) => machine.run(run)?.on) };
@@ -28,7 +33,11 @@ async function switchFormat(machine: FrozenMachine): Promise<void> {
   const stored = await storedIn(disk, await convertState(oldStateOf(machine), disk, () => {}));
   machine.convert();
   assert.equal(String(machine.state.rowHash()), stored['hash']);
-  machine.apply({ type: 'end-delays', nowMs, ids: machine.timers().flatMap(([id, atMs]) => (atMs <= nowMs ? id : [])) });
+  machine.apply({
+    type: 'end-delays',
+    nowMs,
+    ids: machine.timers().flatMap(([id, atMs]) => (atMs <= nowMs ? id : [])),
+  });
 }
 
 for (const level of [9, 10])
@@ -82,8 +91,16 @@ for (const only of ['waiting', 'delayed', null] as const)
   });
 
 test('a reserved key keeps its timer, and shows the phase of its ended run', async () => {
-  const { machine, uid, runs: [run = ''] } = queueWith([{ key: 'x', keyForMs: 60_000 }]);
-  machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [machine.node('n1')] }] });
+  const {
+    machine,
+    uid,
+    runs: [run = ''],
+  } = queueWith([{ key: 'x', keyForMs: 60_000 }]);
+  machine.apply({
+    type: 'assign',
+    nowMs: machine.nowMs,
+    items: [{ run, ordinal: null, targets: [machine.node('n1')] }],
+  });
   machine.finish(`${run}-0-1`, 'succeeded');
 
   await switchFormat(machine);

@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
-import { isFinished } from '../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../src/jobs/runs/enqueue-options.ts';
 import type { ManyRuns, Result } from '../../src/scheduler/state/model/intent.ts';
-import type { BatchRow, TimerRow } from '../../src/scheduler/state/model/queue-rows.ts';
+import type { BatchRow } from '../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { pick, SEED } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
@@ -27,20 +26,14 @@ function run(
   payload = '',
   requestId?: string,
 ): Extract<Result, { type: 'run' }> {
-  const change = { executor: 'shell', executorConfig: { payload } };
+  const change = { payload: JSON.stringify(payload), acceptedFor: 'shell' };
   const result = machine.submit({ type: 'run-job', name: 'job', change, terms }, requestId);
   assert.ok(result.type === 'run', JSON.stringify(result));
   return result;
 }
 
-/** What the leader would find in the index. */
-function dueIds(machine: Machine): string[] {
-  const isDue = (key: string) => key.startsWith('later/') && Number(key.split('/')[1]) <= machine.nowMs;
-  return [...machine.rows().keys()].filter(isDue).map((key) => key.split('/')[2] as string);
-}
-
 function endDelays(machine: Machine): void {
-  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: dueIds(machine) });
+  machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: machine.dueTimerIds() });
 }
 
 test('a delayed run waits for its time alone, and for a place after that', () => {
@@ -119,7 +112,7 @@ test('a call whose key an open run has comes to that run, changes it or takes it
   const { machine } = setup();
   const terms = { delayMs: 10 * SECOND_MS, key: 'customer-7' };
   const first = run(machine, terms, 'a');
-  const payloadOf = (id: string) => machine.run(id)?.change?.executorConfig?.['payload'];
+  const payloadOf = (id: string) => JSON.parse(machine.run(id)?.change?.payload ?? 'null');
   machine.nowMs += 4 * SECOND_MS;
 
   const kept = run(machine, terms, 'b');
@@ -153,7 +146,7 @@ test('a key is free once its run has ended, and an update never changes a run th
   assert.notEqual(next, begun);
   assert.equal(same, next);
   assert.notEqual(last, next);
-  assert.equal(machine.run(begun)?.change?.executorConfig?.['payload'], 'a');
+  assert.equal(JSON.parse(machine.run(begun)?.change?.payload ?? 'null'), 'a');
   checkState(machine);
 });
 
@@ -192,7 +185,7 @@ test('a key is free when its time is over, even if the leader has no time to say
 
   assert.equal(during, id);
   assert.notEqual(after, id);
-  assert.deepEqual([dueIds(machine), machine.state.meta.later], [[], 1], 'only the new time of the key is left');
+  assert.deepEqual([machine.dueTimerIds(), machine.state.meta.later], [[], 1], 'only the new time of the key is left');
   checkState(machine);
 });
 
@@ -446,12 +439,8 @@ test('whatever happens, rows and counts of delayed runs and keys fit together', 
     for (let at = 0; at < 100; at += 1) {
       step(machine, random);
       checkState(machine);
-      for (const [key, row] of machine.rows())
-        if (row.type === 'run' && isFinished(row.state))
-          assert.deepEqual([row.ahead, row.behind], [undefined, undefined], `${key} has ended, and stands in no line`);
     }
-    const later = [...machine.rows().values()].filter((row): row is TimerRow => row.type === 'later');
-    assert.equal(later.length, machine.state.meta.later ?? 0);
+    assert.equal(machine.timers().length, machine.state.meta.later ?? 0);
   }
 });
 
@@ -484,7 +473,7 @@ test('a run that the put of a job asks for has the delay, the key and the priori
   endDelays(machine);
 
   const [run, ...others] = runs;
-  assert.deepEqual([run?.state, run?.key, run?.priority, others], ['delayed', 'customer', 3, []]);
+  assert.deepEqual([run?.phase, run?.key, run?.priority, others], ['delayed', 'customer', 3, []]);
   assert.equal(machine.run(run?.id ?? '')?.state, 'pending');
   assert.equal(machine.openRuns(uid).length, 1);
   checkState(machine);

@@ -24,7 +24,7 @@ test('start_within bounds the wait; without it the next instant does, if there i
   for (const [changes, withinMs] of cases) {
     const { machine, uid } = setup(changes);
 
-    const startByMs = machine.openRuns(uid)[0]?.startByMs ?? 0;
+    const { startByMs = NEVER_MS } = machine.openRuns(uid)[0] ?? assert.fail('no run');
     assert.equal(startByMs - machine.nowMs, withinMs, JSON.stringify(changes));
   }
 });
@@ -60,7 +60,7 @@ test('times that `catch_up: all` runs after a downtime wait until they have run,
       .openRuns(uid)
       .filter(({ scheduledAtMs }) => machine.nowMs - (scheduledAtMs ?? 0) > MINUTE_MS);
     assert.deepEqual(
-      caughtUp.map(({ startByMs }) => startByMs - machine.nowMs),
+      caughtUp.map(({ startByMs = NEVER_MS }) => startByMs - machine.nowMs),
       Array(8).fill(withinMs),
     );
   }
