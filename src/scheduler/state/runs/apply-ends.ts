@@ -111,14 +111,14 @@ function withWorkflow(applying: ApplyContext, run: RunRow): RunRow {
 }
 
 /** Releases the queued run if the job's other runs have ended, or are in a long wait and so may not end soon. */
-export function overtakeLongWaits(applying: ApplyContext, row: JobRow, ignoresBackfills = false): void {
+export function overtakeLongWaits(applying: ApplyContext, row: JobRow, isAfterEnd = false): void {
   const { state } = applying;
   const { uid, job } = row;
   const { queued } = statusRow(state, uid);
-  if (
-    queued !== null &&
-    !(forbidsOverlap(job) && hasBlockingRun(state, uid, { ignoresQueued: true, ignoresBackfills }))
-  )
+  if (queued === null) return;
+  // If the job has come to allow overlap, the queued run still waits for one run to end.
+  const mayOverlap = isAfterEnd && !forbidsOverlap(job);
+  if (mayOverlap || !hasBlockingRun(state, uid, { ignoresQueued: true, ignoresBackfills: isAfterEnd }))
     startWaiting(applying, row, runRow(state, `${uid}-${queued}`));
 }
 
