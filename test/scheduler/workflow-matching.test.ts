@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { awaitsParents } from '../../src/scheduler/state/dependencies/parent-runs.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
-import { NOON_MS } from './machine.ts';
+import { NOON_MS, type SeenRun } from './machine.ts';
 import { DAY_MS, graph, HOUR_MS, parentRuns } from './workflow-graph.ts';
 
 /** Two independent parents, a join and its child. The test starts at noon. */
@@ -204,7 +203,7 @@ function scheduled(job: Partial<Job> = {}) {
     jobs.advance(NOON_MS + HOUR_MS - jobs.machine.nowMs);
     jobs.fire('invoices');
     const { state } = jobs.machine;
-    return awaitsParents(state, jobs.machine.job(jobs.uid('invoices')), jobs.active('invoices')[0] as RunRow);
+    return awaitsParents(state, jobs.machine.job(jobs.uid('invoices')), jobs.active('invoices')[0] as SeenRun);
   };
   const load = (outcome: 'succeeded' | 'failed', scheduledAtMs?: number) => {
     jobs.start('load', scheduledAtMs === undefined ? {} : { scheduledAtMs });
@@ -277,4 +276,37 @@ test('a waiting join does not start with a substitute for its own parent', () =>
   end('c', 'failed');
 
   assert.deepEqual(active('d'), []);
+});
+
+test('deleting a join ends its waiting steps, for more dates than fit into one entry', () => {
+  const { start, end, submit, steps, machine, uid, check } = graph({
+    x: '',
+    y: '',
+    d: { after: ['x', 'y'], afterMatch: 'date' },
+  });
+  const ids = Array.from({ length: 40 }, (_, days) =>
+    start('x', { scheduledAtMs: machine.nowMs - (days + 1) * DAY_MS }),
+  );
+  for (const id of ids) end('x', 'succeeded', id);
+  const deleted = uid('d');
+
+  submit({ type: 'delete-job', name: 'd' });
+  machine.apply({ type: 'purge', nowMs: machine.nowMs, uid: deleted });
+  check();
+
+  for (const id of ids) assert.equal(steps(id)['d'], 'skipped removed');
+});
+
+test('deleting a join ends the steps that wait for a parent with a common ancestor', () => {
+  const { start, end, submit, steps } = graph({ r: '', x: '', q: 'r', p: 'r, x', d: 'p, q' });
+  const ids = [1, 2].map(() => {
+    const id = start('r');
+    start('x');
+    for (const job of 'rqx') end(job);
+    return id;
+  });
+
+  submit({ type: 'delete-job', name: 'd' });
+
+  for (const id of ids) assert.equal(steps(id)['d'], 'skipped removed');
 });

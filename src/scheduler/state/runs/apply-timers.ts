@@ -2,6 +2,7 @@
 import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
+import { onTriggerTimer } from '../dependencies/trigger-lists.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { parseWaitId } from '../model/run-index.ts';
 import { findRun, isBackoff } from '../model/run-row.ts';
@@ -24,6 +25,7 @@ type Handler = (applying: ApplyContext, id: string) => void;
 /** A timer's id is like that of a run, with one of these letters in place of the cause. These outlast a quarantine. */
 const OF_WORKFLOWS: Readonly<Record<string, Handler>> = {
   w: onWorkflowTimer,
+  t: onTriggerTimer,
   d: onJoinTimer,
   x: onWorkflowRetentionTimer,
 };
