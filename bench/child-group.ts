@@ -127,9 +127,9 @@ export class ChildGroup {
 
 /** Nodes inherit no settings, except the choice of their data format. */
 export function childEnvironment(
-  isFormat2: boolean = process.env['CARILLON_TEST_FORMAT_2'] === '1',
+  isFormat2: boolean = process.env['CARILLON_TEST_FORMAT_2'] !== '0',
 ): NodeJS.ProcessEnv {
-  return { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '', ...(isFormat2 && { CARILLON_TEST_FORMAT_2: '1' }) };
+  return { PATH: '/usr/bin:/bin', HOME: process.env['HOME'] ?? '', ...(!isFormat2 && { CARILLON_TEST_FORMAT_2: '0' }) };
 }
 
 function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {

@@ -44,8 +44,6 @@ function start() {
   isWanted = false;
   console.log(`dev: node dist/src/main.js dev ${flags.join(' ')}`);
   const started = spawn(process.execPath, ['--enable-source-maps', 'dist/src/main.js', 'dev', ...flags], {
-    // The frozen server would not show any change.
-    env: { CARILLON_TEST_FORMAT_2: '1', ...process.env },
     stdio: 'inherit',
   });
   node = started;

@@ -7,8 +7,8 @@ import { packageFile } from '../base/process/system-package.ts';
 import { isFormat2, POINTER_FILE } from '../scheduler/storage/state-names.ts';
 import type { FrozenServer } from './contract.ts';
 
-/** The layout of format 2 is not final, so only tests may write it. */
-export const IS_FORMAT_2_ENABLED: boolean = process.env['CARILLON_TEST_FORMAT_2'] === '1';
+/** Tests turn it off to create data in format 1, and to test the frozen server. */
+export const IS_FORMAT_2_ENABLED: boolean = process.env['CARILLON_TEST_FORMAT_2'] !== '0';
 
 /** `dataDir` is empty for a temporary directory. A directory without a log has no format yet. */
 export function needsFrozenServer(dataDir: string): boolean {

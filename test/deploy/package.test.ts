@@ -1,5 +1,5 @@
 /**
- * A package file on a Debian that has nothing else: `CARILLON_PACKAGE=.build/package/carillon_0.10.0_amd64.deb npm test --
+ * A package file on a Debian that has nothing else: `CARILLON_PACKAGE=.build/package/carillon_0.11.0_amd64.deb npm test --
  * deploy/package`. Needs root and debootstrap.
  */
 import assert from 'node:assert/strict';
@@ -104,7 +104,7 @@ end
 
 carillon cluster key carillon.key
 export CARILLON_TOKEN=$(carillon cluster token carillon.key)
-export CARILLON_DATA_DIR=data CARILLON_CLUSTER_KEY_FILE=carillon.key CARILLON_FUNCTIONS_DIR=.
+export CARILLON_DATA_DIR=data CARILLON_CLUSTER_KEY_FILE=carillon.key CARILLON_FUNCTIONS_DIR=. CARILLON_TEST_FORMAT_2=0
 server='server --join 127.0.0.1 --bootstrap-expect 1 --survive-restarts --drain-timeout 1s'
 begin $server
 carillon job put --name long --schedule @manually --command "until [ -e $PWD/go ]; do sleep 0.1; done; echo went on"
@@ -120,7 +120,7 @@ touch go
 carillon run wait "$run"
 end
 
-export CARILLON_TEST_FORMAT_2=1
+unset CARILLON_TEST_FORMAT_2
 begin $server
 timeout 120 sh -c 'until grep --only-matching "converted the state to data format 2" log; do sleep 0.1; done'
 echo "in format 2: $(carillon job run add)"

@@ -75,9 +75,9 @@ export const MAIN_COMMAND: readonly [string, ...string[]] = [process.execPath, M
 /** Runs it from the modules, as `npm start` does. */
 export const MODULES_COMMAND: readonly [string, ...string[]] = [process.execPath, MODULES_MAIN];
 
-/** Test nodes use data format 2, and so run the server in `src/`. With `CARILLON_TEST_FORMAT_2=0` they run the frozen one. */
-export const FORMAT = { CARILLON_TEST_FORMAT_2: process.env['CARILLON_TEST_FORMAT_2'] ?? '1' };
-export const NEWEST_LEVEL = FORMAT.CARILLON_TEST_FORMAT_2 === '1' ? KNOWN_LEVEL : FORMAT_2_LEVEL - 1;
+/** With `CARILLON_TEST_FORMAT_2=0`, test nodes run the frozen server. Otherwise they get no value, as in production. */
+export const FORMAT = { CARILLON_TEST_FORMAT_2: process.env['CARILLON_TEST_FORMAT_2'] ?? '' };
+export const NEWEST_LEVEL = FORMAT.CARILLON_TEST_FORMAT_2 !== '0' ? KNOWN_LEVEL : FORMAT_2_LEVEL - 1;
 
 /** Only what hangs takes longer: a cluster starts on a machine that is busy with other tests, too. */
 const START_MS_MAX = 90_000;

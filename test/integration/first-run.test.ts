@@ -3,9 +3,7 @@ import { test } from 'node:test';
 import { type DevNode, MODULES_COMMAND, startDevNode, until } from '../helpers/dev-node.ts';
 
 test('the sample job fires, and its output is visible by CLI and HTTP', async () => {
-  // The frozen server, as with `npm start`.
-  const environment = { CARILLON_TEST_FORMAT_2: '0' };
-  const node = await startDevNode({ command: MODULES_COMMAND, args: ['--sample'], environment });
+  const node = await startDevNode({ command: MODULES_COMMAND, args: ['--sample'] });
 
   const execution = await sampleExecution(node);
   const health = await node.call('GET', '/health');

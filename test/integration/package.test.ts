@@ -118,7 +118,7 @@ async function assertFires(program: string, natsUrl: string): Promise<void> {
   const node = await startDevNode({
     command: [program],
     workingDirectory: await temporaryDirectory(),
-    // The default: the frozen server, which every installation must contain.
+    // The frozen server, which every installation must contain.
     environment: { PATH, CARILLON_TEST_FORMAT_2: '0' },
     args: ['--sample', '--nats-url', natsUrl],
   });

@@ -119,7 +119,7 @@ async function startAsListed(line: string, folder: string, natsUrl: string): Pro
     environment,
     workingDirectory: folder,
   });
-  if (kind !== 'agent' && FORMAT.CARILLON_TEST_FORMAT_2 === '1')
+  if (kind !== 'agent' && FORMAT.CARILLON_TEST_FORMAT_2 !== '0')
     await until('the state is converted', () => isConverted(node), READY_MS_MAX);
   return node;
 }

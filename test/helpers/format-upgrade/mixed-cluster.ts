@@ -194,7 +194,7 @@ export class MixedCluster {
       args: ['--node-name', name, '--cluster', CLUSTER, '--tag', `on=${name}`, ...network, ...flags],
       environment: {
         PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin`,
-        CARILLON_TEST_FORMAT_2: build === 'current' ? '1' : '0',
+        CARILLON_TEST_FORMAT_2: build === 'current' ? '' : '0',
       },
     });
     this.processes.push({ ...launched, name, build });
