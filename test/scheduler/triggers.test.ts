@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { jobView } from '../../src/scheduler/state/model/reader.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { NEVER_MS } from '../../src/scheduler/state/model/rows.ts';
 import { checkState } from './invariants.ts';
-import { Machine, MINUTE_MS, makeFinish } from './machine.ts';
+import { Machine, MINUTE_MS, makeFinish, type SeenRun } from './machine.ts';
 
 /** A parent that succeeds each minute from 12:01 on, and its child. */
 function setup(changes: Partial<Job> = {}) {
@@ -21,7 +21,7 @@ function setup(changes: Partial<Job> = {}) {
       if (time < 10 || time % 100 === 99) checkState(machine);
     }
   };
-  const begin = ({ id }: RunRow) =>
+  const begin = ({ id }: SeenRun) =>
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run: id, ordinal: null, targets: [target] }] });
   return { machine, target, parent, child, succeed, begin };
 }
@@ -88,7 +88,7 @@ test('a trigger ran once its run has begun, and is missed where it found no plac
   const [missed] = machine.openRuns(child);
   assert.ok(missed !== undefined);
 
-  machine.nowMs = missed.startByMs;
+  machine.nowMs = missed.startByMs ?? NEVER_MS;
   machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run: missed.id, ordinal: null }] });
 
   assert.deepEqual(machine.ledger(child), ['ran 1 12:01:00', 'missed:no-target 1 12:02:00']);

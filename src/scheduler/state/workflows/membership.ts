@@ -8,6 +8,7 @@ import type { State } from '../core/state.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { RunRow } from '../model/run-row.ts';
+import { branchOf } from '../model/workflow-branches.ts';
 import { contextOf } from '../model/workflow-views.ts';
 import { afterOf } from './join.ts';
 import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow } from './steps.ts';
@@ -15,8 +16,8 @@ import { createWorkflow, putStep, type Step, stepRow, storeWorkflow, workflowRow
 /** Where a new run belongs. */
 export type Lineage =
   /** In this workflow run. */
-  | { readonly type: 'step'; readonly workflow: string }
-  /** In a new workflow run with the logical time and inputs of this one, where its job's step is taken. */
+  | ({ readonly type: 'step'; readonly workflow: string } & Pick<Step, 'branch' | 'opensBranch'>)
+  /** In a new workflow run with the logical time and inputs of this one, which is no longer retained. */
   | { readonly type: 'copy'; readonly context: WorkflowContext }
   | ({ readonly type: 'root' } & LogicalTime);
 
@@ -35,7 +36,7 @@ export function enterWorkflow(
   if (lineage.type === 'root' && !startsWorkflow(state, uid, run)) return undefined;
   const context =
     lineage.type === 'step'
-      ? contextOf(workflowRow(state, lineage.workflow))
+      ? { ...contextOf(workflowRow(state, lineage.workflow)), ...branchOf(lineage) }
       : createWorkflow(
           applying,
           { uid, job: job.name, order },
@@ -47,6 +48,8 @@ export function enterWorkflow(
     state: 'active',
     sinceMs: loggedMs,
     run: run.id,
+    ...branchOf(context),
+    ...(lineage.type === 'step' && lineage.opensBranch && { opensBranch: true }),
     ...afterOf(job),
     ...(parents === undefined ? {} : { parents }),
     ...(change === undefined && run.afterBatch === undefined ? {} : { hasOverrides: true }),
@@ -62,7 +65,7 @@ export function startsWorkflow(state: State, uid: string, { change }: Pick<RunRo
 /** Call after a request has changed the overrides of a run that has not started. */
 export function updateWorkflowInputs(applying: ApplyContext, { job }: JobRow, { id, workflow, change }: RunRow): void {
   const { state } = applying;
-  const row = workflow === undefined ? undefined : workflowRow(state, workflow.id);
+  const row = workflow === undefined || workflow.branch !== undefined ? undefined : workflowRow(state, workflow.id);
   if (row === undefined || row.job !== job.name || change === undefined) return;
   const updated = { ...row, ...inputsOfRun(job, change) };
   storeWorkflow(applying, updated);
