@@ -395,7 +395,7 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a child that is disabled leaves no trace of its triggers',
-    file: 'scheduler/state/dependencies/children.js',
+    file: 'scheduler/state/dependencies/trigger-lists.js',
     find: 'if (child === undefined)',
     replace: 'if (child === undefined || child.job.disabled)',
     seedsMax: 20,
@@ -474,7 +474,7 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'one entry starts all children of its successes',
-    file: 'scheduler/state/dependencies/children.js',
+    file: 'scheduler/state/dependencies/trigger-lists.js',
     find: 'return work.children < STARTED_PER_ENTRY && work.steps < STEPS_PER_ENTRY;',
     replace: 'return true;',
     seedsMax: 120,

@@ -7,8 +7,8 @@ const WITHOUT_BUDGET: readonly Omit<Mistake, 'seedsMax'>[] = [
   {
     name: 'a join does not wait for a parent that is still running in its workflow run',
     file: 'scheduler/state/workflows/join.js',
-    find: 'visited) : isUnfinished(step)',
-    replace: 'visited) : isUnfinished(step) && (names.length === 1 || isEach)',
+    find: 'branch) : isUnfinished(step)',
+    replace: 'branch) : isUnfinished(step) && (names.length === 1 || isEach)',
   },
   {
     name: 'an upstream failure is not passed on to further descendants',
