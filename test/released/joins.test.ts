@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { ownStateOf } from '../../src/scheduler/state/model/workflow-views.ts';
-import { FrozenMachine } from '../scheduler/frozen-machine.ts';
+import { FrozenMachine, inFormat2 } from '../scheduler/frozen-machine.ts';
 import { checkState } from '../scheduler/invariants.ts';
 import { MINUTE_MS } from '../scheduler/machine.ts';
 
@@ -13,7 +13,10 @@ function atLevel9(jobs: Readonly<Record<string, Partial<Job>>>) {
   const machine = new FrozenMachine(9);
   const target = machine.node('n1');
   for (const [name, changes] of Object.entries(jobs)) machine.put({ name, ...changes });
-  const active = (name: string) => machine.openRuns(machine.uid(name) as string).reverse();
+  const active = (name: string) =>
+    inFormat2(machine)
+      .openRuns(machine.uid(name) as string)
+      .reverse();
   const assign = (run: string) =>
     machine.apply({ type: 'assign', nowMs: machine.nowMs, items: [{ run, ordinal: null, targets: [target] }] });
   const start = (name: string) => {
@@ -23,9 +26,9 @@ function atLevel9(jobs: Readonly<Record<string, Partial<Job>>>) {
   };
   const finish = (run = '') => {
     machine.nowMs += MINUTE_MS;
-    if (machine.run(run)?.state === 'pending') assign(run);
+    if (inFormat2(machine).run(run)?.state === 'pending') assign(run);
     machine.finish(`${run}-0-1`, 'succeeded');
-    checkState(machine);
+    checkState(inFormat2(machine));
     return run;
   };
   return {

@@ -78,21 +78,21 @@ export class FrozenMachine extends Machine {
     this.convert();
   }
 
-  /** Like `convertState`, but synchronous and in place. */
-  convert(): void {
-    const [old, { storage }] = [this.stored(), this.state];
+  /** Like `convertState`, but synchronous, and by default in place. */
+  convert(into: Machine = this): void {
+    const [old, { storage }] = [this.stored(), into.state];
     storage.write(
       [...old.keys()].map((key) => ({ type: 'delete', key })),
       () => {},
     );
-    this.clock.advance(0);
+    into.clock.advance(0);
     old.delete(HASH_KEY);
     const writer = new BatchWriter(old, storage);
     for (const key of old.keys()) if (ownersOf(key).includes(key)) syncRow(writer, key, writer.read(key));
     for (const key of old.keys()) if (key.startsWith('line/')) Array.from(settleKey(writer, key));
-    this.state = writer.state;
-    this.state.meta = { ...this.state.meta, featureLevel: FORMAT_2_LEVEL };
-    this.flush();
+    into.state = writer.state;
+    into.state.meta = { ...into.state.meta, featureLevel: FORMAT_2_LEVEL };
+    into.flush();
   }
 
   #applyFrozen(command: object): readonly StateEvent[] {
@@ -101,4 +101,12 @@ export class FrozenMachine extends Machine {
     this.checkFailures(this.events);
     return this.events;
   }
+}
+
+/** Returns the machine, or a converted copy if it is still in format 1, so that the current code can read and check it. */
+export function inFormat2(machine: Machine): Machine {
+  if (!(machine instanceof FrozenMachine) || machine.state.meta.featureLevel >= FORMAT_2_LEVEL) return machine;
+  const copy = new Machine();
+  machine.convert(copy);
+  return copy;
 }

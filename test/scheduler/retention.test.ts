@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
 import { historyOf, retainedRuns } from '../../src/scheduler/state/model/run-history.ts';
-import { FrozenMachine } from './frozen-machine.ts';
+import { FrozenMachine, inFormat2 } from './frozen-machine.ts';
 import { checkState, rowsOf } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from './machine.ts';
 
@@ -15,15 +15,17 @@ function runAll(changes: Partial<Job>, ends: string, machine = new Machine()) {
       machine.nowMs += MINUTE_MS;
       machine.fire(uid, [target]);
       machine.finish(`${uid}-s${machine.nowMs}-0-1`, end === '+' ? 'succeeded' : 'failed');
-      checkState(machine);
+      checkState(inFormat2(machine));
     }
   };
   go(ends);
   /** In minutes after noon, newest first. */
   const kept = (before?: number) =>
-    [...retainedRuns(machine.state, uid, machine.status(uid), before)].map(({ run }) => minuteOf(run?.scheduledAtMs));
+    [...retainedRuns(inFormat2(machine).state, uid, machine.status(uid), before)].map(({ run }) =>
+      minuteOf(run?.scheduledAtMs),
+    );
   const history = () => {
-    const { allMs, failuresMs } = historyOf(machine.state, uid, machine.status(uid));
+    const { allMs, failuresMs } = historyOf(inFormat2(machine).state, uid, machine.status(uid));
     return [minuteOf(allMs), minuteOf(failuresMs)];
   };
   return { machine, uid, go, kept, history };
