@@ -454,7 +454,7 @@ export class FakeBackend implements Backend {
     const run = runView(id, { job: job.job.name, state });
     const counted = { ...job, successCount: job.successCount + (state === 'succeeded' ? 1 : 0) };
     this.finished.set(id, { run, executions, job: counted });
-    return { ...run, state: 'running', finishedMs: null };
+    return { ...run, state: 'running', phase: 'running', finishedMs: null };
   }
 
   #page<Item>(items: readonly Item[]) {

@@ -42,7 +42,7 @@ test('the document of the first demand is stored word for word, and read, listed
   assert.deepEqual([backend.filter?.end, backend.filter?.disabled], [5, 'false']);
   assert.equal(at(toggled.json(), 'disabled'), true);
   assert.match(ran.string(), new RegExp(`"state":"succeeded".*"group":${GROUP},`));
-  assert.deepEqual(Object.keys(at(quick.json(), 'run') as object), ['id', 'state']);
+  assert.deepEqual(Object.keys(at(quick.json(), 'run') as object), ['id', 'state', 'phase']);
   assert.equal(at(deleted.json(), 'name'), 'job_name');
 });
 

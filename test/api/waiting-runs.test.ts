@@ -77,8 +77,9 @@ test('an answer about many jobs reads the waits once, and the next state anew', 
   let reads = 0;
   const disk = {
     get: (key: string) => diskOf(machine).get(key),
-    each: async () => {
+    activeJobs() {
       reads += 1;
+      return diskOf(machine).activeJobs();
     },
   };
   const waiting = new WaitingRuns(disk as unknown as DiskReader, { now: () => machine.nowMs, monotonic: () => 0 });
