@@ -1,4 +1,4 @@
-/** A job's one timer in `later/…` for the next expiry among its retained runs (`retention.ts`). */
+/** A job's one timer for the next expiry among its retained runs (`retention.ts`). */
 import { type ApplyContext, patchStatus, statusRow } from './apply-context.ts';
 import { addTimer, removeTimer } from './timers.ts';
 

@@ -1,6 +1,6 @@
 /** Row types for kept failures (`failures/kept-failures.ts`). */
 
-/** `failure/<uid>/<n>`: a failed run that waits to be retried or discarded. `n` is its number in `finished/…`. */
+/** `failure/<uid>/<n>`: a failed run that waits to be retried or discarded. `n` is its number in the history. */
 export interface FailureRow {
   readonly type: 'failure';
   /** As `<cause><key>`. */

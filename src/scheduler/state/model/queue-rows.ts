@@ -88,7 +88,7 @@ export interface DeadlineRow {
 export interface RunKeyRow {
   readonly type: 'key';
   readonly run: string;
-  /** The key is reserved at least until this time, which has a timer in `later/…`. Absent: until the run ends. */
+  /** The key is reserved at least until this time, which has a timer. Absent: until the run ends. */
   readonly untilMs?: number;
   /** The run's final view, since retention may drop its row. */
   readonly ended?: RunView;

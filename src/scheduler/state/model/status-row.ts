@@ -56,7 +56,7 @@ export interface StatusRow {
   readonly expiredFailures: number;
   /** Results that `keep_results` has dropped before their time. */
   readonly droppedResults: number;
-  /** The time of the job's retention timer in `later/…`. */
+  /** The time of the job's retention timer. */
   readonly retentionMs: number | null;
   /** The batches that keep their results (`batch-holds.ts`), and when the oldest was created. */
   readonly batchHolds: { readonly newest: string; readonly sinceMs: number } | null;

@@ -34,7 +34,7 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly cursor?: StepLink;
   /** No step stops waiting before this time. */
   readonly deadlineMs?: number;
-  /** The time of its timer in `later/…`, at which a review starts or continues. */
+  /** The time of its timer, at which a review starts or continues. */
   readonly timerMs?: number;
   /** The key of its row in `ended-workflow/…`, while it has ended. */
   readonly listed?: string;
@@ -123,7 +123,7 @@ export type Slot = 'newest' | number | `w${string}`;
 export interface JoinRow {
   readonly type: 'join';
   readonly arrived: readonly ParentRunEnd[];
-  /** The time of its timer in `later/…`, at which it is deleted. */
+  /** The time of its timer, at which it is deleted. */
   readonly untilMs: number;
 }
 
@@ -139,7 +139,7 @@ export type WorkflowList = (typeof WORKFLOW_LISTS)[number];
 /** `workflows/<uid>`: the bounds of a root job's lists in `ended-workflow/…`; `next` is exclusive. */
 export interface WorkflowListsRow extends Record<WorkflowList, { readonly first: number; readonly next: number }> {
   readonly type: 'workflows';
-  /** The time of its timer in `later/…`. */
+  /** The time of its timer. */
   readonly timerMs?: number;
 }
 

@@ -195,7 +195,7 @@ export function onBatchTimer(applying: ApplyContext, id: string): void {
   state.delete(keys.batch(id));
 }
 
-/** Returns the time of the batch's row in `later/…`, or null if it has none. */
+/** Returns the time of the batch's timer, or null if it has none. */
 function timerOf(row: BatchRow): number | null {
   const { isWhole, createdMs, endedMs, followUp } = row;
   if (!isWhole) return createdMs + PARTS_TIMEOUT_MS;

@@ -2,7 +2,7 @@
  * Starts the job that a batch names in `then`. The batch's timer does this in an entry of its own, so that whatever
  * ended the last run (a result, a purge, the deletion of its job) need not create one.
  *
- *   last run ends ──► later/<now>/<batch> ──► follow-up run, or a refusal in the batch's row
+ *   last run ends ──► a timer, due at once ──► follow-up run, or a refusal in the batch's row
  */
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { contain, failedRequest } from '../core/quarantine.ts';
