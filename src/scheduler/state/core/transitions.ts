@@ -26,7 +26,8 @@ const SUCCESSORS: Readonly<Partial<Record<RunPhase, readonly RunPhase[]>>> = {
   delayed: ['delayed', 'waiting', 'cancelled', 'missed'],
   // A run between attempts also ends when its retry expires, or when a lost attempt's result arrives late.
   waiting: RUN_PHASES,
-  retrying: RUN_PHASES.filter((phase) => phase !== 'delayed'),
+  // A converted run can be in a backoff before its first attempt, and may be postponed then.
+  retrying: RUN_PHASES,
   running: RUN_PHASES.filter((phase) => phase !== 'delayed'),
 };
 

@@ -38,14 +38,16 @@ export function isKeyBusy({ state, loggedMs }: ApplyContext, job: JobRow, run: R
 }
 
 export function takeTurn(applying: ApplyContext, job: JobRow, run: Run): void {
-  if (run.line !== undefined) storeQueue(applying, withTurn(queueOf(applying.state, job, hashKey(run.line)), run));
+  if (run.line === undefined) return;
+  if (job.job.keyConcurrency > 1) reviewKey(applying, job, run);
+  storeQueue(applying, withTurn(queueOf(applying.state, job, hashKey(run.line)), run));
 }
 
 /**
- * Call for a run that is new behind its key, or whose nodes have changed. If the key's runs may now need different
+ * Call for a run that has joined its key, or whose nodes have changed. If the key's runs may now need different
  * nodes, those with a turn are rechecked, so that they can be overtaken (`passTurn`).
  */
-export function reviewKey(applying: ApplyContext, job: JobRow, run: RunRow): void {
+export function reviewKey(applying: ApplyContext, job: JobRow, run: Run): void {
   const { state } = applying;
   if (run.line === undefined) return;
   const queue = queueOf(state, job, hashKey(run.line));
