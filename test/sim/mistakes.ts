@@ -375,7 +375,11 @@ export const MISTAKES: readonly Mistake[] = [
     replace: 'return false;',
     // Admission asks again before it starts the run.
     also: [
-      { file: 'scheduler/state/queue/blocker.js', find: 'mustStartAlone(source, job, run) &&', replace: 'false &&' },
+      {
+        file: 'scheduler/state/queue/blocker.js',
+        find: 'mustStartAlone(source, job, run) &&',
+        replace: '(wait ?? run.line) !== undefined && mustStartAlone(source, job, run) &&',
+      },
     ],
     seedsMax: 20,
   },
