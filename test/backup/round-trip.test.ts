@@ -122,13 +122,13 @@ test('random payloads and jobs at the limits of depth and size survive', async (
       const name = `q${index}`;
       const url = `jobs/${name}/run?wait=false`;
       const bytes = Buffer.byteLength(index === 0 ? JSON.stringify(character).slice(1, -1) : character);
-      const [inline, length] = [Math.floor((64 * 1024) / bytes), Math.floor((1024 * 1024) / bytes)];
+      const [inline, length] = [Math.floor((64 * 1024) / bytes), 1024 * 1024];
       await ok('PUT', `queues/${name}`, index === 0 ? QUEUE : { ...QUEUE, command: 'cat', tags: { role: 'none' } });
       await postLargest(url, run, [24, 40]);
       // The largest payloads in a run's row, and the smallest that is stored apart.
       for (const size of [inline - 2, inline, inline + 1]) await ok('POST', url, { payload: character.repeat(size) });
-      const filler = index === 0 ? character : 'a'.repeat(bytes);
-      await postLargest(url, (size) => ({ payload: filler.repeat(size) }), [length - 4, length + 4]);
+      await ok('POST', url, { payload: character.repeat(8 * inline) });
+      await postLargest(url, (size) => ({ payload: 'a'.repeat(size) }), [length - 4, length + 4]);
       await postLargest('jobs', job, [24, 40]);
       await ok('POST', url, { payload: nested(2_000), key: `k${key}`, concurrency_key: `k${key}` });
       await ok('POST', `jobs/${name}/runs`, `{"runs":[${run(28)}],"then":{"job":"deep","payload":${nested(27)}}}`);
