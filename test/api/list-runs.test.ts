@@ -126,7 +126,7 @@ test('a list asks once for each job whether it is wanted, however many runs it h
 
   const page = await listRuns(diskOf(machine), { ...read({}), fits });
 
-  assert.deepEqual([asked, page?.items.length], [['b', 'a', 'c'], 9]);
+  assert.deepEqual([asked, page?.items.length], [['a', 'b', 'c'], 9]);
 });
 
 test('grouped by job the list has the newest run of each job that is asked for', async () => {

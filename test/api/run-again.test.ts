@@ -4,7 +4,7 @@ import { dispatchRequest } from '../../src/api/dispatch.ts';
 import { listRuns } from '../../src/api/reads/list-runs.ts';
 import type { Submission } from '../../src/scheduler/state/model/intent.ts';
 import { runView as rowView } from '../../src/scheduler/state/model/reader.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { findRun, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { runsPerEntry } from '../../src/scheduler/state/runs/settle-failures.ts';
 import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
@@ -64,12 +64,14 @@ test('a replayed run keeps its concurrency key and priority', async () => {
   const failed = String(at(first.json, 'run.id'));
   api.configOf(first);
   api.machine.finish(`${failed}-0-1`, 'failed');
-  const run = rowView(api.machine.run(failed) as RunRow);
+  const run = rowView(findRun(api.machine.state, failed) as RunRow);
   api.backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next: null };
 
   const { json } = await api.ask('admin', 'POST', '/v1/runs/again');
 
-  const { state, concurrencyKey, priority } = rowView(api.machine.run(String(at(json, 'items.0.id'))) as RunRow);
+  const { state, concurrencyKey, priority } = rowView(
+    findRun(api.machine.state, String(at(json, 'items.0.id'))) as RunRow,
+  );
   assert.deepEqual([state, concurrencyKey, priority], ['pending', 'customer 7', 5]);
 });
 
@@ -147,7 +149,7 @@ test("a restricted token cannot retry a run whose overrides it could not have se
   const id = String(at(first.json, 'run.id'));
   api.configOf(first);
   api.machine.finish(`${id}-0-1`, 'failed');
-  api.backend.finished.set(id, { run: rowView(api.machine.run(id) as RunRow), executions: [], job: null });
+  api.backend.finished.set(id, { run: rowView(findRun(api.machine.state, id) as RunRow), executions: [], job: null });
   api.backend.jobOfExpiredRun = async () => 'another-job';
 
   const refused = await api.ask('scoped-operator', 'POST', `/v1/queues/job/failures/retry?run=${id}`);

@@ -75,7 +75,7 @@ test('wait=false answers 202 at once', async () => {
   const reply = await call('POST', '/v1/jobs/a/run?wait=false');
 
   assert.equal(reply.status, 202);
-  assert.deepEqual(at(reply.json, 'run'), { id: '0-2a-hrun0', state: 'running' });
+  assert.deepEqual(at(reply.json, 'run'), { id: '0-2a-hrun0', state: 'running', phase: 'running' });
   assert.equal(reply.headers['location'], '/v1/jobs/a/runs/0-2a-hrun0');
 });
 

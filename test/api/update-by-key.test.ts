@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { WRITTEN_INPUT } from '../../src/jobs/values/raw-input.ts';
 import { runView } from '../../src/scheduler/state/model/reader.ts';
-import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { findRun, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { at, type Reply } from './http-transport.ts';
 import { type Overrides, overrides, variablesOf } from './run-overrides.ts';
 
@@ -16,7 +16,7 @@ const FUNCTION = {
 const UPDATE = { key: 'k', on_same_key: 'update' };
 
 function rowOf({ machine }: Overrides, reply: Reply): RunRow {
-  return machine.run(String(at(reply.json, 'run.id'))) as RunRow;
+  return findRun(machine.state, String(at(reply.json, 'run.id'))) as RunRow;
 }
 
 for (const mode of ['update', 'postpone']) {

@@ -35,6 +35,7 @@ export function runView(id: string, changes: Partial<RunView> = {}): RunView {
     job: 'a',
     cause: 'h',
     state: 'succeeded',
+    phase: changes.state === 'pending' ? 'waiting' : (changes.state ?? 'succeeded'),
     reason: '',
     scheduledAtMs: null,
     createdMs: NOW_MS,

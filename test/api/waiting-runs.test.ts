@@ -7,6 +7,7 @@ import { writeRun } from '../../src/api/view-json.ts';
 import { executionIdOf } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { jobView, runView } from '../../src/scheduler/state/model/reader.ts';
+import { findRun } from '../../src/scheduler/state/model/run-row.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { diskOf } from './machine-disk.ts';
 
@@ -25,7 +26,8 @@ function world(changes: Partial<Job> = {}) {
     const source = { get: machine.state.get.bind(machine.state), pauses: [] } as Parameters<typeof jobView>[0];
     const [job] = await waiting.withJobs([jobView(source, machine.job(uid))]);
     assert.ok(job);
-    const runs = await Promise.all(machine.openRuns(uid).map((run) => waiting.withRun(runView(run))));
+    const rows = machine.openRuns(uid).flatMap(({ id }) => findRun(machine.state, id) ?? []);
+    const runs = await Promise.all(rows.map((run) => waiting.withRun(runView(run))));
     const times = [
       writeJob(job, nowMs)['waiting_since'],
       ...runs.toReversed().map((run) => writeRun(run).waiting_since),
@@ -56,7 +58,7 @@ test('a retry waits for its node from the end of its delay on', async () => {
   assert.deepEqual(await waitingSince(), [null, null]);
 
   machine.nowMs += 30 * SECOND_MS;
-  machine.apply({ type: 'end-backoffs', nowMs: machine.nowMs, waits: [{ run, ordinal: 0 }] });
+  machine.endBackoffs([{ run, ordinal: 0 }]);
 
   assert.deepEqual(await waitingSince(), ['12:01:01', '12:01:01']);
 });
@@ -75,8 +77,9 @@ test('an answer about many jobs reads the waits once, and the next state anew', 
   let reads = 0;
   const disk = {
     get: (key: string) => diskOf(machine).get(key),
-    each: async () => {
+    activeJobs() {
       reads += 1;
+      return diskOf(machine).activeJobs();
     },
   };
   const waiting = new WaitingRuns(disk as unknown as DiskReader, { now: () => machine.nowMs, monotonic: () => 0 });
