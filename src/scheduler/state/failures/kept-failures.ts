@@ -1,5 +1,5 @@
 /**
- * A job's kept failures: its failed runs that carry a payload, a key or parent runs, until they are retried, discarded or dropped by
+ * A job's kept failures: its failed runs that would not recur, until they are retried, discarded or dropped by
  * retention. They are linked, so that any of them can leave, and counted in the job's status row.
  *
  *   failure/<uid>/<n>   oldestFailure ◄──► … ◄──► newestFailure ◄── a run fails

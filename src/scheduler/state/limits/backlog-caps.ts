@@ -10,6 +10,7 @@ import type { State } from '../core/state.ts';
 import type { Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import { NEW_STATUS, type StatusRow } from '../model/status-row.ts';
+import type { TriggerListRow } from '../model/workflow-rows.ts';
 
 /** The cap on a job's delayed runs if it has no `max_backlog`. */
 export const DELAYED_MAX = 2_000_000;
@@ -34,11 +35,13 @@ export function backlogRefusal(state: State, owner: Owner, run: NewRun): Refusal
   return message === undefined ? undefined : { type: 'refused', code: 'overloaded', message };
 }
 
-/** Whether a scheduled or child run that would have to wait is missed instead. */
-export function mustShed(state: State, owner: Owner): boolean {
+/** Whether a scheduled or child run is missed for lack of room. */
+export function mustShed(state: State, owner: Owner, mustWait: boolean): boolean {
   const { lanes = 0, settings } = state.meta;
-  const { waiting, delayed } = backlogOf(state, owner);
+  const { waiting, delayed, ends } = backlogOf(state, owner);
   const { maxBacklog } = owner.job;
+  if (ends > 0 && ends >= settings.pendingRunsMax) return true;
+  if (!mustWait) return false;
   if (lanes >= settings.pendingRunsMax && waiting === 0) return true;
   return maxBacklog === null ? waiting >= settings.pendingRunsMax : waiting + delayed >= maxBacklog;
 }
@@ -54,8 +57,10 @@ function whyFull(state: State, owner: Owner, run: NewRun): string | undefined {
   const { name, maxBacklog } = owner.job;
   if (run.reservesKey === true && later >= BACKLOG_MAX)
     return `the cluster has ${later} delayed runs and reserved keys, which is its limit: try again later`;
+  const { waiting, delayed, ends } = backlogOf(state, owner);
+  if (ends > 0 && ends >= settings.pendingRunsMax)
+    return `${ends} ended runs of job '${name}' have yet to start their dependent jobs: try again later`;
   if (!run.isDelayed && !run.mustWait) return undefined;
-  const { waiting, delayed } = backlogOf(state, owner);
   const defaultMax = Math.ceil(REFUSED_SHARE * settings.pendingRunsMax);
   const [count, max, what] =
     maxBacklog !== null
@@ -73,7 +78,11 @@ function whyFull(state: State, owner: Owner, run: NewRun): string | undefined {
     : undefined;
 }
 
-function backlogOf(state: State, { uid }: Owner): { readonly waiting: number; readonly delayed: number } {
+/** `ends`: ended runs whose children have not all been notified (`trigger-lists.ts`). */
+function backlogOf(state: State, { uid }: Owner): Record<'waiting' | 'delayed' | 'ends', number> {
   const status = (uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid))) ?? NEW_STATUS;
-  return { waiting: status.waitingRuns + status.backoffRuns, delayed: status.delayedRuns };
+  const list =
+    uid === undefined || status.children.length === 0 ? undefined : state.get<TriggerListRow>(keys.triggers(uid));
+  const ends = list === undefined ? 0 : list.next - list.first;
+  return { waiting: status.waitingRuns + status.backoffRuns, delayed: status.delayedRuns, ends };
 }

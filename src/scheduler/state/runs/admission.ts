@@ -144,7 +144,7 @@ function capacityRefusal(
 ): Refusal | undefined {
   const { state } = applying;
   const mustWait = admission.type !== 'start';
-  if (!isRequestedCause(cause)) return isDiskScarce(state) || (mustWait && mustShed(state, row)) ? SHED : undefined;
+  if (!isRequestedCause(cause)) return isDiskScarce(state) || mustShed(state, row, mustWait) ? SHED : undefined;
   const full = backlogRefusal(state, row, { isDelayed: isDeferred(admission), mustWait, reservesKey, change });
   return full ?? (mustWait ? capRefusal(applying) : undefined);
 }
