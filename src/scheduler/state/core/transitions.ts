@@ -70,7 +70,8 @@ export function markEnded(
   phase: RunEnd,
   ending: Pick<Ending, 'reason' | 'number'>,
 ): EndedRun {
-  return move(applying, run, { phase, finishedMs: applying.loggedMs, ...ending }) as EndedRun;
+  const ended = run.on === 'key' && run.wait === undefined ? { ...run, beginsMs: applying.loggedMs } : run;
+  return move(applying, ended, { phase, finishedMs: applying.loggedMs, ...ending }) as EndedRun;
 }
 
 export function keepPhase(applying: ApplyContext, run: RunRow): void {
