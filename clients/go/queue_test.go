@@ -127,7 +127,7 @@ func TestAnUnusablePayloadOrNameFailsWithoutARequest(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		contains(t, (<-enqueue(t.Context(), n, make(chan int))).err.Error(), "encoding the payload")
 		contains(t, (<-enqueue(t.Context(), n, json.RawMessage("\"\xff\""))).err.Error(), "UTF-8")
-		is(t, (<-enqueue(t.Context(), n, strings.Repeat("x", 1<<20))).err, ErrTooLarge)
+		is(t, (<-enqueue(t.Context(), n, strings.Repeat("x", 2<<20))).err, ErrTooLarge)
 		is(t, n.client.Cancel(t.Context(), ""), ErrInvalid)
 		_, err := NewQueue[int, int](n.client, "q").EnqueueMany(t.Context(), []Item[int]{{Options: []Option{RequestID("x")}}})
 		is(t, err, ErrInvalid)
@@ -142,7 +142,7 @@ func TestEnqueueManySplitsByCountAndSizeAndSaysWhichRunsFailed(t *testing.T) {
 		for index := range items {
 			items[index].Payload = index
 		}
-		items[1].Payload, items[501].Payload = "bad", strings.Repeat("x", 1<<20)
+		items[1].Payload, items[501].Payload = "bad", strings.Repeat("x", 2<<20)
 		items[502].Payload, items[503].Payload = strings.Repeat("x", 200_000), strings.Repeat("y", 200_000)
 
 		done := background(func() ([]string, error) { return NewQueue[any, any](n.client, "q").EnqueueMany(t.Context(), items) })

@@ -88,7 +88,7 @@ class HandlerTest(unittest.TestCase):
     def test_a_result_that_cannot_be_stored_is_left_out(self):
         cycle = []
         cycle.append(cycle)
-        for result in ("é" * 33_000, float("nan"), object(), cycle, nested(30), nested(2000), {"__proto__": 1}):
+        for result in ("é" * 530_000, float("nan"), object(), cycle, nested(30), nested(2000), {"__proto__": 1}):
             outcome = run_handler(lambda _payload, _context, result=result: result, None)
 
             self.assertEqual((outcome.state, outcome.result), ("succeeded", None))
