@@ -14,7 +14,7 @@ import type { Converter, OldState } from './contract.ts';
 import { type ConversionProgress, commitConversion, convertState, Draft, type OnProgress } from './conversion.ts';
 
 /** A smaller state takes less than a second, and needs no draft. */
-const LARGE = { rows: 40_000, bytes: 32 * 1024 * 1024 } as const;
+const LARGE = { rows: 10_000, bytes: 32 * 1024 * 1024 } as const;
 const PROGRESS_MS = 5_000;
 const RETRY_MS = 60_000;
 

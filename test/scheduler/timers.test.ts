@@ -145,3 +145,20 @@ test('a backoff ends while backpressure holds delayed runs, since the backlog ma
 
   assert.deepEqual(phases(), ['succeeded', 'running', 'waiting']);
 });
+
+test('every child of an ended run gets an outcome while backpressure holds delayed runs', () => {
+  const server = setup();
+  const child = (number: number) =>
+    put(server, { name: `child${number}`, parentJob: 'remind', tags: { role: 'absent' } });
+  const children = Array.from({ length: 100 }, (_, number) => child(number));
+  const run = delay(server, 0);
+  server.submit({ type: 'set-settings', settings: { pendingRunsMax: 1 } });
+
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: [makeFinish(`${run}-0-1`, 'succeeded')] });
+  server.advance(2 * SECOND_MS, ['n1']);
+
+  assert.deepEqual(
+    children.filter((uid) => server.machine.fires(uid).length !== 1),
+    [],
+  );
+});

@@ -78,7 +78,7 @@ test('a child that is paused, disabled or shed has an outcome for each trigger',
 });
 
 test('a trigger ran once its run has begun, and is missed where it found no place', () => {
-  const { machine, child, succeed, begin } = setup();
+  const { machine, child, succeed, begin } = setup({ startWithinMs: MINUTE_MS });
   succeed();
   const [ran] = machine.openRuns(child);
   assert.ok(ran !== undefined);

@@ -85,7 +85,8 @@ export const QUEUE_FIELDS = {
     kind: duration(KEEP_MS_MAX),
     standard: null,
     standardText: '14 days; if the job sets `keep_runs` or `keep_runs_for`, no longer than they allow',
-    meaning: 'how long a failed or missed run that has a payload, key or parent is kept, unless it is retried or discarded',
+    meaning:
+      'how long a failed or missed run that has a payload, key or parent is kept, unless it is retried or discarded',
     level: 10,
   }),
   keepFailures: field({

@@ -1,6 +1,7 @@
 /** Fires due timers (`state/core/timers.ts`), one entry at a time. Their owners take turns within each entry. */
 
 import type { State } from '../state/core/state.ts';
+import { triggerTimerOf } from '../state/dependencies/trigger-lists.ts';
 import { mayReleaseDelayed } from '../state/limits/backlog-caps.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
@@ -91,8 +92,9 @@ export class TimerPoller {
       if (entry === undefined || partsOfTimer(entry)[1] > nowMs) continue;
       this.#cursors.set(owner, `${entry}\0`);
       const [id] = partsOfTimer(entry);
-      // A backoff ends regardless: its run may hold the units that the whole backlog waits for.
-      if (this.#hasBackpressure && !id.includes('.')) this.#skipped.add(owner);
+      // A backoff ends regardless: its run may hold the units that the whole backlog waits for. Children are
+      // notified too, and admission sheds them if it must.
+      if (this.#hasBackpressure && !id.includes('.') && id !== triggerTimerOf(owner)) this.#skipped.add(owner);
       else ids.push(id);
       if (turns.push(owner) === owners.length + COMMAND_ITEMS_MAX) break;
     }

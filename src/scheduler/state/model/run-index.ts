@@ -12,7 +12,7 @@ import { entriesOf, type IndexRange, type IndexSource, LAST, readIndex } from '.
 export const SECTION = {
   /** Behind a concurrency key: `k/<hash of the key>/`, in the order of their turns. */
   behind: 'k/',
-  /** The same runs across all keys, by age, unless they have had a turn. */
+  /** The same runs across all keys, by ID, unless they have had a turn. */
   keyed: 'l/',
   /** Pending in no lane: in a backoff before the first attempt, after a lost turn, or for the job's other runs. */
   pending: 'p/',
@@ -43,7 +43,7 @@ export function listingsOfRun(run: RunRow): readonly Listing[] {
   if (phase === 'running') list(SECTION.running);
   else if (state === 'running') list(SECTION.started);
   else if (state === 'pending' && on !== 'slot') list(SECTION.pending);
-  else if (state === 'delayed') list(SECTION.keyed);
+  else if (state === 'delayed') listings.push({ index: 'runs', entry: `${SECTION.keyed}${partsOfRun(id)[1]}` });
   if (on === 'key') listings.push({ index: 'runs', entry: behindEntry(run) });
   if (on === 'key' && wait === undefined && !isRequestedCause(run.cause)) list(SECTION.due);
   return listings;

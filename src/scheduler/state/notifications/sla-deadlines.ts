@@ -3,24 +3,12 @@
  * time. Each deadline is a check that a run removes by meeting it. If the leader reports it due first, a notification
  * is sent.
  */
-import { partsOfRun, runIdOf } from '../../../jobs/ids.ts';
-import { CAUSE } from '../../../jobs/run.ts';
-import { type ApplyContext, jobRow } from '../core/apply-context.ts';
-import { containUnlessSuspended } from '../core/quarantine.ts';
-import { patchRun } from '../core/run-store.ts';
-import { fireTimeOf, type NewFire } from '../history/fires.ts';
-import type { Command } from '../model/command.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import type { NewFire } from '../history/fires.ts';
 import type { Check } from '../model/notification-rows.ts';
-import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { type RunRow, reasonOf, stateOf } from '../model/run-row.ts';
-import { longWaitingRuns } from '../queue/long-waits.ts';
-import { activePauses } from '../queue/pauses.ts';
-import { LONG_WAIT_MS } from '../queue/start-deadlines.ts';
-import { addCheck, takeChecks } from './checks.ts';
-import { shortageFields } from './run-notifications.ts';
-import { summarizeRun } from './run-summary.ts';
-import { hasSubscribers, notifySubscribers, patchNotificationState, sendSummaries } from './subscribers.ts';
+import { addCheck } from './checks.ts';
+import { hasSubscribers } from './subscribers.ts';
 
 /**
  * Adds the deadlines of a scheduled time, unless it was skipped deliberately. Call it before creating the run, which
@@ -42,6 +30,8 @@ export function addDeadlines(
   if (mustSucceedBy !== null && byMs !== undefined) addDeadline('not-succeeded', byMs);
 }
 
+/** After waiting this long for a slot, a run causes a notification. */
+export const LONG_WAIT_MS = 600_000;
 /** Waits that become long within the same minute share one check at the end of that minute. */
 const CHECK_ROUNDING_MS = 60_000;
 
@@ -53,69 +43,4 @@ export function watchWait({ state }: ApplyContext, { uid, job }: JobRow, fromMs:
   const atMs = Math.ceil((fromMs + LONG_WAIT_MS) / CHECK_ROUNDING_MS) * CHECK_ROUNDING_MS;
   if (atMs < untilMs && hasSubscribers(state, job, 'waiting'))
     addCheck(state, uid, { what: 'waiting', nominalMs: fromMs, atMs });
-}
-
-/** Two leaders may both report a due check or a slow run; the first wins. */
-export function applyChecks(applying: ApplyContext, command: Extract<Command, { type: 'check-times' }>): void {
-  const { checks, slow, held = [] } = command;
-  const { state } = applying;
-  for (const key of checks) {
-    const row = state.has(key) ? jobRow(state, keys.uidAtEnd(key)) : undefined;
-    if (row !== undefined) containUnlessSuspended(applying, row.uid, () => notifyDueChecks(applying, row, held));
-  }
-  for (const { run, limitMs } of slow)
-    containUnlessSuspended(applying, partsOfRun(run)[0], () => notifySlow(applying, run, limitMs));
-}
-
-function notifyDueChecks(applying: ApplyContext, row: JobRow, held: readonly string[]): void {
-  const due = takeChecks(applying.state, row.uid, ({ atMs }) => atMs <= applying.loggedMs);
-  for (const what of new Set(due.map((check) => check.what)))
-    if (what !== 'waiting' || !held.includes(row.uid))
-      notifyCheck(applying, row, due.findLast((check) => check.what === what) as Check);
-}
-
-function notifySlow(applying: ApplyContext, id: string, limitMs: number): void {
-  const { state } = applying;
-  const [uid, key] = partsOfRun(id);
-  const row = jobRow(state, uid);
-  const run = state.get<RunRow>(keys.run(uid, key));
-  if (row === undefined || run === undefined || stateOf(run) !== 'running' || run.isSlow === true) return;
-  patchRun(state, uid, key, { isSlow: true });
-  notifySubscribers(applying, row, {
-    happening: 'slow',
-    nominalMs: run.scheduledAtMs,
-    run: summarizeRun(state, run),
-    limitMs,
-  });
-}
-
-/** Sends the notification for a due check. Of several due checks of one kind, the caller passes the last. */
-function notifyCheck(applying: ApplyContext, row: JobRow, { what, nominalMs, atMs }: Check): void {
-  const { mustStartWithinMs, mustSucceedBy } = row.job;
-  if (what === 'summary') return sendSummaries(applying, row);
-  if (what === 'waiting') return notifyWaiting(applying, row);
-  // The job may have been changed since.
-  if ((what === 'not-started' ? mustStartWithinMs : mustSucceedBy) === null) return;
-  const { state } = applying;
-  const run = state.get<RunRow>(keys.run(...partsOfRun(runIdOf(row.uid, CAUSE.schedule, nominalMs))));
-  const lack = run !== undefined && stateOf(run) === 'pending' ? shortageFields(row, run) : {};
-  patchNotificationState(state, row.uid, { isTroubled: true });
-  notifySubscribers(applying, row, { happening: what, nominalMs, limitMs: atMs - nominalMs, ...lack });
-}
-
-/** Ignores paused jobs, and pending manual runs, since hundreds of those may be queued deliberately. */
-function notifyWaiting(applying: ApplyContext, row: JobRow): void {
-  const { state, loggedMs } = applying;
-  if (activePauses(state, row.uid, loggedMs).length > 0) return;
-  const run = longWaitingRuns(state, row.uid).find((one) => stateOf(one) === 'running' || fireTimeOf(one) !== null);
-  if (run === undefined) return;
-  patchNotificationState(state, row.uid, { isTroubled: true });
-  const [nominalMs, reason] = [run.scheduledAtMs, reasonOf(run)];
-  notifySubscribers(applying, row, {
-    happening: 'waiting',
-    nominalMs,
-    run: summarizeRun(state, run),
-    reason,
-    limitMs: LONG_WAIT_MS,
-  });
 }

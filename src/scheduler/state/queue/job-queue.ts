@@ -31,7 +31,12 @@ export function startWaiting(applying: ApplyContext, row: JobRow, run: Run): Run
 }
 
 /** Makes a run wait for all its nodes again, because none of its attempts has started. */
-export function requeue(applying: ApplyContext, row: JobRow, { holds, ...run }: Run, fromMs: number): void {
+export function requeue(
+  applying: ApplyContext,
+  row: JobRow,
+  { holds, judgedBy: _judgedBy, ...run }: Run,
+  fromMs: number,
+): void {
   releaseUnits(applying.state, holds);
   waitAsWhole(applying, row, run, fromMs, false);
 }

@@ -13,7 +13,7 @@ import type { StateSource } from '../model/reader.ts';
 import type { JobRow } from '../model/rows.ts';
 import { openRunIds } from '../model/run-index.ts';
 import { findRun, type RunRequest, type RunRow, stateOf, type Wait, waitOf } from '../model/run-row.ts';
-import { LONG_WAIT_MS } from './start-deadlines.ts';
+import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
 
 /** Maximum rows examined, since the scan blocks every server. */
 const ROWS_MAX = 1_000;

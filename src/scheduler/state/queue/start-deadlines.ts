@@ -13,10 +13,9 @@ import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
 import type { Run, RunRow, Wait } from '../model/run-row.ts';
+import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
 import { queueOf } from './serial-queues.ts';
 
-/** After waiting this long for a slot, a run causes a notification. */
-export const LONG_WAIT_MS = 600_000;
 /** A scheduled run that was created late may still wait for at least this share of the schedule's interval. */
 const LATE_SHARE = 0.9;
 

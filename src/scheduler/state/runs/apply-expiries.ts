@@ -16,19 +16,13 @@ import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { findRun, hasEnded, type RunNotes, stateOf, type Wait, type WaitId } from '../model/run-row.ts';
+import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
 import { endTargetWait, type FoundWait, findWait, setWait } from '../queue/job-queue.ts';
 import { passTurn } from '../queue/key-turns.ts';
 import { isAnyRunning, mustStartAlone } from '../queue/long-waits.ts';
 import { activePauses, pauseOfRun } from '../queue/pauses.ts';
 import { hasRunsBehind } from '../queue/serial-queues.ts';
-import {
-  isOnAllNodes,
-  LONG_WAIT_MS,
-  mayHoldUpOthers,
-  retryUntilMs,
-  withRecheck,
-  withStartBy,
-} from '../queue/start-deadlines.ts';
+import { isOnAllNodes, mayHoldUpOthers, retryUntilMs, withRecheck, withStartBy } from '../queue/start-deadlines.ts';
 import { endRun, settleTarget } from './apply-ends.ts';
 
 /** Time allowed for assigning a target to a node that has just reconnected. */

@@ -67,7 +67,7 @@ function update(applying: ApplyContext, job: JobRow, run: RunRow, request: Dupli
   };
   // Its lane depends on its priority and its nodes, and it joins another lane at the back.
   const { wait } = updated;
-  const changesLane = wait?.lane !== undefined && wait.lane !== laneOf(state, job, updated, wait);
+  const changesLane = wait?.lane !== undefined && laneOf(state, job, run, wait) !== laneOf(state, job, updated, wait);
   if (wait === undefined) keepPhase(applying, updated);
   else setWait(applying, job, updated, changesLane ? { ...wait, fromMs: applying.loggedMs } : wait);
   if (updated.phase !== 'delayed') reviewKey(applying, job, updated);
