@@ -88,11 +88,11 @@ async function checkWhole(file: string): Promise<void> {
     const run = key.split('/').slice(1, 3).join('/');
     executions.set(run, (executions.get(run) ?? 0) + 1);
   }
-  for (const [key, { id, state, targets }] of runs) {
-    const count = executions.get(key.slice('run/'.length)) ?? 0;
-    if (state === 'succeeded') assert.ok(count >= targets, `${id} lacks an execution`);
+  for (const [key, { id, phase, targets, attempt }] of runs) {
+    const count = (executions.get(key.slice('run/'.length)) ?? 0) + (attempt === undefined ? 0 : 1);
+    if (phase === 'succeeded') assert.ok(count >= targets, `${id} lacks an execution`);
   }
-  const open = runs.filter(([, { finishedMs }]) => finishedMs === null);
+  const open = runs.filter(([, { finishedMs }]) => finishedMs === undefined);
   const counted = below('status/').reduce((count, [, row]) => count + (row as StatusRow).openRuns, 0);
   assert.equal(counted, open.length);
 
