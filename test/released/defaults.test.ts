@@ -12,6 +12,9 @@ import { projectRoot } from '../helpers/project-root.ts';
 
 type Defaults = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
+/** The conversion to data format 2 replaces these with the job's index of active runs. */
+const CONVERTED = ['status.openHead', 'status.delayedHead', 'status.keysHead', 'status.pendingRuns'];
+
 for (const commit of ['0bc3d6cc', '9c52d5a6', '5c8facfa']) {
   test(`what ${commit} left out where it was at its default still has that default, in its old order`, () => {
     const file = join(projectRoot(), 'test/released', commit, 'defaults.json');
@@ -26,8 +29,8 @@ for (const commit of ['0bc3d6cc', '9c52d5a6', '5c8facfa']) {
     };
 
     for (const [what, fields] of Object.entries(released)) {
-      const known = Object.entries(today[what] ?? {}).slice(0, Object.keys(fields).length);
-      assert.deepEqual(known, Object.entries(fields), what);
+      const kept = Object.entries(fields).filter(([name]) => !CONVERTED.includes(`${what}.${name}`));
+      assert.deepEqual(Object.entries(today[what] ?? {}).slice(0, kept.length), kept, what);
     }
   });
 }

@@ -1,5 +1,6 @@
 import { DISASTER_MISTAKES } from './disaster-mistakes.ts';
 import { FIELD_MISTAKES } from './field-mistakes.ts';
+import { RUN_HOST_MISTAKES } from './run-host-mistakes.ts';
 
 /** A small change of the compiled text; `find` must stand in its file exactly once. */
 export interface Place {
@@ -490,18 +491,5 @@ export const MISTAKES: readonly Mistake[] = [
     replace: '',
     seedsMax: 40,
   },
-  {
-    name: 'a run host forgets a result once it has told its node',
-    file: 'executors/hosts/retained-runs.js',
-    find: 'if (!hasNode && ending.reasonCode === NODE_STALLED_STOP.reasonCode)',
-    replace: 'if (hasNode || ending.reasonCode === NODE_STALLED_STOP.reasonCode)',
-    seedsMax: 40,
-  },
-  {
-    name: 'a run host counts the lease from the death of its node',
-    file: 'executors/hosts/node-lease.js',
-    find: 'if (this.#untilMs === Number.POSITIVE_INFINITY)\n            this.#untilMs = nowMs;',
-    replace: 'this.#untilMs = nowMs + this.#longestMs;',
-    seedsMax: 120,
-  },
+  ...RUN_HOST_MISTAKES,
 ];
