@@ -39,6 +39,10 @@ test("a run's timeout and retries apply, and a replay keeps its options", async 
   const { items } = await carillon.call('run-again', { query: { job: 'slow' } });
   const replay = await carillon.wait(items[0]?.id ?? '');
 
+  assert.match(
+    (await node.cli('run', 'show', first.id)).out,
+    /\nheaders \{"a":"b"\}\nattempt timeout 100ms\nretries 1\n/,
+  );
   for (const run of [first, replay]) {
     assert.deepEqual([run.phase, run.attempt_timeout, run.retries, run.headers], ['failed', '100ms', 1, { a: 'b' }]);
     assert.deepEqual(

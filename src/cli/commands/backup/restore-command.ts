@@ -86,6 +86,7 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   print(`restored ${pluralize(counts.jobs, 'job')} and ${pluralize(counts.runs, 'run')} of ${from}\n`);
   if (counts.open > 0) print(`open then: ${pluralize(counts.open, 'attempt')}, lost and not tried again\n`);
   print('scheduled times since then are missed: restored\n');
+  if (counts.runs > 0) note('runs that were waiting are missed too: carillon queue list shows the failures to retry');
   await warnUndecryptableSecrets(session);
 }
 

@@ -147,7 +147,7 @@ export function runText(run: WholeRun, nowMs: number): string {
   const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
   const workflow = run.workflow === undefined ? '' : `workflow run ${run.workflow}, logical time ${run.logical_time}\n`;
   const payload = run.payload === undefined ? '' : `payload ${oneLine(writeJson(run.payload as JsonOut))}\n`;
-  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${workflow}${updated}${eventLines(run)}${payload}${attempts}${results.join('')}`;
+  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${workflow}${updated}${eventLines(run)}${optionLines(run)}${payload}${attempts}${results.join('')}`;
 }
 
 /** A run stays `running` between attempts, such as after a snooze or a worker's shutdown. */
@@ -159,6 +159,13 @@ function retryText({ next_try_at, blocked_by: blocker }: WholeRun, nowMs: number
 function stateOf({ outcome, reason, progress }: Execution): string {
   if (outcome !== null) return reason === '' ? outcome : `${outcome}: ${reason}`;
   return progress === undefined ? 'runs' : `runs, ${progressText(progress)}`;
+}
+
+function optionLines({ headers, attempt_timeout: timeout, retries }: WholeRun): string {
+  const options = { headers: headers && oneLine(writeJson(headers as JsonOut)), 'attempt timeout': timeout, retries };
+  return Object.entries(options)
+    .map(([name, value]) => (value === undefined ? '' : `${name} ${cellText(value)}\n`))
+    .join('');
 }
 
 function eventLines({ event, stored_payload: stored }: Pick<WholeRun, 'event' | 'stored_payload'>): string {
