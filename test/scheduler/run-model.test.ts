@@ -51,3 +51,14 @@ test('a converted run that has no lane yet can be postponed', () => {
   assert.deepEqual([machine.run(id)?.phase, machine.timers()], ['delayed', [[id, machine.nowMs + MINUTE_MS]]]);
   checkQueues(machine.state.meta, machine.rows());
 });
+
+test('concurrency forbid also refuses an event that is pinned to a node', () => {
+  const machine = new Machine();
+  machine.node('n1');
+  machine.put({ concurrency: 'forbid' });
+  machine.submit({ type: 'run-job', name: 'job' });
+
+  const result = machine.submit({ type: 'run-job', name: 'job', isEvent: true, change: { node: 'n1' } });
+
+  assert.equal(result.type === 'refused' && result.code, 'conflict');
+});

@@ -162,3 +162,23 @@ test('every child of an ended run gets an outcome while backpressure holds delay
     [],
   );
 });
+
+test('a delay that is committed while later timers of its key are in flight still goes first', () => {
+  const server = setup();
+  const enqueue = (delayMs: number) =>
+    server.submit({ type: 'run-job', name: 'remind', terms: { delayMs, concurrencyKey: 'k' } });
+  const later = enqueue(500);
+  server.advance(10, ['n1']);
+
+  server.isHolding = true;
+  const earlier = enqueue(100);
+  server.advance(600, ['n1']);
+  server.release();
+  server.advance(SECOND_MS, ['n1']);
+
+  const phases = [earlier, later].map(
+    ([answer]) =>
+      answer?.type === 'done' && answer.result.type === 'run' && server.machine.run(answer.result.run.id)?.phase,
+  );
+  assert.deepEqual(phases, ['running', 'waiting']);
+});

@@ -1,11 +1,15 @@
 /** Handles due timers: delayed runs start waiting for a slot, keys are released or give turns, batches and runs expire. */
-import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
+import { causeOfRun, parseRunId, partsOfRun } from '../../../jobs/ids.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
+import type { State } from '../core/state.ts';
 import { onTriggerTimer } from '../dependencies/trigger-lists.ts';
+import { COMMAND_ITEMS_MAX } from '../model/command.ts';
 import { RESTORED } from '../model/meta-fields.ts';
-import { parseWaitId } from '../model/run-index.ts';
+import { keys } from '../model/row-keys.ts';
+import { parseWaitId, partsOfTimer, timerEntry } from '../model/run-index.ts';
 import { findRun, isBackoff } from '../model/run-row.ts';
+import { entriesOf } from '../model/sorted-index.ts';
 import { isBatch, onBatchTimer } from '../queue/batches.ts';
 import { findWait, setWait } from '../queue/job-queue.ts';
 import { onSweepTimer, onTurnTimer } from '../queue/key-turns.ts';
@@ -61,8 +65,21 @@ function endDelay(applying: ApplyContext, id: string): void {
   const [row, run] = [jobRow(state, partsOfRun(id)[0]), findRun(state, id)];
   const beginsMs = run?.beginsMs ?? 0;
   if (row === undefined || run?.phase !== 'delayed' || beginsMs > loggedMs || cancelIfPurged(applying, run)) return;
+  // The leader chose these timers before an earlier delay was applied, and will propose both in order.
+  if (run.line !== undefined && hasEarlierDelay(state, row.uid, timerEntry(id, beginsMs)))
+    return void applying.events.push({ type: 'later', id, atMs: beginsMs });
   // The cluster that made the backup may have run it.
   if (beginsMs <= (state.meta.restored?.untilMs ?? 0)) return endRun(applying, run, 'missed', RESTORED);
   const due = run.line === undefined ? run : { ...run, linedUpMs: beginsMs };
   followAdmission(applying, row, due, admit(applying, row, due, { isAccepted: true }));
+}
+
+/** Earlier timers have normally fired, so there are none to examine. */
+function hasEarlierDelay(state: State, uid: string, after: string): boolean {
+  let left = COMMAND_ITEMS_MAX;
+  for (const entry of entriesOf(state, keys.timers(uid), { isReversed: true, after })) {
+    if (parseRunId(partsOfTimer(entry)[0]) !== undefined) return true;
+    if (--left === 0) break;
+  }
+  return false;
 }

@@ -23,7 +23,8 @@ export function isOverlapping(applying: ApplyContext, row: JobRow, run: RunReque
   const { state } = applying;
   const { uid, job } = row;
   const { cause } = run;
-  if (isRequestedCause(cause)) return cause === CAUSE.event && !isBootRun(run) && isForbidden(state, row);
+  if (isRequestedCause(cause))
+    return cause === CAUSE.event && !(isAccepted && isBootRun(run)) && isForbidden(state, row);
   // A scheduled run is delayed if its job was edited during the jitter.
   if (isAccepted) return takesOver(job, run, true) && statusRow(state, uid).queued !== null;
   if (cause === CAUSE.schedule) supersedeLongWaits(applying, row);
@@ -48,7 +49,8 @@ export function isForbidden(state: State, { uid, job }: JobRow): boolean {
 export function takesOver(job: Job, run: RunRequest, isAccepted: boolean): boolean {
   if (!forbidsOverlap(job) || (isAccepted && run.line !== undefined)) return false;
   return (
-    !isRequestedCause(run.cause) || (run.cause === CAUSE.event && !isBootRun(run) && job.concurrency === 'replace')
+    !isRequestedCause(run.cause) ||
+    (run.cause === CAUSE.event && !(isAccepted && isBootRun(run)) && job.concurrency === 'replace')
   );
 }
 
