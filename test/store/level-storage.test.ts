@@ -113,3 +113,18 @@ test('handles that open and close at the same time release the database', async 
   await assert.doesNotReject(exclusive.open());
   await exclusive.close();
 });
+
+test('a page that is being read is completed after its snapshot is closed, and the storage stays usable', async (context) => {
+  const storage = await openLevelStorage(await setup(context));
+  await write(storage, ...Array.from({ length: 100 }, (_, at) => put(`row/${at}`, 'x'.repeat(20_000))));
+  const snapshot = storage.snapshot();
+
+  const page = new Promise((resolve) =>
+    snapshot.scan({ from: '', to: '~', limit: 200 }, (error, rows) => resolve(error ?? rows.length)),
+  );
+  snapshot.close();
+
+  assert.equal(await page, 100);
+  await write(storage, put('later', '1'));
+  await storage.close();
+});
