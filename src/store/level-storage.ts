@@ -65,17 +65,26 @@ class LevelStorage extends GroupCommit implements Storage {
       this.#level.iterator({ ...options, snapshot, highWaterMarkBytes: SCAN_BYTES }),
     );
     let isOpen = true;
+    // A page takes several reads, and a read from a closed snapshot would fail the whole storage.
+    let users = 1;
+    const leave = (): void => {
+      users -= 1;
+      if (users === 0) void snapshot.close();
+    };
+    const readPage = (range: ScanRange): Promise<readonly Entry[]> => {
+      users += 1;
+      return pager.page(range).finally(leave);
+    };
     return {
       scan: (range, done) => {
-        if (isOpen) this.#read(() => pager.page(range), done);
+        if (isOpen) this.#read(() => readPage(range), done);
         else setImmediate(done, this.closedError('a snapshot of'), []);
       },
       close: () => {
         if (!isOpen) return;
         isOpen = false;
-        // This waits for running scans and then only drops a reference, so it cannot fail.
         pager.close();
-        void snapshot.close();
+        leave();
       },
     };
   }
