@@ -97,7 +97,7 @@ export const RUN_PHASES = [
   ...(['delayed', 'waiting', 'running', 'retrying'] as const),
   ...(['succeeded', 'partially-failed', 'failed', 'cancelled', 'missed'] as const),
 ];
-/** Where a run is in its life. Its state follows from that. */
+/** A run's lifecycle phase, from which its state is derived. */
 export type RunPhase = (typeof RUN_PHASES)[number];
 export type RunEnd = Exclude<RunState, 'delayed' | 'pending' | 'running'>;
 

@@ -65,7 +65,7 @@ interface SentRun {
   readonly body: string;
 }
 
-/** What a repeated request must match. It depends neither on the job nor on the server's settings. */
+/** The fingerprint of a request, for idempotency. It depends neither on the job nor on the server's settings. */
 function hashedBody({ payload: _parsed, ...others }: RequestFields, payload = ''): string {
   const fields = Object.entries(others).filter(([, value]) => !['""', '{}'].includes(JSON.stringify(value)));
   return fields.length === 0 && payload === '' ? '' : `${JSON.stringify(fields)} ${compactJson(payload)}`;

@@ -99,7 +99,7 @@ export function awaitWork(
   });
 }
 
-/** What a request over NATS needs in addition to a result, for output and the list of attempts. */
+/** Headroom in a NATS request beyond its result, for output and the list of attempts. */
 const REQUEST_RESERVE_BYTES = 340_000;
 
 export function writeWorkerResponse(

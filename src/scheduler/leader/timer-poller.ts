@@ -21,7 +21,7 @@ export class TimerPoller {
   readonly #leader: Proposer;
   /** The owners by their earliest timer. */
   readonly #index: TimeIndex;
-  /** Where to continue for owners with timers that were proposed and are still there, as during a quarantine. */
+  /** The cursors of owners with timers that were proposed and are still there, as during a quarantine. */
   readonly #cursors = new Map<string, string>();
   /** Those owners, by their next timer. */
   readonly #continued = new DeadlineQueue();

@@ -48,7 +48,7 @@ export interface ApplyContext {
   };
 }
 
-/** What it takes to store rows. */
+/** The part of the context that is needed to store rows. */
 export type Writing = Pick<ApplyContext, 'state' | 'events'>;
 
 /** Another entry changed the state after the leader built this command, so the leader must build it again. */

@@ -76,7 +76,7 @@ export class State {
   #scans = 0;
   /** Undoes the changes of the open transactions, oldest first; null outside a transaction. */
   #undo: (() => void)[] | null = null;
-  /** What the current entry has copied, and may therefore change in place. */
+  /** The rows that the current entry has copied, and may therefore change in place. */
   readonly #copies = new Set<StateRow>();
   readonly #indexes = new Map<string, IndexWriter>();
   meta: MetaRow;

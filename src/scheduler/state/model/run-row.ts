@@ -18,7 +18,7 @@ import type { ParentRunEnd } from './status-row.ts';
 export type RunRow = Run & Phase;
 export type EndedRun = Extract<RunRow, { readonly phase: RunEnd }>;
 
-/** What a source asks for. `by`: who requested the run. */
+/** A run as requested, before admission. `by`: who requested the run. */
 export interface RunRequest extends Attributed {
   readonly cause: Cause;
   readonly createdMs: number;

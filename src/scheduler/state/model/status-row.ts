@@ -97,7 +97,7 @@ export interface QueuePurge extends Attributed {
   readonly lastGroup: string;
   readonly runs: number;
   readonly cancelled: number;
-  /** Where to continue, as `<index> <entry>`; null when the purge is done. */
+  /** The scan position, as `<index> <entry>`; null when the purge is done. */
   readonly cursor: string | null;
 }
 

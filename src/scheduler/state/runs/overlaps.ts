@@ -1,4 +1,4 @@
-/** What a job's `concurrency` means for a due run. Manual runs, backfills and boot runs ignore it. */
+/** Applies a job's `concurrency` to a due run. Manual runs, backfills and boot runs ignore it. */
 
 import { causeOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap, queuesAllRuns } from '../../../jobs/job.ts';
