@@ -6,7 +6,9 @@ import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers';
 import { type Clock, pauseOn } from '../base/clock.ts';
 import { CodedError, type ErrorCode, messageOf } from '../base/errors.ts';
+import { lruSet } from '../base/lru-map.ts';
 import { SystemClock } from '../base/system-clock.ts';
+import { type SequencedKey, writeSequencedKey } from '../jobs/runs/sequenced-key.ts';
 import {
   ForeignResponseError,
   failureOf,
@@ -53,6 +55,9 @@ const UNSENT_MAX = 1_000_000;
 const FALLBACK_MS = 60_000;
 const NOTE_AFTER_MS = 3_000;
 const CLOSE_MS = 5_000;
+/** After a longer pause a job gets a new producer ID, so that the clones of a VM snapshot do not share one. */
+const PRODUCER_IDLE_MS = 10_000;
+const PRODUCERS_MAX = 1_000;
 /** These refusals of a run are temporary, and nothing was stored. */
 const RETRIED: ReadonlySet<ErrorCode | undefined> = new Set(['overloaded', 'mailbox-full', 'storage-low']);
 
@@ -61,6 +66,8 @@ export class Gatherer {
   readonly #clock: Clock;
   /** A job has an entry while `#drain` is scheduled or running for it. */
   readonly #unsent = new Map<string, Call[]>();
+  /** By job: the key of its last request, if that has succeeded. */
+  readonly #confirmed = new Map<string, { readonly key: SequencedKey; readonly atMs: number }>();
   readonly #onIdle: (() => void)[] = [];
   /** An `enqueue` request has succeeded. Feature levels never fall. */
   #isSupported = false;
@@ -138,7 +145,8 @@ export class Gatherer {
   /** Returns null if the calls must be sent separately. */
   async #request(job: string, calls: readonly Call[]): Promise<readonly Outcome[] | null> {
     const body = `{"runs":[${calls.map(({ run }) => run).join()}]}`;
-    const request = { operation: 'enqueue', name: job, body, requestId: randomUUID() } as const;
+    const key = this.#takeKey(job);
+    const request = { operation: 'enqueue', name: job, body, requestId: writeSequencedKey(key) } as const;
     let retryPolicy: Pick<RetryPolicy, 'wait'> | undefined;
     let mayBeStored = false;
     for (;;) {
@@ -147,9 +155,10 @@ export class Gatherer {
         if (!Array.isArray(runs) || runs.length !== calls.length)
           throw new Error('the response does not list the runs: is it a Carillon server?');
         this.#isSupported = true;
+        lruSet(this.#confirmed, job, { key, atMs: this.#clock.now() }, PRODUCERS_MAX);
         return runs as Outcome[];
       } catch (error) {
-        // The ID is random, so an earlier try has stored runs, and the server now validates them differently.
+        // The ID is unique, so an earlier try has stored runs, and the server now validates them differently.
         if (error instanceof CodedError && error.code === 'request-id-reused')
           throw new CodedError('outcome-unknown', `job ${job} changed during a retry: the run may have been stored`);
         // Separate requests have other IDs, so they would store the runs a second time.
@@ -164,6 +173,15 @@ export class Gatherer {
         await retryPolicy.wait(error);
       }
     }
+  }
+
+  /** A request that failed may still be on its way, so its producer ID is not used again. */
+  #takeKey(job: string): SequencedKey {
+    const last = this.#confirmed.get(job);
+    this.#confirmed.delete(job);
+    if (last === undefined || Math.abs(this.#clock.now() - last.atMs) > PRODUCER_IDLE_MS)
+      return { producer: randomUUID(), sequence: 1 };
+    return { producer: last.key.producer, sequence: last.key.sequence + 1 };
   }
 
   #needsRun(error: CodedError, isFirstTry: boolean): boolean {

@@ -3,13 +3,15 @@
  * operation, job and request id. A retry by the client or a forwarding server gets that response and has no second
  * effect. If the request created a run, the ten minutes start when the run ends. A refusal is kept only under the call
  * id, which a server's resends share: a delete that found no job must not succeed a second later, but the client may
- * try again.
+ * try again. Requests with sequenced keys share one row per producer, which holds the newest response.
  *
  *   oldest ──► … ──► newest     a row that is still valid when it reaches the old end is appended again
  */
 import { sha256Hex } from '../../../base/hash.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
+import { readSequencedKey } from '../../../jobs/runs/sequenced-key.ts';
+import { isAtLevel } from '../model/feature-level.ts';
 import type {
   DesiredJob,
   Intent,
@@ -43,17 +45,28 @@ export const REUSED_ID: Refusal = {
   message: 'this request id was used with another body lately: use a new id for a new request',
 };
 
+const SUPERSEDED: Refusal = {
+  type: 'refused',
+  code: 'request-id-reused',
+  message: 'this producer has already sent a request id with a higher number: use a new id for a new request',
+};
+
 export function callOf(submission: Submission, callId: string, awaitsEnd = false): WriteCall {
   const { requestId, bodyHash, intent, by, again, cap } = submission;
-  const key = {
+  const request: { -readonly [Field in keyof RequestKey]: RequestKey[Field] } = {
     scope: scopeOf(submission),
     bodyHash: bodyHash.slice(0, 32),
     callId,
-    ...(again === undefined ? {} : { again }),
-    ...(cap === undefined ? {} : { cap }),
   };
-  const request = by === undefined ? key : { ...key, by };
-  return { requestId, request, intent, ...(awaitsEnd ? { awaitsEnd } : {}) };
+  if (again !== undefined) request.again = again;
+  if (cap !== undefined) request.cap = cap;
+  if (by !== undefined) request.by = by;
+  const sequenced = operationOf(intent) === 'enqueue' ? readSequencedKey(requestId) : undefined;
+  if (sequenced !== undefined) {
+    request.producer = sha256Hex(sequenced.producer + nameOf(intent)).slice(0, 32);
+    request.sequence = sequenced.sequence;
+  }
+  return awaitsEnd ? { requestId, request, intent, awaitsEnd } : { requestId, request, intent };
 }
 
 /**
@@ -89,10 +102,14 @@ function operationOf(intent: Intent): string {
  * `sinceMs` are ignored.
  */
 export function storedResponse(state: State, request: RequestKey, sinceMs = keptSinceMs(state)): Result | undefined {
-  const { scope, callId } = request;
+  const { scope, callId, producer, sequence = 0 } = request;
   // Refusals are rare, and checking their count first saves a disk read for each new request.
   const refusal = () => (state.meta.refusals === 0 ? undefined : unexpiredRow(state, callId, sinceMs));
-  const own = unexpiredRow(state, scope, sinceMs);
+  const newest = producer === undefined ? undefined : unexpiredRow(state, producer, sinceMs);
+  if ((newest?.sequence ?? 0) > sequence) return SUPERSEDED;
+  // A producer without a row may be repeating a request that was stored under its scope, below level 12.
+  const own =
+    newest === undefined ? unexpiredRow(state, scope, sinceMs) : newest.sequence === sequence ? newest : undefined;
   const isAnother = own?.bodyHash === request.bodyHash && isRerunRequest(state, request, own);
   const row = isAnother ? refusal() : (own ?? refusal());
   if (row === undefined) return undefined;
@@ -125,13 +142,20 @@ function hasRunSince(state: State, { answer }: RequestRow, sinceMs: number): boo
 
 export function storeResponse(applying: ApplyContext, request: RequestKey, given: RequestRow['answer']): void {
   const { state, loggedMs } = applying;
-  const { bodyHash, callId } = request;
+  const { bodyHash, callId, producer, sequence = 0 } = request;
   const answer = given.type === 'run' ? { callId, ...given } : given;
-  const scope = answer.type === 'refused' ? request.callId : request.scope;
-  const known = state.get<RequestRow>(keys.request(scope));
-  // Overwrite an expired response, keeping the row's position in the list.
-  if (known !== undefined) state.put(keys.request(scope), { ...known, bodyHash, calledMs: loggedMs, answer });
-  else append(state, scope, { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer });
+  const isSequenced = producer !== undefined && answer.type !== 'refused' && isAtLevel(state, 12);
+  const scope = isSequenced ? producer : answer.type === 'refused' ? callId : request.scope;
+  const key = keys.request(scope);
+  const known = state.get<RequestRow>(key);
+  if (known === undefined) {
+    const row = { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer } as const;
+    return append(state, scope, isSequenced ? { ...row, sequence } : row);
+  }
+  // Overwrite an expired or confirmed response, keeping the row's position in the list.
+  const row = { ...known, bodyHash, calledMs: loggedMs, answer };
+  if (isSequenced) row.sequence = sequence;
+  state.put(key, row);
 }
 
 function append(state: State, scope: string, row: RequestRow): void {

@@ -215,6 +215,9 @@ export interface RequestKey extends Attributed {
   /** See `Submission`, also for the next one. */
   readonly again?: string;
   readonly cap?: WaitingCap;
+  /** For a sequenced key: a hash of the job and the producer, and the request's number. Ignored below level 12. */
+  readonly producer?: string;
+  readonly sequence?: number;
 }
 
 /** A submission forwarded to the leader. The receiving server may send identical copies. */
@@ -308,6 +311,8 @@ export interface RequestRow {
   readonly atMs: number;
   /** Cluster time of the request, if different. */
   readonly calledMs?: number;
+  /** In a producer's row: the number of the request that this is the response to. */
+  readonly sequence?: number;
   /** The row is out of the expiry list while its run waits. */
   readonly isAside?: true;
   /** Scope of the next row in the expiry list. */
