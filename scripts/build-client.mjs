@@ -13,6 +13,7 @@ import {
 import { dirname, join, posix } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { rolldown } from 'rolldown';
+import { bundledWs, isWs } from './bundled-ws.mjs';
 
 const OUTPUT = 'clients/typescript/dist';
 const ENTRIES = { index: 'src/client/connect', testing: 'src/client/testing' };
@@ -28,7 +29,14 @@ try {
   execFileSync(process.execPath, ['node_modules/typescript/bin/tsc', ...flags, '--sourceMap', 'false'], {
     stdio: 'inherit',
   });
-  publish(new Map([...(await bundles()), ...declarations(), ['LICENSE', readFileSync('LICENSE', 'utf8')]]));
+  publish(
+    new Map([
+      ...(await bundles()),
+      ...declarations(),
+      ['LICENSE', readFileSync('LICENSE', 'utf8')],
+      ['LICENSE-ws', readFileSync('node_modules/ws/LICENSE', 'utf8')],
+    ]),
+  );
 } finally {
   rmSync(scratch, { recursive: true });
 }
@@ -38,7 +46,7 @@ async function bundles() {
     input: Object.fromEntries(Object.entries(ENTRIES).map(([name, path]) => [name, `./${scratch}/${path}.js`])),
     cwd: process.cwd(),
     platform: 'node',
-    plugins: [plainOperations(), optionalNats()],
+    plugins: [plainOperations(), optionalNats(), bundledWs],
     treeshake: { moduleSideEffects: false },
     experimental: { attachDebugInfo: 'none' },
     onLog: (level, log) => {
@@ -50,7 +58,7 @@ async function bundles() {
     const names = { entryFileNames: `[name].${extension}`, chunkFileNames: `[name].${extension}` };
     // Jest cannot run `import()` in CommonJS.
     const { output } = await bundle.generate({ format, ...names, dynamicImportInCjs: false, comments: false });
-    const foreign = output.flatMap(({ moduleIds }) => moduleIds).find((id) => id.includes('node_modules'));
+    const foreign = output.flatMap(({ moduleIds }) => moduleIds).find((id) => id.includes('node_modules') && !isWs(id));
     if (foreign !== undefined) throw new Error(`the client must have no dependency, but imports ${foreign}`);
     files.push(...output.map(({ fileName, code }) => [fileName, code]));
   }

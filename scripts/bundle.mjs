@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { rolldown } from 'rolldown';
+import { bundledWs } from './bundled-ws.mjs';
 
 /** What threads, hosts and jobs load by name. All lie in one folder, as do the files that look for them. */
 const ENTRIES = [
@@ -30,7 +31,7 @@ export async function bundle(folder) {
     onLog: (level, log) => {
       if (level === 'warn') throw new Error(log.message);
     },
-    plugins: [replacements, plainRoutes, asciiText],
+    plugins: [replacements, bundledWs, plainRoutes, asciiText],
     // Node's own modules do nothing when they are loaded: what uses none of their names needs no import of them.
     treeshake: { moduleSideEffects: [{ external: true, sideEffects: false }] },
   });

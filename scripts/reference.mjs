@@ -261,14 +261,18 @@ function standardsText(standards) {
 }
 
 function operationText({ name, does, role, http, nats, query = {}, fields, body, answer, ...row }) {
-  const { isStream, isDuplex, isOpen, status = 200 } = row;
+  const { isStream, isDuplex, isSocket, isOpen, status = 200 } = row;
   const paths = http.map((route) => code(route.replace(/:(\w+)/g, '{$1}'))).join(', ');
   const sent =
-    body === undefined ? '' : ` ${isDuplex ? 'Each request line' : 'The request body'} is ${shapeText(body.schema)}.`;
+    body === undefined
+      ? ''
+      : ` ${isSocket ? 'Each message' : isDuplex ? 'Each request line' : 'The request body'} is ${shapeText(body.schema)}.`;
   const given = fields === undefined ? [] : [`Body fields:\n\n${paramTable(fields)}`];
   const events = isStream ? answer.schema.anyOf : undefined;
   const shown =
-    events === undefined ? `${isStream || isDuplex ? 'a stream of ' : ''}${shapeText(answer.schema)}` : 'these events';
+    events === undefined
+      ? `${isStream || isDuplex || isSocket ? 'a stream of ' : ''}${shapeText(answer.schema)}`
+      : 'these events';
   return [
     `## ${name}\n\n${does[0].toUpperCase()}${does.slice(1)}. ${paths}${nats === null ? '' : `; NATS ${code(nats)}`}.${sent} Requires ${isOpen ? 'no token' : `the ${code(role)} role`}, and returns ${status} with ${shown}.`,
     ...(events === undefined ? [] : [eventTable(events)]),

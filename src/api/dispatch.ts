@@ -127,6 +127,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   check: checkDocument,
   openapi: describeApi,
   work: handleWorkerPoll,
+  'work-socket': handleWorkerStream,
   'work-stream': handleWorkerStream,
   'work-heartbeat': handleWorkerHeartbeat,
 };

@@ -102,7 +102,7 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
   const type = definition.isDuplex === true ? LINES_TYPE : 'application/json';
   const content = { [file ?? (isStream === true ? 'text/event-stream' : type)]: answered };
   const sent =
-    body !== undefined
+    body !== undefined && definition.isSocket !== true
       ? { required: true, content: { [type]: { schema: reference(body.schema, components) } } }
       : fields !== undefined
         ? { content: { 'application/json': { schema: fieldsSchema(fields) } } }
@@ -122,7 +122,11 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
     parameters: [...inPath, ...parameters({ ...query, ...everywhere })],
     ...(sent === undefined ? {} : { requestBody: sent }),
     responses: {
-      [status]: { description: 'done', ...headers, content },
+      [status]: {
+        description: definition.isSocket === true ? 'a WebSocket with these messages' : 'done',
+        ...headers,
+        content,
+      },
       ...accepted,
       ...(otherAnswer && {
         [otherAnswer.status]: {

@@ -60,6 +60,8 @@ export interface OperationDefinition {
   readonly isStream?: true;
   /** The request and the response are JSON lines, which are exchanged concurrently. HTTP only. */
   readonly isDuplex?: true;
+  /** The request opens a WebSocket. `body` and `answer` describe its messages. HTTP only. */
+  readonly isSocket?: true;
   /** The response is a file of this type. HTTP only. */
   readonly file?: 'application/gzip';
   /** What the operation modifies, if anything. */

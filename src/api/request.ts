@@ -201,11 +201,16 @@ export interface ApiRequest {
 }
 
 export interface LineChannel {
+  /** A WebSocket: nothing arrives before `start`, and each `onData` and each `write` is one whole message. */
+  readonly isSocket: boolean;
   listen(listener: ChannelListener): void;
   /** Stops reading the request until `resume`. */
   pause(): void;
   resume(): void;
-  /** Sends the status 200. What the handler returns is then ignored. */
+  /**
+   * Sends the status 200; what the handler returns is then ignored. A socket sends 101 or throws, and if the handler
+   * then fails, it sends the problem and closes.
+   */
   start(headers: Readonly<Record<string, string>>): void;
   /** Returns false if the client is not keeping up; `onDrain` then follows. */
   write(line: string): boolean;

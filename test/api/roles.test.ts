@@ -26,7 +26,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     openapi whoami sign-out`),
   runner: words(`
     run run-many enqueue queue-put take run-stop workflow-cancel
-    work work-stream work-heartbeat`),
+    work work-socket work-stream work-heartbeat`),
   operator: words(`
     put put-list apply delete version-restore enable disable toggle pause resume unquarantine
     exec run-again workflow-retry queue-retry queue-discard queue-purge delete-executions

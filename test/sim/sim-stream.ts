@@ -92,6 +92,7 @@ export class SimStream implements LineStream {
 
   #handle(door: WorkerDoor): void {
     const channel: LineChannel = {
+      isSocket: false,
       listen: (handler) => {
         if (this.#hasResponseEnded) return handler.onClose();
         this.#handler = handler;

@@ -42,6 +42,7 @@ export function addDuplexRoute(
 }
 
 class HttpChannel implements LineChannel {
+  readonly isSocket = false;
   hasStarted = false;
   readonly #request: FastifyRequest['raw'];
   readonly #reply: FastifyReply;

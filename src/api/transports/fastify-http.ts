@@ -9,7 +9,15 @@ import { ignoredWarnings } from '../ignored-input.ts';
 import { jobPath } from '../job-json.ts';
 import { bodyBytesMaxOf } from '../json.ts';
 import { OPERATION_ENTRIES } from '../operation-table.ts';
-import { type ApiContext, type ApiRequest, type HookHeaders, type Operation, warningHeader } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  type HookHeaders,
+  type LineChannel,
+  type Operation,
+  warningHeader,
+} from '../request.ts';
 import { EXEC_JOB } from '../runs/start-handlers.ts';
 import { answerCallback } from '../sign-in/callback.ts';
 import { recordUnreadDelivery } from '../webhooks/handlers.ts';
@@ -26,6 +34,7 @@ import {
   sendResponse,
   textOf,
 } from './fastify-server.ts';
+import { SocketRoutes } from './fastify-socket.ts';
 import { addWebUi, WEB_UI_ROUTES } from './fastify-web-ui.ts';
 import { addStatusRoutes } from './http-status-routes.ts';
 import { asksForEvents, HttpEvents, SILENCE_MS, sendWhenReady, withinTime } from './http-streams.ts';
@@ -40,11 +49,12 @@ interface HttpOptions extends HttpServerOptions {
 
 export function createHttpTransport(options: HttpOptions): HttpTransport {
   const { context } = options;
+  const sockets = new SocketRoutes();
   return createBaseServer(
-    { ...options, tokens: context.access.tokens, people: context.access.sso?.people, openRoutes: OPEN_ROUTES },
+    { ...options, sockets, tokens: context.access.tokens, people: context.access.sso?.people, openRoutes: OPEN_ROUTES },
     context,
     (instance) => {
-      addOperations(instance, context);
+      addOperations(instance, context, sockets);
       addStatusRoutes(instance, options);
       instance.get(CALLBACK_PATH, context.access.sso === undefined ? notFound : sendCallback);
       addWebUi(instance, notFound, options.pageFolder);
@@ -69,7 +79,7 @@ function sendCallback(request: FastifyRequest, reply: FastifyReply): FastifyRepl
   return reply.code(answer.status).type('text/plain; charset=utf-8').send(answer.text);
 }
 
-function addOperations(instance: FastifyInstance, context: ApiContext): void {
+function addOperations(instance: FastifyInstance, context: ApiContext, sockets: SocketRoutes): void {
   const streams = new HttpEvents(context);
   instance.addHook('preClose', (done) => {
     streams.close();
@@ -78,10 +88,18 @@ function addOperations(instance: FastifyInstance, context: ApiContext): void {
   const routes = context.operations.flatMap((operation) => operation.http.map((route) => ({ operation, route })));
   for (const { operation, route } of routes) {
     const [method = '', url = ''] = route.split(' ');
-    if (operation.isDuplex === true) {
-      addDuplexRoute(instance, url, (request, channel) =>
-        dispatchRequest(context, 'http', operation, { ...readHttpRequest(operation, request), channel }),
-      );
+    if (operation.isDuplex === true || operation.isSocket === true) {
+      const handle = (request: FastifyRequest, channel: LineChannel | ApiResponse) =>
+        'status' in channel
+          ? dispatchRequest(
+              context,
+              'http',
+              { ...operation, run: async () => channel },
+              readHttpRequest(operation, request),
+            )
+          : dispatchRequest(context, 'http', operation, { ...readHttpRequest(operation, request), channel });
+      if (operation.isSocket === true) sockets.add(instance, url, handle);
+      else addDuplexRoute(instance, url, handle);
       continue;
     }
     instance.route({

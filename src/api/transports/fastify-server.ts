@@ -1,7 +1,7 @@
 /** The base of every HTTP server: limits, authentication, error handling, and the socket handover at start-up. */
 
 import { once } from 'node:events';
-import type { Server } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import type { Server as HttpsServer } from 'node:https';
 import { Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -44,7 +44,12 @@ export interface HttpServerOptions {
   readonly stallMs?: number;
   /** Reject `Host` headers other than loopback. Default: true if listening on a loopback address. */
   readonly isLoopback?: boolean;
+  /** The WebSocket routes, whose connections Node does not close. */
+  readonly sockets?: { readonly Request: typeof IncomingMessage; destroyAll(): void };
 }
+
+/** Further connections are closed immediately. */
+export const CONNECTIONS_MAX = 40_000;
 
 export type HttpServer = Server;
 
@@ -73,6 +78,7 @@ export function createBaseServer(
     openRoutes,
   } = options;
   const limits = {
+    IncomingMessage: options.sockets?.Request,
     // If the header timeout were longer than the request timeout, Node would use it for the whole request.
     headersTimeout: Math.min(requestTimeoutMs, 10_000),
     requestTimeout: requestTimeoutMs,
@@ -98,8 +104,7 @@ export function createBaseServer(
       void sendResponse(reply, problem('invalid', `invalid URL: ${error.message}`), undefined);
     },
   });
-  // Further connections are closed immediately.
-  instance.server.maxConnections = 20_000;
+  instance.server.maxConnections = CONNECTIONS_MAX;
   const closeAll =
     certificate === null
       ? () => instance.server.closeAllConnections()
@@ -174,7 +179,10 @@ export function createBaseServer(
       instance.server.once('close', () => server.closeAllConnections());
     },
     async close(graceMs) {
-      const timer = context.clock.after(graceMs, closeAll);
+      const timer = context.clock.after(graceMs, () => {
+        closeAll();
+        options.sockets?.destroyAll();
+      });
       await instance.close().finally(() => timer.cancel());
     },
   };

@@ -166,6 +166,17 @@ export const WORKER_OPERATIONS = {
     changes: 'runs',
     level: 9,
   },
+  'work-socket': {
+    does: 'exchanges the messages of `work` over a WebSocket, as JSON lines that carry only changes',
+    role: 'runner',
+    http: ['GET /v1/work/stream'],
+    nats: null,
+    body: WORKER_LINE,
+    answer: STREAM_LINE,
+    status: 101,
+    isSocket: true,
+    changes: 'runs',
+  },
   'work-stream': {
     does: 'exchanges the messages of `work` over one full-duplex request, as JSON lines that carry only changes',
     role: 'runner',

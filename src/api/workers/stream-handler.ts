@@ -11,6 +11,7 @@ import { ServedJobs } from './served-jobs.ts';
 import { type StreamLine, StreamSession } from './stream-session.ts';
 
 const NEWLINE = 0x0a;
+const FIRST_LINE_MS = 8_000;
 
 /** Resolves once the first response line has been written. */
 export async function handleWorkerStream(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -19,11 +20,13 @@ export async function handleWorkerStream(context: ApiContext, request: ApiReques
   const openedMs = clock.monotonic();
   if (channel === undefined) throw new CodedError('internal', 'this transport cannot carry a worker stream');
   const workers = workersOf(context);
-  const reader = new LineReader(channel);
-  const first = readFirstLine(await reader.first);
-  const jobs = await ServedJobs.of(backend, first);
   const isLeader = backend.isLeading();
   const headers = { [LEADER_HEADER]: String(isLeader) };
+  if (channel.isSocket) channel.start(headers);
+  const reader = new LineReader(channel);
+  const timer = channel.isSocket ? clock.after(FIRST_LINE_MS, () => channel.end()) : undefined;
+  const first = readFirstLine(await reader.first.finally(() => timer?.cancel()));
+  const jobs = await ServedJobs.of(backend, first);
   const isScoped = rights?.token?.value.limits !== undefined;
   return new Promise((resolve, reject) => {
     let hasStarted = false;
@@ -74,7 +77,10 @@ class LineReader {
       this.#onNoFirst = reject;
     });
     channel.listen({
-      onData: (chunk) => this.#read(chunk),
+      onData: (chunk) => {
+        this.#read(chunk);
+        if (channel.isSocket) this.#read(Uint8Array.of(NEWLINE));
+      },
       onEnd: () => {
         this.#read(Uint8Array.of(NEWLINE));
         this.#onNoFirst(new CodedError('invalid', 'the body is empty: write a JSON object on each line'));
