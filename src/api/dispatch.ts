@@ -55,6 +55,7 @@ import { BULK_RUN_HANDLERS } from './runs/bulk-handlers.ts';
 import { getLogs } from './runs/follow-run.ts';
 import { RUN_READ_HANDLERS } from './runs/read-handlers.ts';
 import { countRefusedRun } from './runs/refused-runs.ts';
+import { handleRequestStream } from './runs/request-stream.ts';
 import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
 import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
@@ -112,6 +113,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...QUEUE_HANDLERS,
   ...PURGE_HANDLERS,
   ...WORKFLOW_HANDLERS,
+  stream: handleRequestStream,
   logs: getLogs,
   events: getEvents,
   put: putJob,

@@ -7,6 +7,8 @@ export const UNTIL_HEADER = 'Carillon-Until';
 export const LEADER_HEADER = 'Carillon-Leader';
 export const EVENTS_TYPE = 'text/event-stream';
 export const LINES_TYPE = 'application/x-ndjson';
+/** The requests that may be in flight on one request stream. */
+export const STREAM_REQUESTS_MAX = 256;
 
 /** The redirect URI of OpenID Connect, below `public-url`. */
 export const CALLBACK_PATH = '/v1/sign-in/callback';

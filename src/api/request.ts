@@ -198,6 +198,8 @@ export interface ApiRequest {
   readonly responseBytesMax?: number;
   /** Replaces the body and the response of a full-duplex operation. */
   readonly channel?: LineChannel;
+  /** Authorizes and executes a request that has arrived on `channel`. */
+  readonly dispatch?: (operation: Operation, request: ApiRequest) => Promise<ApiResponse>;
 }
 
 export interface LineChannel {

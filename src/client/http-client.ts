@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { EVENTS_TYPE, LEADER_HEADER } from '../api/http-constants.ts';
 import { CodedError } from '../base/errors.ts';
+import { SystemClock } from '../base/system-clock.ts';
 import { Addresses } from './addresses.ts';
 import {
   CALL_TIMEOUT_MS,
@@ -17,7 +18,9 @@ import {
   unanswered,
 } from './client.ts';
 import { type HttpRequest, HttpTarget, headerOf, readReply } from './http-target.ts';
+import { RequestStream } from './request-stream.ts';
 import { ROUTES } from './routes.ts';
+import { ClientSocket } from './socket.ts';
 
 const IS_LEADER: HttpRequest = { method: 'GET', path: '/v1/isleader', headers: {} };
 /** The first request waits at most this long for the leader to be found. */
@@ -39,6 +42,7 @@ export function openHttpClient(options: ClientOptions): Client {
   const addresses = new Addresses(targets, async (one) => (await one.call(IS_LEADER, PROBE_MS)).status === 200);
   const hasSeveral = targets.length > 1;
   const firstSearch = addresses.findLeader();
+  const streams = new Map(targets.map((target) => [target, streamTo(target, hasSeveral)]));
   let closes = 0;
   let hasAnswered = false;
 
@@ -75,6 +79,21 @@ export function openHttpClient(options: ClientOptions): Client {
     throw new CodedError('no-leader', text, { cause: failures[0]?.cause });
   };
 
+  const enqueue = (given: ClientCall): Promise<ClientReply> => {
+    const call = given.requestId === undefined ? { ...given, requestId: crypto.randomUUID() } : given;
+    const timeoutMs = call.timeoutMs ?? (hasSeveral ? ENQUEUE_FAILOVER_MS : CALL_TIMEOUT_MS);
+    checkPathParameter(call.name);
+    return atAnyAddress(async (target) => {
+      const stream = streams.get(target) as RequestStream;
+      const streaming = stream.call(call, timeoutMs);
+      const streamed = streaming && (await streaming);
+      if (streamed !== null) return streamed;
+      const reply = await target.call(requestOf(call, 'application/json'), timeoutMs);
+      if (reply.status === 202) stream.countRequest();
+      return reply;
+    });
+  };
+
   /** Returns a response with status 200 unread, and throws for an error response. */
   const open = async (call: ClientCall, accept: string, idleMs: number) => {
     const request = requestOf(call, accept);
@@ -99,10 +118,9 @@ export function openHttpClient(options: ClientOptions): Client {
       return hasAnswered;
     },
     async call(call) {
+      if (call.operation === 'enqueue') return await enqueue(call);
       const request = requestOf(call, 'application/json');
-      const isUrgent = hasSeveral && call.operation === 'enqueue';
-      const timeoutMs = call.timeoutMs ?? (isUrgent ? ENQUEUE_FAILOVER_MS : CALL_TIMEOUT_MS);
-      return atAnyAddress((target) => target.call(request, timeoutMs));
+      return atAnyAddress((target) => target.call(request, call.timeoutMs ?? CALL_TIMEOUT_MS));
     },
     async *events(call) {
       const { response, failure } = await open(call, EVENTS_TYPE, EVENTS_IDLE_MS);
@@ -127,9 +145,19 @@ export function openHttpClient(options: ClientOptions): Client {
     },
     async close() {
       closes += 1;
+      for (const stream of streams.values()) stream.close();
       for (const target of targets) target.close();
     },
   };
+}
+
+function streamTo(target: HttpTarget, canFailOver: boolean): RequestStream {
+  return new RequestStream({
+    target,
+    canFailOver,
+    clock: new SystemClock({ unref: true }),
+    connect: (listener) => new ClientSocket(target.endpoint, '/v1/stream', listener),
+  });
 }
 
 function requestOf(call: ClientCall, accept: string): HttpRequest {
@@ -153,14 +181,18 @@ function routeOf({ operation, name, id }: ClientCall): { readonly method: string
     let isComplete = true;
     const path = route.slice(space + 1).replace(/:\w+/g, (parameter) => {
       const value = parameter === ':id' ? id : name;
-      if (value === '' || value === '.' || value === '..')
-        throw new CodedError('invalid', `'${value}' is not a valid name: specify a job, run or node`);
+      checkPathParameter(value);
       isComplete &&= value !== undefined;
       return encodeURIComponent(value ?? '');
     });
     if (isComplete) return { method: route.slice(0, space), path };
   }
   throw new CodedError('invalid', `'${operation}' requires a name: specify a job, run or node`);
+}
+
+function checkPathParameter(value: string | undefined): void {
+  if (value === '' || value === '.' || value === '..')
+    throw new CodedError('invalid', `'${value}' is not a valid name: specify a job, run or node`);
 }
 
 function queryText({ operation, query }: ClientCall): string {

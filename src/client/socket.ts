@@ -8,6 +8,7 @@ import type { HttpEndpoint } from './client.ts';
 export interface SocketListener {
   readonly onOpen: (isLeader: boolean) => void;
   readonly onMessage: (text: string) => void;
+  readonly onPong?: () => void;
   /** Called once, also if the socket never opened, but not after `destroy`. */
   readonly onClose: (end: SocketEnd) => void;
 }
@@ -49,6 +50,10 @@ export class ClientSocket {
     this.#socket?.send(text);
   }
 
+  ping(): void {
+    this.#socket?.ping();
+  }
+
   /** Sets whether the open socket keeps the process alive, as it does at first. */
   keepProcessAlive(isKept: boolean): void {
     if (isKept) this.#connection?.ref();
@@ -72,6 +77,7 @@ export class ClientSocket {
     });
     socket.on('unexpected-response', (_request, response) => this.#end(refusalOf(response)));
     socket.on('message', (message) => this.#listener?.onMessage(message.toString()));
+    socket.on('pong', () => this.#listener?.onPong?.());
     socket.on('error', (cause) => this.#end({ how: 'unavailable', cause }));
     socket.on('close', (code) => this.#end({ how: code === NORMAL_CLOSURE ? 'clean' : 'unavailable' }));
   }

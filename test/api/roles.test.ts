@@ -25,7 +25,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     members leader isleader cluster health doctor settings limits stats events message-list
     openapi whoami sign-out`),
   runner: words(`
-    run run-many enqueue queue-put take run-stop workflow-cancel
+    run run-many enqueue stream queue-put take run-stop workflow-cancel
     work work-socket work-stream work-heartbeat`),
   operator: words(`
     put put-list apply delete version-restore enable disable toggle pause resume unquarantine

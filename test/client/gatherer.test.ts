@@ -6,6 +6,7 @@ import type { Client, ClientCall } from '../../src/client/client.ts';
 import { Connection } from '../../src/client/connection.ts';
 import { Gatherer } from '../../src/client/gatherer.ts';
 import { isPermanent } from '../../src/client/retry.ts';
+import { readSequencedKey } from '../../src/jobs/runs/sequenced-key.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 type Run = { readonly payload: string };
@@ -224,4 +225,20 @@ test('calls that may have been stored are not sent again separately', async () =
   await add('a');
 
   assert.deepEqual([await add('b'), alone], ['outcome-unknown', []]);
+});
+
+test('a job numbers its requests, and takes a new producer ID after a failure or a pause', async () => {
+  const { add, requests, clock } = world((runs) => {
+    if (runs[0]?.payload === 'bad') throw new CodedError('forbidden', 'no');
+    return accept(runs);
+  });
+
+  for (const payload of ['a', 'b', 'bad', 'c', 'd']) await add(payload);
+  await add('e', 'other');
+  clock.advance(11_000);
+  await add('f');
+
+  const keys = requests.map(({ requestId = '' }) => readSequencedKey(requestId));
+  assert.deepEqual(keys.map((key) => key?.sequence), [1, 2, 3, 1, 2, 1, 1]);
+  assert.equal(new Set(keys.map((key) => key?.producer)).size, 4);
 });

@@ -26,17 +26,18 @@ import {
 } from '../query-parsers.ts';
 import { BATCH, BATCH_RESULT } from './batch-schemas.ts';
 import {
+  ENQUEUED_RUNS,
   EXECUTION,
   FAILURES,
   LISTED_RUN,
   LOG_EVENT,
-  ENQUEUED_RUNS,
   MANY_RUNS,
   REPEATED_RUNS,
   RUN,
   WEBHOOK_RESULT,
   WHOLE_RUN,
 } from './schemas.ts';
+import { STREAM_REQUEST, STREAM_RESPONSE } from './stream-schemas.ts';
 
 const OUTPUT_SIZE = {
   output_size_limit: param(wholeNumber, 'return only this many bytes from the end of each output'),
@@ -168,6 +169,17 @@ export const RUN_OPERATIONS = {
     status: 202,
     changes: 'runs',
     level: 10,
+  },
+  stream: {
+    does: 'carries `enqueue` requests over a WebSocket. The JSON line of each message is followed by the HTTP body',
+    role: 'runner',
+    http: ['GET /v1/stream'],
+    nats: null,
+    body: STREAM_REQUEST,
+    answer: STREAM_RESPONSE,
+    status: 101,
+    isSocket: true,
+    changes: 'runs',
   },
   batch: {
     does: 'shows the progress of a batch, until a week after its last run finishes',

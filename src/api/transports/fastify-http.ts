@@ -89,6 +89,7 @@ function addOperations(instance: FastifyInstance, context: ApiContext, sockets: 
   for (const { operation, route } of routes) {
     const [method = '', url = ''] = route.split(' ');
     if (operation.isDuplex === true || operation.isSocket === true) {
+      const dispatch = dispatchRequest.bind(null, context, 'http');
       const handle = (request: FastifyRequest, channel: LineChannel | ApiResponse) =>
         'status' in channel
           ? dispatchRequest(
@@ -97,7 +98,12 @@ function addOperations(instance: FastifyInstance, context: ApiContext, sockets: 
               { ...operation, run: async () => channel },
               readHttpRequest(operation, request),
             )
-          : dispatchRequest(context, 'http', operation, { ...readHttpRequest(operation, request), channel });
+          : dispatch(operation, {
+              ...readHttpRequest(operation, request),
+              authorization: request.headers.authorization,
+              channel,
+              dispatch,
+            });
       if (operation.isSocket === true) sockets.add(instance, url, handle);
       else addDuplexRoute(instance, url, handle);
       continue;
