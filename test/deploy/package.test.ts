@@ -1,5 +1,5 @@
 /**
- * A package file on a Debian that has nothing else: `CARILLON_PACKAGE=.build/package/carillon_0.11.0_amd64.deb npm test --
+ * A package file on a Debian that has nothing else: `CARILLON_PACKAGE=.build/package/carillon_0.12.0_amd64.deb npm test --
  * deploy/package`. Needs root and debootstrap.
  */
 import assert from 'node:assert/strict';

@@ -227,7 +227,12 @@ if (IS_LONG) {
 async function assertWhole(node: DevNode, format: 1 | 2, headers = {}): Promise<void> {
   assert.equal(dataFormatOf(node.directory), format, node.log());
   assert.deepEqual(await contentsOf(node, headers), data.contents);
-  assert.equal(await levelOf(node, headers), format === 1 ? 10 : KNOWN_LEVEL);
+  if (format === 1) assert.equal(await levelOf(node, headers), 10);
+  else
+    await until(
+      'the leader has raised the level',
+      async () => (await levelOf(node, headers)) === KNOWN_LEVEL || undefined,
+    );
   assert.equal(statesIn(node.directory).length, 1, 'an unused state is left');
 }
 

@@ -121,7 +121,14 @@ export class Machine {
   constructor(seed = 1) {
     this.#random = seededRandom(seed);
     this.database = new MemoryDatabase({ label: 'state', clock: this.clock });
-    this.state = new State(this.database.open(), NEXT_LEVEL);
+    this.state = this.#openState();
+  }
+
+  /** A new state starts at this build's level, as a new cluster does. */
+  #openState(): State {
+    const state = new State(this.database.open(), NEXT_LEVEL);
+    if (state.meta.appliedIndex === 0) state.meta = { ...state.meta, featureLevel: KNOWN_LEVEL };
+    return state;
   }
 
   apply(command: Command): readonly StateEvent[] {
@@ -146,7 +153,7 @@ export class Machine {
   /** The process dies and starts again: what was not durable is lost or kept, the log is replayed. */
   crash(random: Random, mode: CrashMode): void {
     this.database.crash(random, mode);
-    this.state = new State(this.database.open(), NEXT_LEVEL);
+    this.state = this.#openState();
     while (this.state.meta.appliedIndex < this.log.length) this.replayNext();
   }
 

@@ -1,6 +1,6 @@
 /** Swarm testing: each seed turns on a random subset of what can go wrong, each with a random strength. */
 import type { Random } from '../../src/base/random.ts';
-import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { between, chance, pick, SOURCES, sourceFor } from './draw.ts';
 import { FLEET_MAX, VOTERS_MAX } from './members.ts';
 import { type Plan, QUIET, SLOWEST_MESSAGE_MS, SLOWEST_WRITE_MS } from './plan.ts';
@@ -176,7 +176,7 @@ function drawTrials(
 
 /** Some clusters have old agents, and some meet faults while they form. */
 function drawLevel(random: Random): Part<'firstLevel' | 'agentLevel' | 'isSettled'> {
-  const agentLevel = chance(random, 0.2) ? pick(random, [1, KNOWN_LEVEL - 1]) : KNOWN_LEVEL;
+  const agentLevel = chance(random, 0.2) ? pick(random, [1, FORMAT_2_LEVEL - 1]) : KNOWN_LEVEL;
   return { firstLevel: KNOWN_LEVEL, agentLevel, isSettled: chance(random, 0.8) };
 }
 

@@ -7,7 +7,7 @@ import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { connect } from '../../../src/client/connect.ts';
-import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
+import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { dataFormatOf } from '../data-format.ts';
 import { projectRoot } from '../project-root.ts';
 import { Load } from './load.ts';
@@ -84,8 +84,10 @@ export async function untilFormat(cluster: MixedCluster, format: 1 | 2): Promise
   for (const server of cluster.servers.keys()) {
     await eventually(`${server} is in format ${format}`, () => dataFormatOf(cluster.path(server)) === format);
     await cluster.call('GET', '/v1/jobs/tick?consistent=true', { server });
-    const { body } = await cluster.call('GET', '/v1/cluster', { server });
-    assert.equal(body['feature_level'], format === 1 ? 10 : KNOWN_LEVEL, server);
+    const level = async () => (await cluster.call('GET', '/v1/cluster', { server })).body['feature_level'] as number;
+    if (format === 1) assert.equal(await level(), 10, server);
+    // The leader raises the level beyond that of the conversion only while all servers are up.
+    else assert.ok([FORMAT_2_LEVEL, KNOWN_LEVEL].includes(await level()), server);
   }
 }
 
