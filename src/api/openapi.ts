@@ -101,6 +101,8 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
   const answered = { schema: reference(answer.schema, components) };
   const type = definition.isDuplex === true ? LINES_TYPE : 'application/json';
   const content = { [file ?? (isStream === true ? 'text/event-stream' : type)]: answered };
+  // OpenAPI has no place for the messages that a client sends on a socket, so they are only listed as a component.
+  if (body !== undefined && definition.isSocket === true) reference(body.schema, components);
   const sent =
     body !== undefined && definition.isSocket !== true
       ? { required: true, content: { [type]: { schema: reference(body.schema, components) } } }

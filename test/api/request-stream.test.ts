@@ -163,7 +163,10 @@ for (const reason of ['token-unknown', 'token-expired', 'token-wrong'])
 
 test("each streamed request is checked against the token's scope, and attributed to the token", async (t) => {
   const denials: string[] = [];
-  const server = await start(t, (base) => ({ ...base, refused: ({ operation, about }) => void denials.push(operation, about) }));
+  const server = await start(t, (base) => ({
+    ...base,
+    refused: ({ operation, about }) => void denials.push(operation, about),
+  }));
   const client = await server.streamingProducer(await server.createToken({ jobs: ['mail'] }));
   server.paths.length = 0;
 

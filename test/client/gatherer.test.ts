@@ -239,6 +239,9 @@ test('a job numbers its requests, and takes a new producer ID after a failure or
   await add('f');
 
   const keys = requests.map(({ requestId = '' }) => readSequencedKey(requestId));
-  assert.deepEqual(keys.map((key) => key?.sequence), [1, 2, 3, 1, 2, 1, 1]);
+  assert.deepEqual(
+    keys.map((key) => key?.sequence),
+    [1, 2, 3, 1, 2, 1, 1],
+  );
   assert.equal(new Set(keys.map((key) => key?.producer)).size, 4);
 });
