@@ -101,8 +101,6 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
   const answered = { schema: reference(answer.schema, components) };
   const type = definition.isDuplex === true ? LINES_TYPE : 'application/json';
   const content = { [file ?? (isStream === true ? 'text/event-stream' : type)]: answered };
-  // OpenAPI has no place for the messages that a client sends on a socket, so they are only listed as a component.
-  if (body !== undefined && definition.isSocket === true) reference(body.schema, components);
   const sent =
     body !== undefined && definition.isSocket !== true
       ? { required: true, content: { [type]: { schema: reference(body.schema, components) } } }
@@ -123,6 +121,8 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
     tags: [nats?.split('.')[0] ?? 'cluster'],
     parameters: [...inPath, ...parameters({ ...query, ...everywhere })],
     ...(sent === undefined ? {} : { requestBody: sent }),
+    // OpenAPI has no field for what a client sends on a socket.
+    ...(body && definition.isSocket && { 'x-message': reference(body.schema, components) }),
     responses: {
       [status]: {
         description: definition.isSocket === true ? 'a WebSocket with these messages' : 'done',
