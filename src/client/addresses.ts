@@ -6,6 +6,7 @@ export type Probe<Address> = (address: Address) => Promise<boolean>;
 const SEARCH_INTERVAL_MS = 5_000;
 
 export class Addresses<Address> {
+  onFailOver: (failed: Address) => void = () => {};
   readonly #all: readonly Address[];
   readonly #probe: Probe<Address>;
   readonly #now: () => number;
@@ -25,8 +26,9 @@ export class Addresses<Address> {
 
   /** Concurrent requests that fail at the same address move on only once. */
   failOver(failed: Address): void {
-    if (this.#current === failed)
-      this.#current = this.#all[(this.#all.indexOf(failed) + 1) % this.#all.length] as Address;
+    if (this.#current !== failed || this.#all.length === 1) return;
+    this.#current = this.#all[(this.#all.indexOf(failed) + 1) % this.#all.length] as Address;
+    this.onFailOver(failed);
   }
 
   /**

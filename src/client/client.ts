@@ -92,7 +92,11 @@ export interface Client extends Target {
   download(call: ClientCall): Promise<ClientFile>;
   /** For a worker, which opens its own stream. HTTP only. */
   readonly endpoints?: {
+    /** Resolves when the first search for the leader has ended. */
+    readonly ready: Promise<void>;
     current(): HttpEndpoint;
+    /** Sets the listener for when the client leaves an address that has failed. */
+    onFailOver(listener: (failed: HttpEndpoint) => void): void;
     /** Moves to the next address, if this one is still current. */
     failed(endpoint: HttpEndpoint): void;
     /** Starts a search for the leader. */

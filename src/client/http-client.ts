@@ -119,6 +119,10 @@ export function openHttpClient(options: ClientOptions): Client {
       return { header, bytes: readFile(response, failure) };
     },
     endpoints: {
+      ready: firstSearch,
+      onFailOver: (listener) => {
+        addresses.onFailOver = ({ endpoint }) => listener(endpoint);
+      },
       current: () => addresses.current.endpoint,
       failed: (endpoint) => {
         if (addresses.current.endpoint === endpoint) addresses.failOver(addresses.current);

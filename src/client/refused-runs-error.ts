@@ -1,6 +1,6 @@
-import type { AnswerOf } from './typed-call.ts';
 import { CodedError, type ErrorCode } from '../base/errors.ts';
 import { describeRefusals, type RunProblem } from '../jobs/runs/describe-refusals.ts';
+import type { AnswerOf } from './typed-call.ts';
 
 /** Some runs of a batch were refused. The others were accepted and will run. `code` is that of the first refusal. */
 export class RefusedRunsError extends CodedError {

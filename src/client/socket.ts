@@ -20,7 +20,7 @@ export type SocketEnd =
   | { readonly how: 'refused'; readonly status: number };
 
 const NORMAL_CLOSURE = 1000;
-const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
+export const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 
 let library: Promise<typeof WebSocket> | undefined;
 

@@ -2,7 +2,7 @@
  * The client side of a worker, a program that gets attempts from the cluster and runs them. Despite server or network
  * failures, the worker starts each attempt at most once and resends its result until the cluster acknowledges it.
  *
- *   polling ──a response offers the stream──► streaming ──a stream fails──► polling
+ *   streaming ──a stream is refused──► polling ──a poll succeeds, and a stream is due──► streaming
  *
  * So only a poll has to interpret errors, and a server or proxy that cannot carry a stream still serves the worker.
  */
@@ -83,15 +83,18 @@ export class Worker {
     this.#clock = clock;
     this.#onError = onError;
     this.#attempts = attempts;
-    const streaming = port.streams === undefined ? null : new Streaming(attempts, port.streams, clock);
-    const polling = new Polling({
-      ...{ attempts, clock, call: port.call },
+    const onFailure = (error: Error): void => this.#reportFailure(error);
+    const streaming =
+      port.streams && new Streaming({ attempts, clock, onFailure, port: port.streams, probe: () => polling.probe() });
+    const polling: Polling = new Polling({
+      ...{ attempts, clock, onFailure, call: port.call },
       mayStream: () => streaming?.isDue === true,
-      onFailure: (error) => this.#reportFailure(error),
+      onPolled: (isAnswered) => streaming?.onPolled(isAnswered),
       onMissingJob: (error) => this.#report(error, `the worker for ${job} is waiting for its job`),
     });
     const run = async (): Promise<void> => {
-      while ((await polling.run()) === 'can-stream') if ((await streaming?.run()) === 'left') return;
+      if (streaming === undefined) await polling.run(false);
+      else while ((await streaming.run()) === 'must-poll') if ((await polling.run(true)) === 'left') return;
     };
     const givenUp = new Promise<void>((resolve) => {
       this.#giveUp = resolve;

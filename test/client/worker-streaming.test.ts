@@ -5,6 +5,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { WrittenWorkerCall } from '../../src/api/workers/definitions.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import type { Heartbeat, StreamListener, WorkerPort } from '../../src/client/work/port.ts';
+import { Reconnections } from '../../src/client/work/reconnections.ts';
 import { type Work, type WorkContext, Worker } from '../../src/client/worker.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
@@ -22,8 +23,9 @@ class FakeStream {
   isOutdated = false;
   hasFailedOver = false;
 
-  constructor(listener: StreamListener) {
+  constructor(listener: StreamListener, opens = true) {
     this.listener = listener;
+    if (opens) queueMicrotask(listener.onOpen);
   }
 
   write(line: string) {
@@ -49,8 +51,8 @@ class FakeStream {
     await settle();
   }
 
-  async close(how: Parameters<StreamListener['onEnd']>[0]) {
-    this.listener.onEnd(how);
+  async close(...end: Parameters<StreamListener['onEnd']>) {
+    this.listener.onEnd(...end);
     await settle();
   }
 }
@@ -59,7 +61,9 @@ async function settle() {
   for (let turns = 0; turns < 3; turns += 1) await turn();
 }
 
-async function startWorker(work: Work, heartbeat?: Heartbeat) {
+async function startWorker(work: Work, heartbeat?: Heartbeat, reconnections = new Reconnections()) {
+  const network = { opens: true, answersPolls: true };
+  const fallbacks: string[] = [];
   const clock = new VirtualClock();
   const streams: FakeStream[] = [];
   const polls: WrittenWorkerCall[] = [];
@@ -68,12 +72,16 @@ async function startWorker(work: Work, heartbeat?: Heartbeat) {
     note() {},
     async call(body) {
       polls.push(body);
+      if (!network.answersPolls) throw new CodedError('no-leader', 'down');
       if (body.wait !== '0s') await new Promise<void>((resolve) => clock.after(1_000, resolve));
       return { ...NOTHING, stream: true };
     },
     streams: {
-      open: (listener) => streams[streams.push(new FakeStream(listener)) - 1] as FakeStream,
+      open: (listener) => streams[streams.push(new FakeStream(listener, network.opens)) - 1] as FakeStream,
       soon: setImmediate,
+      random: () => 0.999,
+      reconnections,
+      onFallback: (reason) => void fallbacks.push(reason),
     },
     ...(heartbeat === undefined ? {} : { heartbeat }),
   };
@@ -85,7 +93,7 @@ async function startWorker(work: Work, heartbeat?: Heartbeat) {
       await turn();
     }
   };
-  return { worker, clock, streams, polls, pass, first: streams[0] as FakeStream };
+  return { worker, clock, streams, polls, network, fallbacks, pass, first: streams[0] as FakeStream };
 }
 
 const forever = () => new Promise(() => {});
@@ -99,9 +107,9 @@ test('attempts that end together share a line, and each end is sent once per str
   await first.close('clean');
 
   const [a, b] = ['a', 'b'].map((execution) => ({ execution, ended: true, result: execution }));
-  assert.deepEqual(first.sent.slice(1), [{ seq: 2, runs: [a, b] }, { seq: 3 }]);
+  assert.deepEqual(first.sent.slice(1), [{ seq: 2, place: 's.1', runs: [a, b] }, { seq: 3 }]);
   const { seq, place, runs } = streams[1]?.sent[0] ?? assert.fail('no second stream');
-  assert.deepEqual([first.state, seq, place, runs], ['ended', 4, 's.1', [b]]);
+  assert.deepEqual([seq, place, runs], [4, 's.1', [b]]);
 });
 
 test('a new stream repeats only the output that was not acknowledged, in order', async () => {
@@ -117,7 +125,7 @@ test('a new stream repeats only the output that was not acknowledged, in order',
     await pass(500);
   }
   log('four');
-  await first.answer({ seq: 2 });
+  await first.answer({ seq: 3 });
   await first.close('clean');
 
   assert.deepEqual(streams[1]?.sent[0]?.runs, [{ execution: 'a', output: 'two\nthree\nfour\n' }]);
@@ -164,21 +172,126 @@ test('a silent server is left for the next address, sooner if a lease is at stak
   assert.deepEqual(plain.streams[1]?.sent[0]?.runs, [{ execution: 'a' }]);
 });
 
-test('after two unanswered streams a worker polls, and tries a stream again five minutes later', async () => {
-  const { streams, pass } = await startWorker(forever);
+test('after a refused handshake a worker polls at once, says so, and tries again five minutes later', async () => {
+  const { first, streams, polls, fallbacks, pass } = await startWorker(forever);
+  assert.equal(polls.length, 0);
 
-  await pass(300_000);
+  await first.close('refused', { status: 426 });
+  assert.deepEqual([polls[0]?.wait, fallbacks], ['0s', ['was refused with status 426']]);
+  await pass(299_000);
+  assert.equal(streams.length, 1);
+  await pass(2_000);
+
   assert.equal(streams.length, 2);
-  await pass(7_000);
-
-  assert.equal(streams.length, 3);
 });
 
-test('a stream moves to the preferred address without a reset', async () => {
-  const { first, streams, pass } = await startWorker(forever);
-  await first.answer();
+test('a refusal that polls get too does not keep the worker from streaming afterwards', async () => {
+  const { first, streams, network, fallbacks, pass } = await startWorker(forever);
+  network.answersPolls = false;
+  await first.close('refused', { status: 404 });
 
+  network.answersPolls = true;
+  await pass(500);
+
+  assert.deepEqual([streams.length, fallbacks], [2, []]);
+});
+
+test('a worker falls back if handshakes hang while polls work, but not during an outage', async () => {
+  for (const answersPolls of [true, false]) {
+    const { first, network, fallbacks, pass } = await startWorker(forever);
+    Object.assign(network, { opens: false, answersPolls });
+
+    await first.close('unavailable');
+    await pass(60_000);
+
+    assert.deepEqual(fallbacks, answersPolls ? ['gets no response'] : []);
+  }
+});
+
+test('an idle worker echoes each new place, sends a heartbeat every 5 s, and waits 3.5 s for its answer', async () => {
+  const { first, pass } = await startWorker(forever);
+  await first.answer({ valid_ms: 0 });
+
+  await pass(4_500);
+  assert.equal(first.sent.length, 2);
+  await pass(500);
+  await first.answer({ place: 's.2' });
+  await pass(8_000);
+  assert.equal(first.hasFailedOver, false);
+  await pass(500);
+
+  assert.deepEqual(first.sent.slice(1), [{ seq: 2, place: 's.1' }, { seq: 3 }, { seq: 4, place: 's.2' }, { seq: 5 }]);
+  assert.equal(first.hasFailedOver, true);
+});
+
+test('an idle worker sends a line at once when it gets a task, or when its server is suspected', async () => {
+  const { first, pass } = await startWorker(forever);
+  await first.answer();
+  await pass(2_000);
+
+  first.listener.onSuspect();
+  await first.answer();
+  first.listener.onSuspect();
+  assert.equal(first.sent.length, 3);
+  await pass(4_000);
+  await first.answer({ start: [task('a')] });
+  assert.equal(first.sent.length, 4);
+  await pass(1_000);
+
+  assert.equal(first.sent.length, 5);
+});
+
+test('an idle worker waits 30 s to be admitted', async () => {
+  const { first, pass } = await startWorker(forever);
+
+  await pass(29_500);
+  assert.deepEqual([first.state, first.sent.length], ['open', 1]);
+  await pass(500);
+
+  assert.equal(first.state, 'destroyed');
+});
+
+test('an idle worker backs off from an unavailable server without polling, and honours Retry-After', async () => {
+  const { streams, polls, pass } = await startWorker(forever);
+  const delays: number[] = [];
+
+  for (let count = 1; count <= 7; count += 1) {
+    if (count < 7) await streams.at(-1)?.answer({ problem: { status: 503, detail: 'no leader' } });
+    else await streams.at(-1)?.close('unavailable', { status: 429, retryAfterMs: 3_000 });
+    let delayMs = 0;
+    for (; streams.length === count; delayMs += 500) await pass(500);
+    delays.push(delayMs);
+  }
+
+  assert.deepEqual([delays, polls], [[500, 1_000, 2_000, 4_000, 5_000, 5_000, 8_000], []]);
+});
+
+test('two idle workers of a client reconnect at a time; busy and closing workers do not wait', async () => {
+  const shared = new Reconnections();
+  const workers = await Promise.all(Array.from({ length: 6 }, () => startWorker(forever, undefined, shared)));
+  const counts = () => workers.map(({ streams }) => streams.length);
+
+  for (const [index, { first }] of workers.entries()) {
+    await first.answer({ start: index === 5 ? [task('a')] : [] });
+    await first.close(index === 5 ? 'unavailable' : 'clean');
+  }
+  assert.deepEqual(counts(), [2, 2, 1, 1, 1, 2]);
+  await workers[2]?.worker.close();
+  await workers[0]?.streams[1]?.answer();
+  assert.deepEqual(counts(), [2, 2, 1, 2, 1, 2]);
+  await workers[1]?.streams[1]?.close('unavailable');
+
+  assert.deepEqual(counts(), [2, 2, 1, 2, 2, 2]);
+});
+
+test('only a busy stream moves to the preferred address, without a reset', async () => {
+  const { first, streams, pass } = await startWorker(forever);
   first.isOutdated = true;
+  await first.answer({ start: [task('a')] });
+  await pass(1_000);
+  assert.equal(first.state, 'open');
+
+  await first.answer({ start: Array.from({ length: 21 }, (_, index) => task(`e${index}`)) });
   await pass(500);
   assert.deepEqual([first.state, streams.length], ['ended', 1]);
   await first.close('clean');
@@ -196,7 +309,7 @@ test('a closing worker hands new tasks back, and ends with its stream', async ()
   await first.close('clean');
 
   await closed;
-  assert.deepEqual([leaving, runs[0]?.hand_back, polls.length], [true, 'unstarted', 1]);
+  assert.deepEqual([leaving, runs[0]?.hand_back, polls.length], [true, 'unstarted', 0]);
 });
 
 test('an attempt is aborted when its lease expires, unless the heartbeat thread has renewed it', async () => {
@@ -233,14 +346,18 @@ test('whatever a handler throws fails its attempt', async () => {
 test('a line that is not an answer ends the stream, and the poll that follows reports the error', async () => {
   for (const line of ['<html>', 'null', '{"problem":{"status":401}}']) {
     const clock = new VirtualClock();
-    const answers = [{ ...NOTHING, stream: true }];
-    const call = async () => answers.pop() ?? Promise.reject(new CodedError('unauthorized', 'revoked'));
+    const call = () => Promise.reject(new CodedError('unauthorized', 'revoked'));
     const open = (listener: StreamListener) => {
       setImmediate(() => listener.onLine(line));
       return new FakeStream(listener);
     };
 
-    const worker = new Worker({ clock, call, note() {}, streams: { open, soon: setImmediate } }, 'a', forever, {});
+    const worker = new Worker(
+      { clock, call, note() {}, streams: { open, soon: setImmediate, random: () => 0 } },
+      'a',
+      forever,
+      {},
+    );
 
     await assert.rejects(worker.ended, { code: 'unauthorized' });
   }

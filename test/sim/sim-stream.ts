@@ -3,6 +3,7 @@
  * data and keeps its order. Where the network loses frames, it may fall silent for good, without telling either end.
  */
 
+import { problem } from '../../src/api/problem.ts';
 import type { ChannelListener, LineChannel } from '../../src/api/request.ts';
 import { handleWorkerStream } from '../../src/api/workers/stream-handler.ts';
 import type { Clock } from '../../src/base/clock.ts';
@@ -91,8 +92,9 @@ export class SimStream implements LineStream {
   }
 
   #handle(door: WorkerDoor): void {
+    let isEnded = false;
     const channel: LineChannel = {
-      isSocket: false,
+      isSocket: true,
       listen: (handler) => {
         if (this.#hasResponseEnded) return handler.onClose();
         this.#handler = handler;
@@ -104,18 +106,24 @@ export class SimStream implements LineStream {
       },
       resume: () => void door.clock.after(0, () => this.#resume()),
       start: () => {
+        if (this.#hasStarted) return;
         this.#hasStarted = true;
+        this.#sendToClient(() => this.#options.listener.onOpen());
         door.life.calls += 1;
       },
       write: (line) => this.#writeResponse(line),
       end: () => {
+        if (isEnded) return;
+        isEnded = true;
         door.life.calls -= 1;
         if (!door.life.isOver) this.#endResponse('clean');
       },
     };
     door.handle(handleWorkerStream, { body: new Uint8Array(), channel }, (response) => {
-      if (this.#hasStarted) return;
-      this.#endResponse(response instanceof CodedError && response.code === 'no-leader' ? 'unavailable' : 'refused');
+      if (!(response instanceof CodedError)) return;
+      if (!this.#hasStarted) return this.#endResponse(response.code === 'no-leader' ? 'unavailable' : 'refused');
+      channel.write(JSON.stringify({ problem: problem(response.code, response.message).body }));
+      channel.end();
     });
   }
 

@@ -85,6 +85,7 @@ export class SimWorker {
     const streams: WorkerPort['streams'] & {} = {
       open: (listener) => this.#openStream(listener, followsLeader),
       soon: (run) => void this.#clock.after(0, run),
+      random,
     };
     const port: WorkerPort = {
       ...{ call: this.#call.bind(this), note: () => {}, clock: this.#clock, id },
@@ -203,7 +204,7 @@ export class SimWorker {
     const stream: SimStream = new SimStream({
       ...{ world, random: this.#random, server, clock: this.#clock, followsLeader },
       listener: {
-        onEnd: listener.onEnd,
+        ...listener,
         onLine: (line) => {
           const { seq = 0, valid_ms: validMs = 0 } = parse(line);
           this.#isConnected ||= validMs > 0 && (sentMs.get(seq) ?? -1) >= this.#trustedFromMs;

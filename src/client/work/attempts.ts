@@ -69,11 +69,12 @@ export class Attempts {
   }
 
   /** Acts on the response to a request sent at `sentMs`. Returns false if it expired before all its tasks started. */
-  apply({ place, start, stop, done, valid_ms: validMs, stream }: WrittenWorkerAnswer, sentMs: number): boolean {
+  apply(answer: WrittenWorkerAnswer, sentMs: number, offersHeartbeat = answer.stream === true): boolean {
+    const { place, start, stop, done, valid_ms: validMs } = answer;
     this.place = place;
-    this.#hasHeartbeat ||= stream === true;
-    if (this.#hasHeartbeat) this.#heartbeat?.update(this.identity, place);
     for (const execution of done) this.#forget(execution);
+    this.#hasHeartbeat ||= offersHeartbeat;
+    if (this.#hasHeartbeat) this.#heartbeat?.update(this.identity, place, this.size + start.length > 0);
     for (const execution of stop) this.#active.get(execution)?.abort();
     this.#renew(sentMs, validMs);
     for (const task of start) {

@@ -3,8 +3,10 @@ import type { WrittenWorkerAnswer } from '../../api/workers/definitions.ts';
 import { CodedError } from '../../base/errors.ts';
 import { type Client, throwIfError } from '../client.ts';
 import { ThreadHeartbeat } from './heartbeat-thread.ts';
-import { openHttpStream } from './http-stream.ts';
-import type { StreamPort, WorkerPort } from './port.ts';
+import type { WorkerPort } from './port.ts';
+import { SocketStreams } from './socket-streams.ts';
+
+const streamsOf = new WeakMap<Client, SocketStreams>();
 
 export function workerPort(client: Client, note: (text: string) => void, warn: (text: string) => void): WorkerPort {
   const call: WorkerPort['call'] = async (body, timeoutMs) => {
@@ -22,9 +24,7 @@ export function workerPort(client: Client, note: (text: string) => void, warn: (
   };
   const { endpoints } = client;
   if (endpoints === undefined) return { call, note, warn };
-  const streams: StreamPort = {
-    open: (listener) => openHttpStream(endpoints, listener),
-    soon: (run) => void setImmediate(run),
-  };
+  const streams = streamsOf.get(client) ?? new SocketStreams(endpoints, warn);
+  streamsOf.set(client, streams);
   return { call, note, warn, streams, heartbeat: new ThreadHeartbeat(endpoints, warn) };
 }

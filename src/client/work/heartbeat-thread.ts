@@ -6,13 +6,15 @@
 import { Worker as Thread } from 'node:worker_threads';
 import { messageOf } from '../../base/errors.ts';
 import type { HttpEndpoint } from '../client.ts';
-import type { Endpoints } from './http-stream.ts';
 import type { Heartbeat, Identity } from './port.ts';
+import type { Endpoints } from './socket-streams.ts';
 
 const PULSE_MS = 500;
 /** Longer than two pulses, so that a late timer is not taken for a blocked thread. */
 const CHECK_MS = 1_200;
 const REQUEST_TIMEOUT_MS = 3_000;
+/** Workers without attempts may have unread tasks. Beyond this many, they take turns, so as not to flood the server. */
+const IDLE_RENEWALS_MAX = 100;
 /** A renewal is one 64-bit word, so that it is read whole: when it was sent, and below that its validity, in ms. */
 const VALID_BITS = 20n;
 
@@ -20,12 +22,27 @@ const VALID_BITS = 20n;
 const SOURCE = `
 const { parentPort, workerData: pulse } = require('node:worker_threads');
 const workers = new Map();
-parentPort.on('message', (worker) => (worker.url === undefined ? workers.delete(worker.id) : workers.set(worker.id, worker)));
+let ca;
+parentPort.on('message', (message) => {
+  if (message.id === undefined) ca = message.ca;
+  else if (message.url === undefined) workers.delete(message.id);
+  else workers.set(message.id, { ...message, ca });
+});
 let lastPulse = Atomics.load(pulse, 0);
 setInterval(() => {
   const isBlocked = Atomics.load(pulse, 0) === lastPulse;
   lastPulse = Atomics.load(pulse, 0);
-  if (isBlocked) for (const worker of workers.values()) renew(worker);
+  if (!isBlocked) return;
+  const idle = [];
+  for (const worker of workers.values()) {
+    if (Atomics.load(worker.renewal, 1) === 1n) renew(worker);
+    else if (idle.length < ${IDLE_RENEWALS_MAX}) idle.push(worker);
+  }
+  for (const worker of idle) {
+    workers.delete(worker.id);
+    workers.set(worker.id, worker);
+    renew(worker);
+  }
 }, ${CHECK_MS});
 
 function renew({ url, headers, ca, body, renewal }) {
@@ -44,6 +61,8 @@ interface SharedThread {
   readonly thread: Thread;
   readonly pulseTimer: NodeJS.Timeout;
   users: number;
+  /** Applies to the workers that are posted next. It is too large to copy for each. */
+  ca?: HttpEndpoint['ca'];
 }
 
 let shared: SharedThread | undefined;
@@ -51,6 +70,7 @@ let shared: SharedThread | undefined;
 export class ThreadHeartbeat implements Heartbeat {
   readonly #endpoints: Endpoints;
   readonly #warn: (text: string) => void;
+  /** The latest renewal, and 1 if the worker has attempts. */
   #renewal: BigInt64Array | undefined;
   #thread: SharedThread | 'off' | undefined;
   #id = '';
@@ -62,19 +82,21 @@ export class ThreadHeartbeat implements Heartbeat {
     this.#warn = warn;
   }
 
-  update({ worker, jobs }: Identity, place: string): void {
+  update({ worker, jobs }: Identity, place: string, hasAttempts: boolean): void {
+    this.#thread ??= this.#join();
+    if (this.#thread === 'off' || this.#renewal === undefined) return;
+    Atomics.store(this.#renewal, 1, hasAttempts ? 1n : 0n);
     const endpoint = this.#endpoints.current();
     if (place === this.#place && endpoint === this.#endpoint) return;
     this.#id = worker;
     this.#place = place;
     this.#endpoint = endpoint;
-    this.#thread ??= this.#join();
-    if (this.#thread === 'off') return;
+    if (endpoint.ca !== this.#thread.ca) this.#thread.thread.postMessage({ ca: endpoint.ca });
+    this.#thread.ca = endpoint.ca;
     this.#thread.thread.postMessage({
       id: worker,
       url: `${endpoint.url}/v1/work/heartbeat`,
       headers: { ...endpoint.headers, 'Content-Type': 'application/json' },
-      ca: endpoint.ca,
       body: JSON.stringify({ worker, jobs, place }),
       renewal: this.#renewal,
     });
@@ -105,7 +127,7 @@ export class ThreadHeartbeat implements Heartbeat {
         `no heartbeat thread, so a handler that blocks the event loop can lose its lease: ${messageOf(error)}`,
       );
     try {
-      this.#renewal = new BigInt64Array(new SharedArrayBuffer(8));
+      this.#renewal = new BigInt64Array(new SharedArrayBuffer(16));
       shared ??= startThread(onError);
       shared.users += 1;
       return shared;

@@ -17,6 +17,7 @@ export interface PollingOptions extends Pick<WorkerPort, 'call'> {
   readonly clock: Clock;
   /** Whether the worker would use a stream now, if the cluster offers one. */
   readonly mayStream: () => boolean;
+  readonly onPolled: (isAnswered: boolean) => void;
   readonly onFailure: (error: CodedError) => void;
   /** Called once until the job is back. It may also have another executor. */
   readonly onMissingJob: (error: CodedError) => void;
@@ -55,15 +56,19 @@ export class Polling {
   }
 
   /** Rejects if a server permanently rejects the worker. */
-  async run(): Promise<'left' | 'can-stream'> {
+  async run(isAfterStream: boolean): Promise<'left' | 'can-stream'> {
     const attempts = this.#attempts;
     attempts.onChange = (change) => this.#onChange(change);
     this.#isSwitching = false;
+    // The first poll shows why the stream was refused, so it does not wait.
+    let isUrgent = isAfterStream;
     do {
       while (!attempts.hasEnded && (!attempts.isLeaving || this.#isAwaited)) {
         if (attempts.some(({ output, progress, end }) => output !== '' || progress !== null || end !== null))
           this.#reportSoon();
-        const isAnswered = await this.#send(this.#canStream ? '0s' : '10s', null);
+        const isAnswered = await this.#send(isUrgent || this.#canStream ? '0s' : '10s', null);
+        isUrgent = false;
+        this.#options.onPolled(isAnswered);
         if (isAnswered && this.#canStream && !attempts.isLeaving) return this.#switch();
       }
       await this.#reporting;
@@ -72,6 +77,13 @@ export class Polling {
       // These last responses may have carried attempts.
     } while (this.#isAwaited);
     return 'left';
+  }
+
+  /** Sends a single poll between two streams. */
+  async probe(): Promise<'answered' | 'failed' | 'missing-job'> {
+    this.#isSwitching = true;
+    if (await this.#send('0s', null)) return 'answered';
+    return this.#misses > 0 ? 'missing-job' : 'failed';
   }
 
   /** Whether a leaving worker still has attempts to wait for. Without the job, no server accepts their ends. */

@@ -1,6 +1,8 @@
 /** A worker's I/O interface, implemented by `client-port.ts` and by the simulator. */
 import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../api/workers/definitions.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { Random } from '../../base/random.ts';
+import type { Reconnections } from './reconnections.ts';
 
 export type Task = WrittenWorkerAnswer['start'][number];
 export type Identity = Pick<WrittenWorkerCall, 'worker' | 'jobs' | 'name' | 'slots' | 'tags'>;
@@ -24,19 +26,36 @@ export interface StreamPort {
   open(listener: StreamListener): LineStream;
   /** Calls `run` once the current turn of the event loop has ended. */
   soon(run: () => void): void;
+  readonly random: Random;
+  /** Shared by the workers of a client. */
+  readonly reconnections?: Reconnections;
+  /** Polls work, but streams do not. */
+  onFallback?(reason: string): void;
+}
+
+/** The HTTP response to a handshake that failed. */
+export interface HandshakeResponse {
+  readonly status?: number;
+  readonly retryAfterMs?: number;
 }
 
 export interface StreamListener {
+  /** Nothing is written before this. */
+  onOpen(): void;
   onLine(line: string): void;
+  /** Another request has failed at this stream's server. */
+  onSuspect(): void;
   /** `unavailable`: the connection or the server has failed. `refused`: any other error response. */
-  onEnd(how: 'clean' | 'refused' | 'unavailable'): void;
+  onEnd(how: 'clean' | 'refused' | 'unavailable', response?: HandshakeResponse): void;
 }
 
 export interface LineStream {
   /** Whether the client now prefers another address. */
   readonly isOutdated: boolean;
+  /** Starts a search for the leader, which the client then prefers. */
+  findLeader?(): void;
   write(line: string): void;
-  /** Ends the request. The response continues. */
+  /** Ends the worker's side. The server's lines continue. */
   end(): void;
   destroy(): void;
   /** Makes the client use its next address. */
@@ -46,7 +65,7 @@ export interface LineStream {
 /** Renews the lease while the worker's thread is blocked. */
 export interface Heartbeat {
   /** Starts it. Called again with every response, so it is cheap if nothing has changed. */
-  update(identity: Identity, place: string): void;
+  update(identity: Identity, place: string, hasAttempts: boolean): void;
   /** The latest renewal: how long ago its request was sent, and for how long from then it is valid. */
   lastRenewal(): { readonly ageMs: number; readonly validMs: number } | null;
   stop(): void;

@@ -1,208 +1,141 @@
-/** Serves a worker by `POST /v1/work/stream`: one stream after another, whose lines carry only changes. */
-import type { WrittenAnswerLine } from '../../api/workers/definitions.ts';
-import type { Clock, Timer } from '../../base/clock.ts';
-import type { Attempts, Change } from './attempts.ts';
-import type { LineStream, StreamPort } from './port.ts';
-import type { Reports } from './reports.ts';
+/** Serves a worker by one stream after another, and decides when it reconnects and when it polls instead. */
+import type { Clock } from '../../base/clock.ts';
+import { CodedError } from '../../base/errors.ts';
+import type { Attempts } from './attempts.ts';
+import type { StreamPort } from './port.ts';
+import { Stream, type StreamEnd } from './stream.ts';
 
-/** `renew`: the next stream follows at once. `unanswered`: it failed before its first response line. */
-type StreamEnd = 'left' | 'renew' | 'failed' | 'unanswered';
+export interface StreamingOptions {
+  readonly attempts: Attempts;
+  readonly port: StreamPort;
+  readonly clock: Clock;
+  /** Sends a single poll. Rejects if a server permanently rejects the worker. */
+  readonly probe: () => Promise<'answered' | 'failed' | 'missing-job'>;
+  readonly onFailure: (error: CodedError) => void;
+}
 
-/** How long the worker polls after two unanswered streams in a row, as behind a proxy that buffers requests. */
+/** How long the worker polls if polls work and streams do not. */
 const FALLBACK_MS = 300_000;
-/** The minimum time from the start of a failed stream to the next. */
-const RETRY_MS = 1_000;
-/** Output is batched for one tick. A heartbeat follows a tick without a line. */
-const TICK_MS = 500;
-/** Counted in ticks, so that a blocked event loop is not taken for a silent server. */
-const SILENT_TICKS_MAX = 10;
-/** Fewer while an attempt needs its lease renewed, to leave time to try another server. */
-const LEASED_SILENT_TICKS_MAX = 7;
-/** Beyond this, reports wait in their attempts, whose buffers are bounded. */
-const UNACKNOWLEDGED_CHARACTERS_MAX = 4_000_000;
+/** A stream that lasts this long resets the backoff. It is also the minimum time from a refused stream to the next. */
+const STABLE_MS = 1_000;
+const IDLE_BACKOFF = { firstMs: 500, maxMs: 5_000 };
+const BUSY_BACKOFF = { firstMs: 50, maxMs: 500 };
+const RETRY_AFTER_MS_MAX = 60_000;
+/** After this many unanswered streams, a poll tests whether only WebSockets fail, as behind a proxy that drops them. */
+const UNANSWERED_MAX = 3;
+/** The worker falls back if streams still fail after this many such polls have succeeded. */
+const PROBES_MAX = 2;
 
 export class Streaming {
-  readonly #attempts: Attempts;
-  readonly #port: StreamPort;
-  readonly #clock: Clock;
+  readonly #options: StreamingOptions;
   #seq = 0;
+  /** These three count consecutive events. */
+  #failures = 0;
   #unanswered = 0;
+  #answeredProbes = 0;
   #dueMs = Number.NEGATIVE_INFINITY;
+  /** Why the worker has fallen back, until its first poll has ended. */
+  #fallbackReason: string | null = null;
+  #endTurn: (() => void) | undefined;
 
-  constructor(attempts: Attempts, port: StreamPort, clock: Clock) {
-    this.#attempts = attempts;
-    this.#port = port;
-    this.#clock = clock;
+  constructor(options: StreamingOptions) {
+    this.#options = options;
   }
 
   /** Whether it is time to try a stream. */
   get isDue(): boolean {
-    return this.#clock.monotonic() >= this.#dueMs;
+    return this.#options.clock.monotonic() >= this.#dueMs;
   }
 
-  async run(): Promise<'left' | 'failed'> {
-    while (!this.#attempts.hasEnded) {
-      const openedMs = this.#clock.monotonic();
-      const end = await new Promise<StreamEnd>(
-        (resolve) => new Stream(this.#attempts, this.#port, this.#clock, () => ++this.#seq, resolve),
-      );
-      this.#unanswered = end === 'unanswered' ? this.#unanswered + 1 : 0;
-      if (end === 'left') break;
-      if (end === 'renew') continue;
-      this.#dueMs = openedMs + (this.#unanswered > 1 ? FALLBACK_MS : RETRY_MS);
-      return 'failed';
+  /** If the first poll fails too, the refusal was not about WebSockets, and the fallback ends with the failure. */
+  onPolled(isAnswered: boolean): void {
+    if (this.#fallbackReason === null) return;
+    if (isAnswered) this.#options.port.onFallback?.(this.#fallbackReason);
+    else this.#dueMs = Number.NEGATIVE_INFINITY;
+    this.#fallbackReason = null;
+  }
+
+  async run(): Promise<'left' | 'must-poll'> {
+    const { attempts, port, clock } = this.#options;
+    const nextSeq = (): number => ++this.#seq;
+    const onAnswered = (): void => this.#endTurn?.();
+    try {
+      while (!attempts.hasEnded) {
+        const openedMs = clock.monotonic();
+        const end = await new Promise<StreamEnd>(
+          (onEnd) => new Stream({ attempts, port, clock, nextSeq, onAnswered, onEnd }),
+        );
+        if (end.how === 'left') break;
+        if (end.isAnswered && clock.monotonic() - openedMs >= STABLE_MS) this.#failures = 0;
+        if (end.isAnswered) this.#answeredProbes = 0;
+        this.#unanswered = end.isAnswered ? 0 : this.#unanswered + 1;
+        this.#dueMs = openedMs + STABLE_MS;
+        const delayMs = end.how === 'renew' ? 0 : await this.#onFailure(end);
+        if (delayMs === null) return 'must-poll';
+        await this.#awaitTurn(delayMs);
+        if (attempts.isLeaving && attempts.size === 0) return 'must-poll';
+      }
+      return 'left';
+    } finally {
+      this.#endTurn?.();
     }
-    return 'left';
-  }
-}
-
-interface SentLine {
-  readonly seq: number;
-  readonly sentMs: number;
-  readonly isLeaving: boolean;
-  readonly length: number;
-  readonly reports: Reports | null;
-}
-
-class Stream {
-  readonly #attempts: Attempts;
-  readonly #port: StreamPort;
-  readonly #clock: Clock;
-  readonly #nextSeq: () => number;
-  readonly #onEnd: (end: StreamEnd) => void;
-  readonly #lines: LineStream;
-  /** The newest line that the server has applied; null before the first response line. */
-  #applied: SentLine | null = null;
-  readonly #unacknowledged: SentLine[] = [];
-  #unacknowledgedLength = 0;
-  #state: 'open' | 'moving' | 'ended' = 'open';
-  #isFlushDue = false;
-  #hasSentSinceTick = false;
-  #silentTicks = 0;
-  #tickTimer: Timer;
-
-  constructor(
-    attempts: Attempts,
-    port: StreamPort,
-    clock: Clock,
-    nextSeq: () => number,
-    onEnd: (end: StreamEnd) => void,
-  ) {
-    this.#attempts = attempts;
-    this.#port = port;
-    this.#clock = clock;
-    this.#nextSeq = nextSeq;
-    this.#onEnd = onEnd;
-    this.#lines = port.open({ onLine: (line) => this.#onLine(line), onEnd: (how) => this.#onResponseEnd(how) });
-    this.#tickTimer = clock.after(TICK_MS, () => this.#tick());
-    attempts.onChange = (change) => this.#onChange(change);
-    const members = JSON.stringify({ ...attempts.identity, place: attempts.place }).slice(1, -1);
-    this.#send(attempts.reportAll(), `,${members}`);
   }
 
-  #onChange(change: Change): void {
-    if (change === 'end') this.#abort('left');
-    else if (change !== 'output') this.#flushSoon();
+  /** Returns the delay before the next stream, or null if the worker should poll. */
+  async #onFailure({ how, isAnswered, status, retryAfterMs = 0, problem }: StreamEnd): Promise<number | null> {
+    const { attempts, probe, onFailure } = this.#options;
+    if (attempts.isLeaving) return null;
+    if (how === 'refused') {
+      if (status !== undefined) return this.#fallBack(`was refused with status ${status}`);
+      return this.#unanswered > 1 ? this.#fallBack(`was refused (${problem ?? 'invalid response'})`) : null;
+    }
+    if (problem !== undefined || retryAfterMs > 0) {
+      // The server is reachable but cannot serve the worker now, and a poll would add to its load.
+      this.#unanswered = 0;
+      if (!isAnswered)
+        onFailure(new CodedError('no-leader', problem ?? `the server is unavailable (status ${status})`));
+    } else if (this.#answeredProbes >= PROBES_MAX) return this.#fallBack('gets no response');
+    else if (this.#unanswered >= UNANSWERED_MAX || this.#answeredProbes > 0 || attempts.place === null) {
+      const outcome = await probe();
+      this.#answeredProbes = outcome === 'answered' ? this.#answeredProbes + 1 : 0;
+      if (outcome !== 'failed') return outcome === 'answered' ? 0 : null;
+    }
+    return this.#backOff(retryAfterMs);
   }
 
-  /** All attempts that end in one turn of the event loop share a line. */
-  #flushSoon(): void {
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    this.#port.soon(() => {
-      this.#isFlushDue = false;
-      this.#flush();
+  #backOff(retryAfterMs: number): number {
+    const { attempts, port } = this.#options;
+    const isIdle = attempts.size === 0;
+    const { firstMs, maxMs } = isIdle ? IDLE_BACKOFF : BUSY_BACKOFF;
+    const limitMs = Math.min(firstMs * 2 ** this.#failures, maxMs);
+    this.#failures += 1;
+    if (isIdle) return Math.min(retryAfterMs, RETRY_AFTER_MS_MAX) + port.random() * limitMs;
+    return this.#failures === 1 ? 0 : limitMs;
+  }
+
+  #fallBack(reason: string): null {
+    this.#dueMs = this.#options.clock.monotonic() + FALLBACK_MS;
+    this.#fallbackReason = reason;
+    return null;
+  }
+
+  /** Waits for the delay and then, if idle, for other workers' reconnections. Closing the worker ends the wait. */
+  #awaitTurn(delayMs: number): Promise<void> {
+    const { attempts, port, clock } = this.#options;
+    this.#endTurn?.();
+    return new Promise((resolve) => {
+      if (attempts.isLeaving) return resolve();
+      const enter = (): void => {
+        if (attempts.size > 0 || port.reconnections === undefined) resolve();
+        else this.#endTurn = port.reconnections.enter(resolve);
+      };
+      const timer = delayMs > 0 ? clock.after(delayMs, enter) : undefined;
+      if (timer === undefined) enter();
+      attempts.onChange = () => {
+        if (!attempts.isLeaving) return;
+        timer?.cancel();
+        resolve();
+      };
     });
-  }
-
-  get #isCongested(): boolean {
-    return this.#unacknowledgedLength > UNACKNOWLEDGED_CHARACTERS_MAX;
-  }
-
-  #flush(): void {
-    if (this.#state !== 'open') return;
-    this.#send(this.#attempts.hasChanges && !this.#isCongested ? this.#attempts.reportChanges() : null);
-  }
-
-  #send(reports: Reports | null, members = ''): void {
-    const seq = this.#nextSeq();
-    const { isLeaving, hasChanges } = this.#attempts;
-    const runs = reports === null ? '' : `,"runs":${reports.json}`;
-    const line = `{"seq":${seq}${members}${runs}${isLeaving ? ',"leaving":true' : ''}}\n`;
-    this.#unacknowledged.push({ seq, sentMs: this.#clock.monotonic(), isLeaving, length: line.length, reports });
-    this.#unacknowledgedLength += line.length;
-    this.#hasSentSinceTick = true;
-    this.#lines.write(line);
-    if (hasChanges && !this.#isCongested) this.#flushSoon();
-  }
-
-  #tick(): void {
-    this.#tickTimer = this.#clock.after(TICK_MS, () => this.#tick());
-    this.#silentTicks += 1;
-    const isLeaseAtRisk =
-      this.#silentTicks >= LEASED_SILENT_TICKS_MAX && this.#attempts.some(({ isRetriedIfLost }) => isRetriedIfLost);
-    if (isLeaseAtRisk || this.#silentTicks >= SILENT_TICKS_MAX) return this.#onResponseEnd('unavailable');
-    if (this.#state === 'open' && this.#applied !== null && this.#lines.isOutdated) {
-      // The server then ends the response, so the worker does not count as away.
-      this.#state = 'moving';
-      this.#lines.end();
-    }
-    const isIdle = !this.#hasSentSinceTick;
-    this.#hasSentSinceTick = false;
-    if (isIdle || this.#attempts.hasChanges) this.#flush();
-  }
-
-  #onLine(text: string): void {
-    if (this.#state === 'ended') return;
-    const line = parseLine(text);
-    if (typeof line === 'string') return this.#onResponseEnd(line);
-    this.#silentTicks = 0;
-    const wasCongested = this.#isCongested;
-    for (
-      let sent = this.#unacknowledged[0];
-      sent !== undefined && sent.seq <= line.seq;
-      sent = this.#unacknowledged[0]
-    ) {
-      this.#applied = sent;
-      this.#unacknowledged.shift();
-      this.#unacknowledgedLength -= sent.length;
-    }
-    if (this.#applied === null) return this.#onResponseEnd('refused');
-    // A task is sent once per stream, so one that has expired comes again only on the next.
-    if (!this.#attempts.apply(line, this.#applied.sentMs)) return this.#abort('renew');
-    if (wasCongested && !this.#isCongested) this.#flushSoon();
-  }
-
-  #onResponseEnd(how: 'clean' | 'refused' | 'unavailable'): void {
-    if (this.#state === 'ended') return;
-    if (how === 'unavailable') this.#lines.failOver();
-    if (this.#applied === null) return this.#abort('unanswered');
-    if (how !== 'clean') return this.#abort('failed');
-    if (this.#state === 'open') this.#lines.end();
-    this.#end(this.#applied.isLeaving && this.#attempts.size === 0 ? 'left' : 'renew');
-  }
-
-  #abort(end: StreamEnd): void {
-    if (this.#state === 'ended') return;
-    this.#lines.destroy();
-    this.#end(end);
-  }
-
-  #end(end: StreamEnd): void {
-    this.#state = 'ended';
-    this.#tickTimer.cancel();
-    for (const { reports } of this.#unacknowledged.toReversed()) reports?.undo();
-    this.#onEnd(end);
-  }
-}
-
-/** Returns how the stream ends if the line is not an answer. The poll that follows gets the same error. */
-function parseLine(text: string): WrittenAnswerLine | 'refused' | 'unavailable' {
-  try {
-    const line = JSON.parse(text) as WrittenAnswerLine & { readonly problem?: { readonly status: number } };
-    if (line.problem !== undefined) return line.problem.status === 503 ? 'unavailable' : 'refused';
-    return Array.isArray(line.start) && Array.isArray(line.stop) && Array.isArray(line.done) ? line : 'refused';
-  } catch {
-    return 'refused';
   }
 }
