@@ -13,6 +13,7 @@ import type { Task } from './port.ts';
 const OUTPUT_CHARACTERS_MAX = 256_000;
 const SUCCEEDED = '"ended":true';
 const WITH_RESULT = `${SUCCEEDED},"result":`;
+const OWNER = Symbol('attempt');
 
 export class Attempt {
   readonly execution: string;
@@ -83,32 +84,25 @@ export class Attempt {
     return this.#controller;
   }
 
-  #contextOf({
-    execution,
-    run,
-    job,
-    attempt,
-    fence,
-    scheduled_at,
-    event,
-    parents,
-    workflow,
-    batch,
-    headers,
-  }: Task): WorkContext {
-    const self = this;
-    return {
+  /** Shared, because an object literal with a getter of its own is slower to create. */
+  static readonly #signal: PropertyDescriptor = {
+    configurable: true,
+    enumerable: true,
+    get(this: { readonly [OWNER]: Attempt }) {
+      return this[OWNER].#control().signal;
+    },
+  };
+
+  #contextOf(task: Task): WorkContext {
+    const { execution, run, job, attempt, fence, scheduled_at, event, parents, workflow, batch, headers } = task;
+    const context: { -readonly [Name in keyof WorkContext]?: WorkContext[Name] } = {
       execution,
       run,
       job,
       attempt,
       fence,
       scheduled_at,
-      ...(event === undefined ? {} : { event }),
       parents,
-      ...(workflow === undefined ? {} : { workflow }),
-      ...(batch === undefined ? {} : { batch }),
-      ...(headers === undefined ? {} : { headers }),
       log: (...values) => {
         this.#print(`${format(...values)}\n`);
         this.#onChange(this);
@@ -119,10 +113,13 @@ export class Attempt {
       },
       fail: failWork,
       snooze: snoozeWork,
-      get signal() {
-        return self.#control().signal;
-      },
     };
+    if (event !== undefined) context.event = event;
+    if (workflow !== undefined) context.workflow = workflow;
+    if (batch !== undefined) context.batch = batch;
+    if (headers !== undefined) context.headers = headers;
+    Object.defineProperty(context, OWNER, { value: this });
+    return Object.defineProperty(context, 'signal', Attempt.#signal) as WorkContext;
   }
 
   /** Drops the oldest output if it is produced faster than it can be sent. */
