@@ -33,6 +33,11 @@ export const SUITES = {
     command: `${filesOf('clients')} && node scripts/generated-client.mjs`,
     debian: ['postgresql', 'python3-venv'],
   },
+  proxies: {
+    about: 'workers and producers behind nginx, HAProxy and Caddy',
+    command: filesOf('proxies'),
+    debian: ['caddy', 'haproxy', 'nginx'],
+  },
   chaos: {
     about: 'real clusters under faults',
     command: `${filesOf('chaos')} && node dist/test/chaos/main.js --minutes 5`,
