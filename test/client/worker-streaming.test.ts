@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { WrittenWorkerCall } from '../../src/api/workers/definitions.ts';
 import { CodedError } from '../../src/base/errors.ts';
+import { ConnectLimit } from '../../src/client/work/connect-limit.ts';
 import type { Heartbeat, StreamListener, WorkerPort } from '../../src/client/work/port.ts';
-import { Reconnections } from '../../src/client/work/reconnections.ts';
 import { type Work, type WorkContext, Worker } from '../../src/client/worker.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
@@ -61,7 +61,7 @@ async function settle() {
   for (let turns = 0; turns < 3; turns += 1) await turn();
 }
 
-async function startWorker(work: Work, heartbeat?: Heartbeat, reconnections = new Reconnections()) {
+async function startWorker(work: Work, heartbeat?: Heartbeat, limits = {}) {
   const network = { opens: true, answersPolls: true };
   const fallbacks: string[] = [];
   const clock = new VirtualClock();
@@ -80,7 +80,7 @@ async function startWorker(work: Work, heartbeat?: Heartbeat, reconnections = ne
       open: (listener) => streams[streams.push(new FakeStream(listener, network.opens)) - 1] as FakeStream,
       soon: setImmediate,
       random: () => 0.999,
-      reconnections,
+      ...limits,
       onFallback: (reason) => void fallbacks.push(reason),
     },
     ...(heartbeat === undefined ? {} : { heartbeat }),
@@ -266,8 +266,18 @@ test('an idle worker backs off from an unavailable server without polling, and h
   assert.deepEqual([delays, polls], [[500, 1_000, 2_000, 4_000, 5_000, 5_000, 8_000], []]);
 });
 
+test('workers that start together wait for a turn to connect', async () => {
+  const shared = { starts: new ConnectLimit(1) };
+  const [one, two] = [await startWorker(forever, undefined, shared), await startWorker(forever, undefined, shared)];
+  assert.equal(two.streams.length, 0);
+
+  await one.first.close('refused', { status: 426 });
+
+  assert.equal(two.streams.length, 1);
+});
+
 test('two idle workers of a client reconnect at a time; busy and closing workers do not wait', async () => {
-  const shared = new Reconnections();
+  const shared = { reconnections: new ConnectLimit(2) };
   const workers = await Promise.all(Array.from({ length: 6 }, () => startWorker(forever, undefined, shared)));
   const counts = () => workers.map(({ streams }) => streams.length);
 

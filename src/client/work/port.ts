@@ -2,7 +2,7 @@
 import type { WrittenWorkerAnswer, WrittenWorkerCall } from '../../api/workers/definitions.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
-import type { Reconnections } from './reconnections.ts';
+import type { ConnectLimit } from './connect-limit.ts';
 
 export type Task = WrittenWorkerAnswer['start'][number];
 export type Identity = Pick<WrittenWorkerCall, 'worker' | 'jobs' | 'name' | 'slots' | 'tags'>;
@@ -27,8 +27,9 @@ export interface StreamPort {
   /** Calls `run` once the current turn of the event loop has ended. */
   soon(run: () => void): void;
   readonly random: Random;
-  /** Shared by the workers of a client. */
-  readonly reconnections?: Reconnections;
+  /** Shared by the workers of a client. `starts` applies to a worker's first stream, and to the first after polling. */
+  readonly starts?: ConnectLimit;
+  readonly reconnections?: ConnectLimit;
   /** Polls work, but streams do not. */
   onFallback?(reason: string): void;
 }

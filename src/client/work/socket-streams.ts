@@ -1,13 +1,14 @@
 /** The streams of one client's workers, each on its own WebSocket. */
 import type { Client, HttpEndpoint } from '../client.ts';
 import { ClientSocket } from '../socket.ts';
+import { ConnectLimit } from './connect-limit.ts';
 import type { LineStream, StreamListener, StreamPort } from './port.ts';
-import { Reconnections } from './reconnections.ts';
 
 export type Endpoints = NonNullable<Client['endpoints']>;
 
 export class SocketStreams implements StreamPort {
-  readonly reconnections = new Reconnections();
+  readonly starts = new ConnectLimit(32);
+  readonly reconnections = new ConnectLimit(2);
   readonly random = Math.random;
   readonly #endpoints: Endpoints;
   readonly #warn: (text: string) => void;

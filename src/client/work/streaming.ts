@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { Attempts } from './attempts.ts';
+import type { ConnectLimit } from './connect-limit.ts';
 import type { StreamPort } from './port.ts';
 import { Stream, type StreamEnd } from './stream.ts';
 
@@ -60,7 +61,9 @@ export class Streaming {
     const nextSeq = (): number => ++this.#seq;
     const onAnswered = (): void => this.#endTurn?.();
     try {
+      if (port.starts !== undefined) await this.#awaitTurn(0, port.starts);
       while (!attempts.hasEnded) {
+        if (attempts.isLeaving && attempts.size === 0) return 'must-poll';
         const openedMs = clock.monotonic();
         const end = await new Promise<StreamEnd>(
           (onEnd) => new Stream({ attempts, port, clock, nextSeq, onAnswered, onEnd }),
@@ -72,8 +75,7 @@ export class Streaming {
         this.#dueMs = openedMs + STABLE_MS;
         const delayMs = end.how === 'renew' ? 0 : await this.#onFailure(end);
         if (delayMs === null) return 'must-poll';
-        await this.#awaitTurn(delayMs);
-        if (attempts.isLeaving && attempts.size === 0) return 'must-poll';
+        await this.#awaitTurn(delayMs, port.reconnections);
       }
       return 'left';
     } finally {
@@ -119,15 +121,15 @@ export class Streaming {
     return null;
   }
 
-  /** Waits for the delay and then, if idle, for other workers' reconnections. Closing the worker ends the wait. */
-  #awaitTurn(delayMs: number): Promise<void> {
-    const { attempts, port, clock } = this.#options;
+  /** Waits for the delay and then, if idle, for a turn to connect. Closing the worker ends the wait. */
+  #awaitTurn(delayMs: number, limit: ConnectLimit | undefined): Promise<void> {
+    const { attempts, clock } = this.#options;
     this.#endTurn?.();
     return new Promise((resolve) => {
       if (attempts.isLeaving) return resolve();
       const enter = (): void => {
-        if (attempts.size > 0 || port.reconnections === undefined) resolve();
-        else this.#endTurn = port.reconnections.enter(resolve);
+        if (attempts.size > 0 || limit === undefined) resolve();
+        else this.#endTurn = limit.enter(resolve);
       };
       const timer = delayMs > 0 ? clock.after(delayMs, enter) : undefined;
       if (timer === undefined) enter();
