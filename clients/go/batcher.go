@@ -53,10 +53,13 @@ func (c *Client) enqueue(ctx context.Context, queue string, runs [][]byte, call 
 	}
 	call.method, call.path = http.MethodPost, path+"/runs"
 	call.body = slices.Concat([]byte(`{"runs":[`), bytes.Join(runs, []byte(",")), []byte("]}"))
+	sequence := c.sequences.take(queue)
+	call.queue, call.id = queue, sequence.key()
 	reply, err := c.retry(ctx, call)
 	if err != nil {
 		return nil, err
 	}
+	c.sequences.putBack(queue, sequence)
 	var answer struct {
 		Runs []runOutcome `json:"runs"`
 	}

@@ -31,7 +31,8 @@ type Config struct {
 	// TLS configures HTTPS connections, for example with a private CA. It cannot be combined with HTTPClient.
 	TLS *tls.Config
 	// HTTPClient sends the requests. Its Timeout is ignored, because workers keep a request open, and so is its
-	// CheckRedirect: redirects are not followed.
+	// CheckRedirect: redirects are not followed. Frequent enqueues share a WebSocket only if its Transport is an
+	// [*http.Transport]: any other RoundTripper sees each request.
 	HTTPClient *http.Client
 	// Logger receives server warnings and the problems that workers recover from. Default: [slog.Default].
 	Logger *slog.Logger
@@ -49,6 +50,11 @@ type Client struct {
 	caller   string
 	logger   *slog.Logger
 	retryFor time.Duration
+	// Has an element for each idle worker that is reconnecting.
+	reconnections chan struct{}
+	// By server. Empty with a custom RoundTripper, which may sign, trace or fake each request.
+	streams   map[string]*requestStream
+	sequences sequences
 
 	mu sync.Mutex
 	// The queues for which an enqueue request is in flight.
@@ -85,16 +91,24 @@ func NewClient(config Config) (*Client, error) {
 	if config.TLS != nil && config.HTTPClient != nil {
 		return nil, errors.New("carillon: TLS and HTTPClient cannot be used together")
 	}
-	return &Client{
-		servers:  servers,
-		http:     httpClient(config),
-		ownsHTTP: config.HTTPClient == nil,
-		token:    token,
-		caller:   config.Caller,
-		logger:   cmp.Or(config.Logger, slog.Default()),
-		retryFor: cmp.Or(config.RetryFor, 30*time.Second),
-		batchers: map[string]*batcher{},
-	}, nil
+	client := &Client{
+		servers:       servers,
+		http:          httpClient(config),
+		ownsHTTP:      config.HTTPClient == nil,
+		token:         token,
+		caller:        config.Caller,
+		logger:        cmp.Or(config.Logger, slog.Default()),
+		retryFor:      cmp.Or(config.RetryFor, 30*time.Second),
+		reconnections: make(chan struct{}, reconnectionsMax),
+		batchers:      map[string]*batcher{},
+		streams:       map[string]*requestStream{},
+	}
+	if _, isStandard := cmp.Or(client.http.Transport, http.DefaultTransport).(*http.Transport); isStandard {
+		for _, server := range servers.urls {
+			client.streams[server] = &requestStream{client: client, server: server}
+		}
+	}
+	return client, nil
 }
 
 func httpClient(config Config) *http.Client {
@@ -110,7 +124,7 @@ func httpClient(config Config) *http.Client {
 			// Servers close idle connections after 72 s.
 			IdleConnTimeout: time.Minute,
 			// Over HTTP/2 a cancelled request leaves its connection open, so retries would reuse a dead one.
-			HTTP2: &http.HTTP2Config{SendPingTimeout: silenceTimeout, PingTimeout: silenceTimeout},
+			HTTP2: &http.HTTP2Config{SendPingTimeout: failoverTimeout, PingTimeout: failoverTimeout},
 		}
 	}
 	client.Timeout = 0
@@ -122,6 +136,9 @@ func httpClient(config Config) *http.Client {
 // Close closes the client's idle connections, unless they belong to Config.HTTPClient. Calls and workers end with
 // their own contexts.
 func (c *Client) Close() {
+	for _, stream := range c.streams {
+		stream.closeIdle()
+	}
 	if c.ownsHTTP {
 		c.http.CloseIdleConnections()
 	}

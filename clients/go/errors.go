@@ -83,6 +83,12 @@ func isFromProxy(err error) bool {
 	return errors.As(err, &problem) && problem.Code == ""
 }
 
+// isFromServer reports whether the error is the response of a Carillon server.
+func isFromServer(err error) bool {
+	var problem *Error
+	return errors.As(err, &problem) && problem.Code != ""
+}
+
 // unavailable wraps a network error.
 func unavailable(cause error) error { return fmt.Errorf("%w: %w", ErrUnavailable, cause) }
 

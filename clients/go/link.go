@@ -5,14 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
+	"sync"
 	"time"
 )
 
 const (
-	// How long a worker polls before it tries the stream again.
-	pollingPeriod = 5 * time.Minute
-	idlePollWait  = 10 * time.Second
+	idlePollWait = 10 * time.Second
 	// Updates wait for the poll in flight, so it is short while attempts are running.
 	busyPollWait = 250 * time.Millisecond
 	// How long to wait for quick handlers before the next poll, so that their ends need not wait for it.
@@ -21,6 +21,10 @@ const (
 	pollTimeout = 3500 * time.Millisecond
 	// How often the log repeats that a worker is still failing.
 	warningInterval = time.Minute
+	// How many idle workers of a client reconnect at a time.
+	reconnectionsMax = 2
+	fallbackNote     = "carillon: the worker polls, because it cannot open a WebSocket: " +
+		"the server is older, or a proxy does not forward the Upgrade and Connection headers"
 )
 
 // link connects a session to the cluster: through a stream, or by polling where a proxy or an older server cannot
@@ -32,15 +36,16 @@ type link struct {
 	// Ends when the worker starts to leave.
 	leaving context.Context
 
-	// A worker starts with a poll, whose answer says whether the cluster supports streams.
-	streaming bool
-	// After a stream has proved unusable, when to try again.
+	// The next stream is not the worker's first.
+	reconnecting bool
+	// Why the last stream proved unusable, and when to try again.
+	refusal   error
 	pollUntil time.Time
 	// The last exchange was a successful poll.
 	polled bool
 	// Polling has worked where a stream did not, and no stream has worked since.
 	fellBack bool
-	// Consecutive streams without a first line, and consecutive failures of any kind.
+	// Consecutive streams that no Carillon server answered, and consecutive failures of any kind.
 	silentStreams, failures int
 	// When the last warning was logged, and its error code.
 	warnedAt time.Time
@@ -76,12 +81,21 @@ func (l *link) run(ctx context.Context) error {
 			}
 			sleep(ctx, l.client.backoff(failuresLeaving, time.Second))
 		case status.running+status.ended > 0:
-			sleep(l.leaving, l.client.backoff(l.failures, time.Second))
+			if l.failures > 1 {
+				sleep(l.leaving, l.client.backoff(l.failures, time.Second))
+			}
 		default:
-			sleep(l.leaving, l.client.backoff(l.failures, 3*time.Second))
+			sleep(l.leaving, idleBackoff(l.failures, err))
 		}
 	}
 	return nil
+}
+
+// idleBackoff uses full jitter, so that the workers of a failed server do not return together.
+func idleBackoff(failures int, err error) time.Duration {
+	var delayed delayedError
+	errors.As(err, &delayed)
+	return delayed.delay + rand.N(min(250*time.Millisecond<<min(failures, 10), 5*time.Second))
 }
 
 // isRejection reports whether retrying is pointless. While servers restart, their proxy can respond with any status.
@@ -99,7 +113,7 @@ func isMissingJob(err error) bool {
 
 // exchange runs one stream or one poll.
 func (l *link) exchange(ctx context.Context) error {
-	if !l.streaming {
+	if time.Now().Before(l.pollUntil) {
 		err := l.poll(ctx)
 		if l.polled = err == nil; err != nil && !l.fellBack {
 			// The stream was not the problem: the job is missing, or the server is down.
@@ -108,31 +122,53 @@ func (l *link) exchange(ctx context.Context) error {
 		return err
 	}
 	err := l.stream(ctx)
-	if errors.Is(err, errSilentStream) {
-		l.silentStreams++
-	} else {
-		l.silentStreams = 0
-	}
-	// An unknown route and a missing job both respond with 404. The first poll tells them apart.
-	if isUnsupported(err) || l.silentStreams >= 2 || (l.silentStreams > 0 && l.fellBack) {
-		l.streaming, l.polled = false, false
-		l.pollUntil, l.silentStreams = time.Now().Add(pollingPeriod), 0
+	if errors.Is(err, errNoUpgrade) {
+		// If a server has rejected the worker, the poll gets the same error.
+		l.refusal, l.pollUntil, l.polled, l.silentStreams = err, time.Now().Add(fallbackPeriod), false, 0
 		return nil
 	}
 	return err
 }
 
-func isUnsupported(err error) bool {
-	var problem *Error
-	if !errors.As(err, &problem) {
-		return false
+func (l *link) stream(ctx context.Context) error {
+	endTurn := l.awaitTurn()
+	defer endTurn()
+	server, timeout := l.client.servers.current(), openTimeout
+	if l.fellBack {
+		timeout = reopenTimeout
 	}
-	switch problem.Status {
-	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusLengthRequired, http.StatusNotImplemented:
-		return true
+	// Some proxies and transports drop an upgrade. That differs from an outage only in that plain requests work.
+	isReachable := l.fellBack || (l.silentStreams >= 2 && l.client.responds(l.leaving, server))
+	l.silentStreams++
+	opened := &stream{client: l.client, session: l.session, server: server, onAnswer: func() {
+		endTurn()
+		l.silentStreams, l.fellBack = 0, false
+		l.succeeded(ctx)
+	}}
+	err := opened.run(ctx, timeout)
+	switch {
+	case err == nil || ctx.Err() != nil || errors.Is(err, errNoUpgrade):
+		return err
+	case isFromServer(err):
+		l.silentStreams = 0
+	case l.silentStreams > 0 && isReachable:
+		return fmt.Errorf("%w: %v", errNoUpgrade, err)
 	}
-	// A proxy's own rejection of the stream must not end the worker.
-	return problem.Code == "" && problem.Status < 500
+	l.client.servers.failed(server, err)
+	return err
+}
+
+// awaitTurn holds an idle worker back while too many others are reconnecting.
+func (l *link) awaitTurn() (endTurn func()) {
+	if l.reconnecting && l.session.isIdle() {
+		select {
+		case l.client.reconnections <- struct{}{}:
+			return sync.OnceFunc(func() { <-l.client.reconnections })
+		case <-l.leaving.Done():
+		}
+	}
+	l.reconnecting = true
+	return func() {}
 }
 
 func (l *link) poll(ctx context.Context) error {
@@ -170,12 +206,11 @@ func (l *link) poll(ctx context.Context) error {
 	if err := reply.decode(&answer); err != nil {
 		return err
 	}
-	mustPoll := time.Now().Before(l.pollUntil)
-	if mustPoll && !l.fellBack {
+	if !l.fellBack {
 		l.fellBack = true
-		l.logger.InfoContext(ctx, "carillon: the worker polls, because its stream does not reach the server")
+		l.logger.InfoContext(ctx, fallbackNote, "cause", l.refusal)
 	}
-	answer.Seq, l.streaming = seq, answer.Stream && !mustPoll
+	answer.Seq = seq
 	l.succeeded(ctx)
 	l.session.apply(answer)
 	return nil

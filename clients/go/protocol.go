@@ -56,9 +56,7 @@ type workerAnswer struct {
 	Stop    []string     `json:"stop"`
 	Done    []string     `json:"done"`
 	ValidMs int64        `json:"valid_ms"`
-	// In the answer to a poll: the cluster supports streams.
-	Stream  bool   `json:"stream"`
-	Problem *Error `json:"problem"`
+	Problem *Error       `json:"problem"`
 }
 
 type assignment struct {

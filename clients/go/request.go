@@ -24,6 +24,8 @@ const (
 type request struct {
 	method, path string
 	body         []byte
+	// Set for an enqueue request, which a stream can carry.
+	queue string
 	// The idempotency key; random if empty.
 	id string
 	// How long the server may hold the request, in addition to the usual timeout.
@@ -102,10 +104,23 @@ func sleep(ctx context.Context, delay time.Duration) bool {
 func (c *Client) send(ctx context.Context, call request, timeout time.Duration) (reply *response, err error) {
 	server := c.servers.current()
 	defer func() {
-		if ctx.Err() == nil && (errors.Is(err, ErrUnavailable) || isFromProxy(err)) {
-			c.servers.skip(server)
+		if ctx.Err() == nil && err != nil {
+			c.servers.failed(server, err)
 		}
 	}()
+	stream := c.streams[server]
+	if stream == nil || call.queue == "" {
+		return c.sendPlain(ctx, server, call, timeout)
+	}
+	if reply, err = stream.send(ctx, call, timeout); errors.Is(err, errNotStreamed) {
+		if reply, err = c.sendPlain(ctx, server, call, timeout); err == nil {
+			stream.countRequest()
+		}
+	}
+	return reply, err
+}
+
+func (c *Client) sendPlain(ctx context.Context, server string, call request, timeout time.Duration) (*response, error) {
 	// The cause keeps this timeout apart from the caller's context.DeadlineExceeded.
 	try, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
 	defer cancel()
@@ -140,9 +155,7 @@ func (c *Client) open(server string, request *http.Request) (*http.Response, err
 	if err != nil {
 		return nil, unavailable(err)
 	}
-	if opened.Header.Get("Carillon-Leader") == "false" {
-		c.searchLeader()
-	}
+	c.observe(opened.Header)
 	if opened.StatusCode < 300 {
 		return opened, nil
 	}

@@ -23,13 +23,17 @@ const (
 type servers struct {
 	urls []string
 
-	mu         sync.Mutex
-	index      int
+	mu    sync.Mutex
+	index int
+	// The current server was the leader at the last search.
+	isLeader   bool
 	searchedAt time.Time
+	// See nextFailure.
+	failures map[string]chan struct{}
 }
 
 func parseServers(addresses []string) (*servers, error) {
-	s := &servers{}
+	s := &servers{failures: map[string]chan struct{}{}}
 	for address := range strings.SplitSeq(strings.Join(addresses, ","), ",") {
 		address = strings.TrimSpace(address)
 		if address == "" {
@@ -54,19 +58,42 @@ func (s *servers) current() string {
 	return s.urls[s.index]
 }
 
-// skip moves on from a server that has failed, unless a concurrent request has done so already.
-func (s *servers) skip(server string) {
+// failed moves on from a server if another might do better, unless a concurrent request has done so already.
+func (s *servers) failed(server string, err error) {
+	if !errors.Is(err, ErrUnavailable) && !isFromProxy(err) {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.urls[s.index] == server {
-		s.index = (s.index + 1) % len(s.urls)
+		s.index, s.isLeader = (s.index+1)%len(s.urls), false
+	}
+	if failure := s.failures[server]; failure != nil && !isFromServer(err) {
+		close(failure)
+		delete(s.failures, server)
 	}
 }
 
-func (s *servers) use(index int) {
+// nextFailure returns a channel that is closed when a request gets no response from the server.
+func (s *servers) nextFailure(server string) <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.index = index
+	if s.failures[server] == nil {
+		s.failures[server] = make(chan struct{})
+	}
+	return s.failures[server]
+}
+
+func (s *servers) use(index int, isLeader bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.index, s.isLeader = index, isLeader
+}
+
+func (s *servers) hasOtherLeader(server string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.isLeader && s.urls[s.index] != server
 }
 
 // claimSearch reports whether a search for the leader is due, and records that it starts.
@@ -97,25 +124,27 @@ func (c *Client) findLeader(ctx context.Context) error {
 		}()
 	}
 	var failures []error
+	var follower int
 	var patience <-chan time.Time
 	for range c.servers.urls {
 		select {
 		case <-patience:
+			c.servers.use(follower, false)
 			return nil
 		case result := <-probes:
 			switch {
 			case result.err != nil:
 				failures = append(failures, result.err)
 			case result.status == http.StatusOK:
-				c.servers.use(result.index)
+				c.servers.use(result.index, true)
 				return nil
 			case patience == nil:
-				c.servers.use(result.index)
-				patience = time.After(leaderWait)
+				follower, patience = result.index, time.After(leaderWait)
 			}
 		}
 	}
 	if patience != nil {
+		c.servers.use(follower, false)
 		return nil
 	}
 	return unavailable(errors.Join(failures...))
@@ -134,6 +163,21 @@ func (c *Client) probe(ctx context.Context, server string) (status int, err erro
 	// Reading the body lets the connection be reused.
 	_, err = io.Copy(io.Discard, io.LimitReader(response.Body, responseBytesMax))
 	return response.StatusCode, err
+}
+
+// responds reports whether a plain request reaches the server.
+func (c *Client) responds(ctx context.Context, server string) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	status, err := c.probe(ctx, server)
+	return err == nil && (status == http.StatusOK || status == http.StatusNotFound)
+}
+
+// observe starts a search for the leader if a follower has responded.
+func (c *Client) observe(header http.Header) {
+	if header.Get("Carillon-Leader") == "false" {
+		c.searchLeader()
+	}
 }
 
 // searchLeader looks for the leader in the background, unless it has done so recently.

@@ -34,9 +34,10 @@ type session struct {
 	updated      []*execution
 	started      map[string]bool
 	startedOrder []string
-	place        string
-	seq          int64
-	acknowledged int64
+	// The place in the last answer, and the last one that was sent.
+	place, sentPlace string
+	seq              int64
+	acknowledged     int64
 	// When the calls from the acknowledged one on were sent. The last entry belongs to seq.
 	sentAt  []time.Time
 	leaving bool
@@ -114,7 +115,7 @@ func (s *session) firstCall() workerCall {
 		s.markUpdated(e)
 	}
 	call, reported := s.takeUpdates()
-	call.workerIdentity, call.Place = &s.identity, s.place
+	call.workerIdentity, call.Place, s.sentPlace = &s.identity, s.place, s.place
 	for id, e := range s.executions {
 		if !reported[e] {
 			call.Runs = append(call.Runs, mustMarshal(report{Execution: id}))
@@ -128,6 +129,9 @@ func (s *session) nextCall() workerCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	call, _ := s.takeUpdates()
+	if s.place != s.sentPlace {
+		call.Place, s.sentPlace = s.place, s.place
+	}
 	return call
 }
 
@@ -319,6 +323,12 @@ func (s *session) status() sessionStatus {
 		}
 	}
 	return status
+}
+
+func (s *session) isIdle() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.executions) == 0
 }
 
 // hasLeft reports whether a server knows that the worker is leaving, and no attempts remain.

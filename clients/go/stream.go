@@ -1,126 +1,192 @@
 package carillon
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"runtime"
+	"sync"
 	"time"
 )
 
 const (
 	// Heartbeats also carry buffered output and progress.
-	heartbeatInterval = 500 * time.Millisecond
-	// Servers write a line at least every two seconds.
-	silenceTimeout = 5 * time.Second
-	// For the first line of a stream where streams have not worked so far, so that trying does not cost any lease.
-	retryStreamTimeout = 2 * time.Second
-	lineBytesMax       = 16 << 20
+	heartbeatInterval     = 500 * time.Millisecond
+	idleHeartbeatInterval = 5 * time.Second
+	// How long a server may stay silent after it was sent a line.
+	answerTimeout = 3500 * time.Millisecond
+	// For the handshake and the first answer.
+	openTimeout = 5 * time.Second
+	// The same where streams have not worked so far, so that trying does not cost any lease.
+	reopenTimeout = 2 * time.Second
+	// For the first answer to a worker without attempts, because servers admit those at a bounded rate.
+	admissionTimeout = 30 * time.Second
+	// A worker that gets more tasks in a second moves to the leader.
+	busyTasks = 20
 )
 
-var (
-	errSilentStream = errors.New("the stream has no first line")
-	errSilence      = errors.New("the server has stopped responding")
-)
+var errSilence = errors.New("the server has stopped responding")
 
-// stream exchanges lines with one server, in both directions at once. It returns nil if the next stream can be opened
-// immediately.
-func (l *link) stream(parent context.Context) (err error) {
-	server := l.client.servers.current()
+// stream exchanges a worker's lines with one server, over one WebSocket.
+type stream struct {
+	client  *Client
+	session *session
+	server  string
+	// Called after each answer.
+	onAnswer func()
+
+	socket *socket
+	// Tells the writer that an answer has arrived, which may change when the next line is due.
+	answered chan struct{}
+	// Closed to make the writer end the stream cleanly.
+	moving   chan struct{}
+	watchdog watchdog
+	// The number of tasks since countedAt.
+	tasks     int
+	countedAt time.Time
+}
+
+// run returns nil if the next stream can be opened immediately.
+func (s *stream) run(parent context.Context, timeout time.Duration) (err error) {
 	ctx, cancel := context.WithCancelCause(parent)
-	timeout := silenceTimeout
-	if l.fellBack {
-		timeout = retryStreamTimeout
-	}
-	watchdog := time.AfterFunc(timeout, func() { cancel(errSilence) })
-	body, lines := io.Pipe()
-	// The HTTP client does not return while it is reading the request body.
-	context.AfterFunc(ctx, func() { lines.Close() })
-	first := l.session.firstCall()
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
-		l.writeLines(ctx, lines, first)
-	}()
-	hasLine := false
+	s.answered, s.moving = make(chan struct{}, 1), make(chan struct{})
+	s.watchdog.start(timeout, func() { cancel(errSilence) })
+	var writer sync.WaitGroup
 	defer func() {
 		if errors.Is(err, ErrUnavailable) && errors.Is(context.Cause(ctx), errSilence) {
-			if err = unavailable(errSilence); !hasLine {
-				err = unavailable(errSilentStream)
-			}
+			err = unavailable(errSilence)
 		}
-		if errors.Is(err, ErrUnavailable) && parent.Err() == nil {
-			l.client.servers.skip(server)
-		}
-		watchdog.Stop()
 		cancel(nil)
-		<-written
+		writer.Wait()
+		s.watchdog.clear()
 	}()
+	if s.socket, err = s.client.upgrade(ctx, s.server, "/v1/work/stream"); err != nil {
+		return err
+	}
+	first := s.session.firstCall()
+	if len(first.Runs) == 0 && !first.Leaving {
+		s.watchdog.clear()
+		s.watchdog.expect(admissionTimeout)
+	}
+	writer.Go(func() { s.writeLines(ctx, first) })
+	return s.readAnswers(first.Place)
+}
 
-	request, err := l.client.newRequest(ctx, http.MethodPost, server+"/v1/work/stream", body)
-	if err != nil {
-		return err
-	}
-	request.ContentLength = -1
-	request.Header.Set("Content-Type", "application/x-ndjson")
-	response, err := l.client.open(server, request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	// Closing the body may wait for the request to end.
-	defer lines.Close()
-	scanner := bufio.NewScanner(response.Body)
-	scanner.Buffer(nil, lineBytesMax)
-	for scanner.Scan() {
-		if len(scanner.Bytes()) == 0 {
-			continue
-		}
+func (s *stream) readAnswers(place string) error {
+	for hasAnswer, isMoving := false, false; ; hasAnswer = true {
 		var answer workerAnswer
-		if err := json.Unmarshal(scanner.Bytes(), &answer); err != nil {
-			return unavailable(fmt.Errorf("reading the stream: %w", errors.Join(scanner.Err(), err)))
+		line, err := s.socket.read()
+		if err == nil {
+			err = json.Unmarshal(line, &answer)
 		}
-		if answer.Problem != nil {
+		switch {
+		case errors.Is(err, errClosedNormally) && hasAnswer:
+			return nil
+		case err != nil:
+			return unavailable(fmt.Errorf("reading the stream: %w", err))
+		case answer.Problem != nil:
 			return answer.Problem
 		}
-		watchdog.Reset(silenceTimeout)
-		hasLine, l.fellBack = true, false
-		inTime := l.session.apply(answer)
-		l.succeeded(ctx)
+		if !isMoving {
+			s.watchdog.clear()
+		}
+		inTime := s.session.apply(answer)
+		s.onAnswer()
 		// The next stream gets the tasks that came too late again.
-		if !inTime || l.session.hasLeft() {
+		if !inTime || s.session.hasLeft() {
 			return nil
 		}
+		if answer.Place != place {
+			place = answer.Place
+			s.session.signal()
+		}
+		if !isMoving && s.shouldMove(len(answer.Start)) {
+			isMoving = true
+			s.watchdog.expect(answerTimeout)
+			close(s.moving)
+		}
+		select {
+		case s.answered <- struct{}{}:
+		default:
+		}
 	}
-	if err := scanner.Err(); err != nil {
-		return unavailable(fmt.Errorf("reading the stream: %w", err))
+}
+
+// shouldMove counts tasks, and reports whether the worker is busy and another server is the leader.
+func (s *stream) shouldMove(tasks int) bool {
+	if time.Since(s.countedAt) >= time.Second {
+		s.tasks, s.countedAt = 0, time.Now()
 	}
-	if !hasLine {
-		return unavailable(errSilentStream)
+	if s.tasks += tasks; s.tasks <= busyTasks {
+		return false
 	}
-	return nil
+	s.client.searchLeader()
+	return s.client.servers.hasOtherLeader(s.server)
 }
 
 // writeLines sends the first call, and then updates and heartbeats until the stream ends.
-func (l *link) writeLines(ctx context.Context, lines io.Writer, call workerCall) {
-	heartbeat := time.NewTicker(heartbeatInterval)
+func (s *stream) writeLines(ctx context.Context, call workerCall) {
+	heartbeat := time.NewTimer(idleHeartbeatInterval)
 	defer heartbeat.Stop()
-	for {
-		if _, err := lines.Write(append(mustMarshal(call), '\n')); err != nil {
-			return
+	for admitted := false; s.socket.write(opText, mustMarshal(call)) == nil; call = s.session.nextCall() {
+		sentAt, failure := time.Now(), s.client.servers.nextFailure(s.server)
+		for due, suspect := false, false; !due; {
+			switch {
+			case !s.session.isIdle() || (admitted && suspect):
+				heartbeat.Reset(heartbeatInterval - time.Since(sentAt))
+			case admitted:
+				heartbeat.Reset(idleHeartbeatInterval - time.Since(sentAt))
+			default:
+				heartbeat.Stop()
+			}
+			select {
+			case <-ctx.Done():
+				return
+			case <-s.moving:
+				s.socket.write(opText, nil)
+				return
+			case <-s.answered:
+				admitted = true
+			case <-failure:
+				failure, suspect = nil, true
+			case <-heartbeat.C:
+				due = true
+			case <-s.session.wake:
+				// Let handlers that are about to return join this line.
+				runtime.Gosched()
+				due = true
+			}
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-heartbeat.C:
-		case <-l.session.wake:
-			// Let handlers that are about to return join this line.
-			runtime.Gosched()
-		}
-		call = l.session.nextCall()
+		s.watchdog.expect(answerTimeout)
 	}
+}
+
+// watchdog calls a function if an expected answer does not arrive.
+type watchdog struct {
+	mu    sync.Mutex
+	timer *time.Timer
+	// Zero while no answer is expected.
+	deadline time.Time
+}
+
+func (w *watchdog) start(timeout time.Duration, onSilence func()) {
+	w.timer, w.deadline = time.AfterFunc(timeout, onSilence), time.Now().Add(timeout)
+}
+
+// expect never postpones the deadline.
+func (w *watchdog) expect(timeout time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if deadline := time.Now().Add(timeout); w.deadline.IsZero() || deadline.Before(w.deadline) {
+		w.deadline = deadline
+		w.timer.Reset(timeout)
+	}
+}
+
+func (w *watchdog) clear() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.deadline = time.Time{}
+	w.timer.Stop()
 }

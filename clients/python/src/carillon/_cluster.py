@@ -17,6 +17,8 @@ from urllib.parse import unquote
 from ._codec import loads
 from ._errors import CarillonError, UnavailableError
 from ._http import NETWORK_ERRORS, Address, Connection, Head, error_from_response
+from ._request_stream import RequestStream
+from ._sequences import Sequences
 
 logger = logging.getLogger("carillon")
 
@@ -26,6 +28,7 @@ _IDLE_CONNECTIONS_MAX = 32
 _SEARCH_INTERVAL_SECONDS = 5.0
 _SEARCH_SECONDS = 2.0
 _FIRST_SEARCH_WAIT_SECONDS = 0.25
+_RECONNECTIONS_MAX = 2
 
 
 @dataclass(frozen=True)
@@ -53,8 +56,18 @@ class Cluster:
         self._searched_at = -math.inf
         self._probes: set[asyncio.Task[None]] = set()
         self._first_search: asyncio.Event | None = None
+        self._streams = {address: RequestStream(address, settings) for address in settings.addresses}
+        self.sequences = Sequences()
+        self.leader: Address | None = None
+        """The current address, if the last search found the leader there."""
+        self.reconnections = asyncio.Semaphore(_RECONNECTIONS_MAX)
+        """Limits how many idle workers reconnect at a time."""
+        self.failure_listeners: dict[Address, set[Callable[[], None]]] = {one: set() for one in settings.addresses}
+        """Called when a request gets no response from the server."""
 
-    def close(self) -> None:
+    async def close(self) -> None:
+        for stream in self._streams.values():
+            await stream.close()
         for probe in self._probes:
             probe.cancel()
         for idle in self._idle.values():
@@ -66,20 +79,23 @@ class Cluster:
             if self._first_search is None:
                 self._first_search = asyncio.Event()
                 asyncio.get_running_loop().call_later(_FIRST_SEARCH_WAIT_SECONDS, self._first_search.set)
-                self._search_leader()
+                self.search_leader()
             await self._first_search.wait()
         return self._current
 
     def observe(self, head: Head) -> None:
-        if head.headers.get("carillon-leader") == "false" and len(self.settings.addresses) > 1:
-            self._search_leader()
+        if head.headers.get("carillon-leader") == "false":
+            self.search_leader()
 
     def on_failure(self, address: Address, cause: BaseException) -> CarillonError:
         """Moves on from `address` if another server might do better, and returns the error to report."""
         addresses = self.settings.addresses
         is_local = not isinstance(cause, CarillonError) or cause.status >= 500 or cause._is_from_proxy
+        if not is_from_server(cause):
+            for listener in self.failure_listeners[address]:
+                listener()
         if is_local and address == self._current:
-            self._current = addresses[(addresses.index(address) + 1) % len(addresses)]
+            self._current, self.leader = addresses[(addresses.index(address) + 1) % len(addresses)], None
         if isinstance(cause, CarillonError):
             return cause
         if isinstance(cause, ssl.SSLCertVerificationError):
@@ -100,15 +116,19 @@ class Cluster:
         request_id: str | None = None,
         timeout: float = RESPONSE_SECONDS,
         keep_trying: Callable[[CarillonError], bool] | None = None,
+        queue: str | None = None,
     ) -> Any:
-        """Retries with one idempotency key, for the client's retry period or while `keep_trying` returns true."""
+        """Retries with one idempotency key, for the client's retry period or while `keep_trying` returns true.
+
+        `queue` marks an enqueue request, which a stream can carry.
+        """
         loop = asyncio.get_running_loop()
         headers = {} if method == "GET" else {"Idempotency-Key": request_id or os.urandom(16).hex()}
         count = len(self.settings.addresses)
         failures, deadline = 0, math.inf
         while True:
             try:
-                return await self.request_once(method, path, body, headers, timeout)
+                return await self.request_once(method, path, body, headers, timeout, queue=queue)
             except UnavailableError as error:
                 failures += 1
                 deadline = min(deadline, loop.time() + self.settings.retry_seconds)
@@ -127,11 +147,16 @@ class Cluster:
         headers: Mapping[str, str],
         timeout: float,
         check: Callable[[Any], None] | None = None,
+        queue: str | None = None,
     ) -> Any:
         """`check` raises ValueError for a successful response that cannot be a server's."""
         address = await self.pick()
         try:
-            head, data = await self._exchange(address, method, path, body, headers, timeout)
+            stream = self._streams[address]
+            reply = None if queue is None else await stream.send(queue, headers["Idempotency-Key"], body, timeout)
+            head, data = reply or await self._exchange(address, method, path, body, headers, timeout)
+            if queue is not None and reply is None and head.status == 202:
+                stream.count_request()
             self.observe(head)
             if head.status >= 300:
                 raise error_from_response(address, head, data)
@@ -171,9 +196,9 @@ class Cluster:
             idle.popleft().close()
         return head, data
 
-    def _search_leader(self) -> None:
+    def search_leader(self) -> None:
         loop = asyncio.get_running_loop()
-        if loop.time() < self._searched_at + _SEARCH_INTERVAL_SECONDS:
+        if len(self.settings.addresses) == 1 or loop.time() < self._searched_at + _SEARCH_INTERVAL_SECONDS:
             return
         self._searched_at = loop.time()
         for address in self.settings.addresses:
@@ -181,14 +206,26 @@ class Cluster:
             self._probes.add(probe)
             probe.add_done_callback(self._probes.discard)
 
-    async def _probe(self, address: Address) -> None:
+    async def responds(self, address: Address) -> bool:
+        """Whether a plain request reaches the server."""
+        return await self._leader_status(address) in (200, 404)
+
+    async def _leader_status(self, address: Address) -> int | None:
         try:
             head, _ = await self._exchange(address, "GET", "/v1/isleader", b"", {}, _SEARCH_SECONDS)
         except NETWORK_ERRORS:
-            return
-        if head.status == 200 and self._first_search is not None:
-            self._current = address
+            return None
+        return head.status
+
+    async def _probe(self, address: Address) -> None:
+        if await self._leader_status(address) == 200 and self._first_search is not None:
+            self._current = self.leader = address
             self._first_search.set()
+
+
+def is_from_server(error: BaseException) -> bool:
+    """Whether a failed exchange had a response from a Carillon server."""
+    return isinstance(error, CarillonError) and not error._is_from_proxy
 
 
 def _has_refused_runs(response: object) -> bool:

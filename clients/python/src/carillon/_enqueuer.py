@@ -52,6 +52,7 @@ class Enqueuer:
 
     def __init__(self, cluster: Cluster, queue: str, on_idle: Callable[[], object]) -> None:
         self._cluster = cluster
+        self._queue = queue
         self._name = quote_name(queue)
         self._waiting: deque[Call] = deque()
         self._on_idle = on_idle
@@ -149,11 +150,15 @@ class Enqueuer:
         body = b'{"runs":[%b]}' % b",".join(runs)
         if len(body) > _BODY_BYTES_MAX:
             return [CarillonError(f"the run has {len(body)} bytes, but a payload can be at most 1 MiB", "too-large")]
-        path = f"/v1/queues/{self._name}/runs"
-        if request_id is not None:
+        request = self._cluster.request
+        if request_id is None:
+            path = f"/v1/queues/{self._name}/runs"
+            with self._cluster.sequences.next_key(self._queue) as key:
+                response = await request("POST", path, body, request_id=key, keep_trying=keep_trying, queue=self._queue)
+        else:
             # The response to a list is stored with its refusals, so the call could never succeed under the same ID.
-            path, body = f"/v1/jobs/{self._name}/run?wait=false", runs[0]
-        response = await self._cluster.request("POST", path, body, request_id=request_id, keep_trying=keep_trying)
+            path = f"/v1/jobs/{self._name}/run?wait=false"
+            response = await request("POST", path, runs[0], request_id=request_id, keep_trying=keep_trying)
         self._responded_at = self._loop.time()
         if request_id is not None:
             return [Accepted(response["run"]["id"], response.get("repeated", False))]

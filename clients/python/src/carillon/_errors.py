@@ -12,6 +12,7 @@ class CarillonError(Exception):
     """A request failed. `code` is the API error code, and `status` the HTTP status (0 without a response)."""
 
     _is_from_proxy = False
+    _retry_after_seconds = 0
 
     def __init__(self, message: str, code: str = "internal", status: int = 0) -> None:
         super().__init__(message)

@@ -1,4 +1,4 @@
-"""A minimal HTTP/1.1 client. The standard library has none for asyncio, and none that is full duplex."""
+"""A minimal HTTP/1.1 client. The standard library has none for asyncio."""
 
 from __future__ import annotations
 
@@ -91,8 +91,7 @@ class Connection:
 
     def close(self, error: Exception | None = None) -> None:
         """Pending and later reads raise `error`."""
-        if self._timer is not None:
-            self._timer.cancel()
+        self.clear_timeout()
         if error is not None:
             self._reader.set_exception(error)
         if not self._transport.is_closing():
@@ -100,28 +99,38 @@ class Connection:
 
     def close_after(self, seconds: float) -> None:
         """Sets or replaces the timeout."""
-        if self._timer is not None:
-            self._timer.cancel()
+        self.clear_timeout()
         error = TimeoutError(f"no response within {seconds:g} s")
         self._timer = asyncio.get_running_loop().call_later(seconds, self.close, error)
 
+    def close_within(self, seconds: float) -> None:
+        """Like `close_after`, but never postpones the timeout."""
+        if self._timer is None or self._timer.when() > asyncio.get_running_loop().time() + seconds:
+            self.close_after(seconds)
+
+    def clear_timeout(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+
     def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes | None) -> None:
-        """With None as the body, it follows in `send_chunk` calls."""
-        framing = "Transfer-Encoding: chunked" if body is None else f"Content-Length: {len(body)}"
-        lines = [f"{method} {self.address.prefix}{path} HTTP/1.1", f"Host: {self.address.authority}", framing]
+        framing = [] if body is None else [f"Content-Length: {len(body)}"]
+        lines = [f"{method} {self.address.prefix}{path} HTTP/1.1", f"Host: {self.address.authority}", *framing]
         lines += [f"{name}: {value}" for name, value in headers.items()]
         self._transport.write("\r\n".join([*lines, "", ""]).encode() + (body or b""))
 
-    def send_chunk(self, data: bytes) -> None:
-        """An empty chunk ends the request."""
+    def write(self, data: bytes) -> None:
         if self.is_open:
-            self._transport.write(b"%x\r\n%b\r\n" % (len(data), data))
+            self._transport.write(data)
+
+    async def read_exactly(self, size: int) -> bytes:
+        return await self._reader.readexactly(size)
 
     async def read_head(self) -> Head:
         while True:
             first, *lines = (await self._reader.readuntil(b"\r\n\r\n"))[:-4].decode("latin-1").split("\r\n")
             status = int(first.partition(" ")[2][:3])
-            if status >= 200:
+            if status >= 200 or status == 101:
                 fields = (line.partition(":") for line in lines)
                 return Head(status, {name.lower(): value.strip() for name, _, value in fields})
 
@@ -131,15 +140,6 @@ class Connection:
             body += part
             _check_size(len(body))
         return bytes(body)
-
-    async def read_lines(self, head: Head) -> AsyncIterator[bytes]:
-        rest = b""
-        async for part in self._read_parts(head):
-            *lines, rest = (rest + part).split(b"\n")
-            _check_size(len(rest))
-            for line in lines:
-                if line.strip():
-                    yield line
 
     async def _read_parts(self, head: Head) -> AsyncIterator[bytes]:
         reader = self._reader

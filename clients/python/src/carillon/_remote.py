@@ -137,7 +137,7 @@ class _Process:
         for task in self.tasks:
             task.cancel()
         await asyncio.gather(*self.tasks, *(one.task for one in self.enqueuers.values()), return_exceptions=True)
-        self.cluster.close()
+        await self.cluster.close()
 
 
 def run_failed(run_id: str, state: str, reason: str) -> RunFailedError:

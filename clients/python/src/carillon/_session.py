@@ -7,37 +7,40 @@ import contextlib
 import logging
 import math
 import os
+import random
 from collections.abc import Mapping
 from concurrent.futures import Future
 from typing import Any
 
 from ._backend import WorkerSpec, settle
-from ._cluster import Cluster, backoff_seconds
-from ._codec import loads
+from ._cluster import Cluster, backoff_seconds, is_from_server
 from ._context import Context
-from ._errors import CarillonError, UnavailableError, error_from_problem
+from ._errors import CarillonError, UnavailableError
 from ._handler import End, failure
-from ._http import NETWORK_ERRORS, Connection, error_from_response
+from ._http import NETWORK_ERRORS
 from ._launchers import TaskLauncher, ThreadLauncher
-from ._state import LINE_BYTES_MAX, WorkerState
+from ._state import WorkerState
+from ._websocket import FALLBACK_SECONDS, UpgradeRefused
+from ._worker_stream import ANSWER_SECONDS, WorkerStream, check_answer
 
 logger = logging.getLogger("carillon")
 
 TICK_SECONDS = 0.25
-HEARTBEAT_SECONDS = 0.7
-SILENCE_SECONDS = 5.0
+_IDLE_TICK_SECONDS = 5.0
 HAND_BACK_SECONDS = 5.0
-# How long to poll before trying the stream again. A silent stream costs more to try than a refused one.
-POLLING_SECONDS = 30.0
-_POLLING_AFTER_SILENCE_SECONDS = 300.0
+# For a stream's handshake and first answer. Where streams have not worked so far, trying must not cost any lease.
+_OPEN_SECONDS = 5.0
+_REOPEN_SECONDS = 2.0
 _IDLE_WAIT_SECONDS = 10.0
 _BUSY_WAIT_SECONDS = 0.1
 # An open poll delays results, so a busy worker first waits for its handlers: briefly if it has a free slot.
 _BUSY_PAUSE_SECONDS = 0.02
 FULL_PAUSE_SECONDS = 0.5
 _WARNING_INTERVAL_SECONDS = 60.0
-# What an older server or a proxy answers if it cannot carry the stream.
-_NO_STREAM_STATUSES = frozenset({404, 405, 411, 413, 415, 501})
+_FALLBACK_NOTE = (
+    "the worker for %s polls, because it cannot open a WebSocket (%s): "
+    "the server is older, or a proxy does not forward the Upgrade and Connection headers"
+)
 
 
 class Session:
@@ -55,13 +58,14 @@ class Session:
         )
         self._contexts: dict[str, Context] = {}
         self._updated: set[Context] = set()
-        self._stream: Connection | None = None
+        self._stream: WorkerStream | None = None
         self._flush_handle: asyncio.Handle | None = None
-        self._sent_at = -math.inf
         self._hand_back_at = math.inf
         self._polling_until = -math.inf
         self._silent_streams = 0
-        self._was_silent = False
+        self._is_reconnecting = False
+        self._refusal = ""
+        # Polling has worked where a stream did not, and no stream has worked since.
         self._has_polled = False
         self._has_news = asyncio.Event()
         self._failures = 0
@@ -100,6 +104,7 @@ class Session:
 
     def _leave(self, timeout: float | None) -> None:
         self._state.is_leaving = True
+        self._tick_soon()
         if timeout is not None:
             self._hand_back_at = min(self._hand_back_at, self._loop.time() + timeout)
             self._hand_back_if_due()
@@ -113,8 +118,14 @@ class Session:
             self._cancel(self._state.hand_back_running())
             self._flush_soon()
 
+    def _tick_soon(self) -> None:
+        if not self._timer.cancelled() and self._timer.when() > self._loop.time() + TICK_SECONDS:
+            self._timer.cancel()
+            self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
+
     def _tick(self) -> None:
-        self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
+        is_idle = self._state.is_idle and not self._state.is_leaving
+        self._timer = self._loop.call_later(_IDLE_TICK_SECONDS if is_idle else TICK_SECONDS, self._tick)
         now = self._loop.time()
         if self._spec.loop is not None and self._spec.loop.is_closed():
             self._leave(0)
@@ -135,6 +146,8 @@ class Session:
         if self._warned is not None:
             self._warned = None
             logger.info("the worker for %s has reconnected", self._spec.queue)
+        if effects.start:
+            self._tick_soon()
         for task in effects.start:
             self._launch(task)
         self._cancel(effects.stop)
@@ -177,11 +190,12 @@ class Session:
     async def _serve(self) -> None:
         state = self._state
         while not state.has_left:
-            # Another silent stream would endanger the leases of running attempts.
-            if self._loop.time() >= self._polling_until and not (self._was_silent and state.is_running):
-                self._polling_until = -math.inf
             try:
-                await (self._run_stream() if self._polling_until == -math.inf else self._poll())
+                await (self._poll() if self._loop.time() < self._polling_until else self._run_stream())
+            except UpgradeRefused as refusal:
+                # If a server has rejected the worker, the poll gets the same error.
+                self._refusal, self._silent_streams = str(refusal), 0
+                self._polling_until = self._loop.time() + FALLBACK_SECONDS
             except CarillonError as error:
                 is_job_error = error.code in ("not-found", "conflict") and not error._is_from_proxy
                 if not is_job_error and not _is_outage(error):
@@ -198,7 +212,12 @@ class Session:
         if not is_repeated:
             self._warned = (error.code, now + _WARNING_INTERVAL_SECONDS)
             logger.warning("the worker for %s is retrying: %s", self._spec.queue, error)
-        pause = backoff_seconds(self._failures, 1, 3) if is_job_error else backoff_seconds(self._failures, count, 1)
+        if self._state.is_idle:
+            pause = error._retry_after_seconds + idle_backoff_seconds(self._failures)
+        elif is_job_error:
+            pause = backoff_seconds(self._failures, 1, 3)
+        else:
+            pause = backoff_seconds(self._failures, max(count, 2), 1)
         await self._unless_leaving(asyncio.ensure_future(asyncio.sleep(pause)))
 
     async def _unless_leaving(self, future: asyncio.Future[Any]) -> Any:
@@ -213,54 +232,31 @@ class Session:
 
     async def _run_stream(self) -> None:
         cluster, state = self._cluster, self._state
-        address = await cluster.pick()
-        try:
-            connection = await Connection.open(address, cluster.settings.tls)
-        except NETWORK_ERRORS as cause:
-            raise cluster.on_failure(address, cause) from cause
-        has_line = False
-        try:
-            connection.close_after(SILENCE_SECONDS)
-            headers = {**cluster.settings.headers, "Content-Type": "application/x-ndjson"}
-            connection.send("POST", "/v1/work/stream", headers, None)
-            self._stream, self._sent_at = connection, self._loop.time()
-            connection.send_chunk(state.first_line(self._sent_at))
-            head = await connection.read_head()
-            cluster.observe(head)
-            if head.status != 200:
-                self._stream = None
-                error = error_from_response(address, head, await connection.read_body(head))
-                is_refused = head.status in _NO_STREAM_STATUSES or (
-                    error._is_from_proxy and not isinstance(error, UnavailableError)
-                )
-                if is_refused and not str(error).startswith("there is no job"):
-                    return self._fall_back(was_silent=False)
-                raise error
-            async for line in connection.read_lines(head):
-                response = loads(line)
-                if isinstance(response, dict) and "problem" in response:
-                    raise error_from_problem(response["problem"])
-                _check_response(response)
-                has_line, self._silent_streams = True, 0
-                connection.close_after(SILENCE_SECONDS)
-                if not self._apply(response):
-                    return None
-                if state.has_left:
-                    break
-            if not has_line:
-                raise EOFError
-            connection.send_chunk(b"")
-        except CarillonError as error:
-            raise cluster.on_failure(address, error) from None
-        except NETWORK_ERRORS as cause:
-            if not has_line:
-                self._silent_streams += 1
-                if self._silent_streams >= 2:
-                    self._fall_back(was_silent=isinstance(cause, TimeoutError))
-            raise cluster.on_failure(address, cause) from cause
-        finally:
-            self._stream = None
-            connection.close()
+
+        def apply(answer: Mapping[str, Any]) -> bool:
+            turn.close()
+            self._silent_streams, self._has_polled = 0, False
+            return self._apply(answer)
+
+        with contextlib.ExitStack() as turn:
+            needs_turn = self._is_reconnecting and state.is_idle and not state.is_leaving
+            if needs_turn and await self._unless_leaving(asyncio.ensure_future(cluster.reconnections.acquire())):
+                turn.callback(cluster.reconnections.release)
+            self._is_reconnecting = True
+            address = await cluster.pick()
+            # Some proxies drop an upgrade. That differs from an outage only in that plain requests work.
+            is_reachable = self._has_polled or (self._silent_streams >= 2 and await cluster.responds(address))
+            self._silent_streams += 1
+            self._stream = WorkerStream(cluster, address, state)
+            try:
+                await self._stream.run(_REOPEN_SECONDS if self._has_polled else _OPEN_SECONDS, apply)
+            except (CarillonError, *NETWORK_ERRORS) as cause:
+                if is_from_server(cause):
+                    self._silent_streams = 0
+                elif is_reachable and not self._stream.has_answer:
+                    raise UpgradeRefused(f"{address.url} drops it") from cause
+                error = cluster.on_failure(address, cause)
+                raise error from error.__cause__
 
     def _flush_soon(self) -> None:
         """Waits for the rest of this loop iteration, so that ends that arrive together share a line."""
@@ -270,17 +266,8 @@ class Session:
 
     def _flush(self) -> None:
         self._flush_handle = None
-        now, stream = self._loop.time(), self._stream
-        while stream is not None and stream.is_open and stream.unsent_bytes < LINE_BYTES_MAX:
-            if not self._state.has_updates and now < self._sent_at + HEARTBEAT_SECONDS:
-                break
-            self._sent_at = now
-            stream.send_chunk(self._state.next_line(now))
-
-    def _fall_back(self, *, was_silent: bool) -> None:
-        logger.info("the worker for %s cannot open a stream, and polls instead", self._spec.queue)
-        self._polling_until = self._loop.time() + (_POLLING_AFTER_SILENCE_SECONDS if was_silent else POLLING_SECONDS)
-        self._was_silent, self._has_polled = was_silent, False
+        if self._stream is not None:
+            self._stream.flush()
 
     @property
     def _is_full(self) -> bool:
@@ -294,17 +281,19 @@ class Session:
             with contextlib.suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(self._has_news.wait(), pause)
         is_long = state.is_idle and not state.is_leaving
-        wait = _IDLE_WAIT_SECONDS if is_long else 0 if self._is_full else _BUSY_WAIT_SECONDS
+        wait = 0 if self._is_full or not self._has_polled else _IDLE_WAIT_SECONDS if is_long else _BUSY_WAIT_SECONDS
         body = state.first_line(self._loop.time(), f"{wait}s")
-        request = self._cluster.request_once("POST", "/v1/work", body, {}, wait + 3.5, _check_response)
+        request = self._cluster.request_once("POST", "/v1/work", body, {}, wait + ANSWER_SECONDS, check_answer)
         try:
             response = await (self._unless_leaving(asyncio.ensure_future(request)) if is_long else request)
-        except CarillonError as error:
-            if _is_outage(error) and not self._has_polled:
-                # Polls fail too, so the streams failed because of an outage.
-                self._polling_until, self._silent_streams = -math.inf, 0
+        except CarillonError:
+            if not self._has_polled:
+                # Polls fail too, so the stream was not the problem.
+                self._polling_until = -math.inf
             raise
         if response is not None:
+            if not self._has_polled:
+                logger.info(_FALLBACK_NOTE, self._spec.queue, self._refusal)
             self._has_polled = True
             self._apply(response)
 
@@ -314,6 +303,6 @@ def _is_outage(error: CarillonError) -> bool:
     return isinstance(error, UnavailableError) or error._is_from_proxy
 
 
-def _check_response(response: object) -> None:
-    if not isinstance(response, dict) or "place" not in response:
-        raise ValueError("something other than a Carillon server responded")
+def idle_backoff_seconds(failures: int) -> float:
+    """Uses full jitter, so that the workers of a failed server do not return together."""
+    return random.uniform(0, min(5, 0.25 * 2.0 ** min(failures, 10)))

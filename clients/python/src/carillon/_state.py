@@ -62,6 +62,7 @@ class WorkerState:
         self._pending: dict[str, _Attempt] = {}
         self._started: OrderedDict[str, None] = OrderedDict()
         self._place: str | None = None
+        self._sent_place: str | None = None
         self._lines: deque[_Line] = deque()
         self._leaving_seq = math.inf
         self._acknowledged_seq = 0
@@ -83,6 +84,11 @@ class WorkerState:
     @property
     def has_updates(self) -> bool:
         return (bool(self._pending) and not self._is_window_full) or (self.is_leaving and self._leaving_seq == math.inf)
+
+    @property
+    def has_new_place(self) -> bool:
+        """The server waits for the worker to repeat it, before it requeues attempts that never arrived."""
+        return self._place != self._sent_place
 
     @property
     def _is_window_full(self) -> bool:
@@ -146,9 +152,10 @@ class WorkerState:
 
     def next_line(self, now: float) -> bytes:
         runs = self._take_updates(now, 0)
-        return self._encode({"seq": self.seq}, runs)
+        return self._encode({"seq": self.seq, **({"place": self._place} if self.has_new_place else {})}, runs)
 
     def _encode(self, fields: dict[str, Any], runs: Mapping[str, bytes]) -> bytes:
+        self._sent_place = self._place
         if self.is_leaving:
             fields["leaving"] = True
             self._leaving_seq = min(self._leaving_seq, self.seq)

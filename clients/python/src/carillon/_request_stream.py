@@ -1,0 +1,135 @@
+"""Carries the enqueue requests for one server over a WebSocket while they are frequent."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import time
+from typing import TYPE_CHECKING, NamedTuple
+
+from ._codec import dumps, loads
+from ._errors import CarillonError
+from ._http import NETWORK_ERRORS, Address, Connection, Head
+from ._websocket import FALLBACK_SECONDS, UpgradeRefused, WebSocket
+
+if TYPE_CHECKING:
+    from ._cluster import Settings
+
+# A stream opens after this many requests, each within the gap of the one before.
+_STREAK_LENGTH = 3
+_STREAK_GAP_SECONDS = 5.0
+_OPEN_SECONDS = 5.0
+_IDLE_SECONDS = 10.0
+# Further calls and larger ones use plain requests.
+_CALLS_MAX = 256
+_BODY_BYTES_MAX = 300_000
+# Silence is counted in ticks, so that a stall of this process does not look like a silent server.
+_TICK_SECONDS = 0.25
+_PING_TICKS, _SILENT_TICKS = 2, 6
+
+
+class _Call(NamedTuple):
+    deadline: float
+    reply: asyncio.Future[tuple[Head, bytes] | None]
+
+
+class RequestStream:
+    """Used only on the I/O loop, so a forked child has its own. No call waits for the socket to open."""
+
+    def __init__(self, address: Address, settings: Settings) -> None:
+        self._address = address
+        self._settings = settings
+        self._streak = 0
+        # By the wall clock, which also advances while the machine is suspended.
+        self._used_at = -math.inf
+        self._reopen_at = -math.inf
+        self._task: asyncio.Task[None] | None = None
+        self._socket: WebSocket | None = None
+        self._last_id = 0
+        self._calls: dict[int, _Call] = {}
+
+    def count_request(self) -> None:
+        """Records a successful plain enqueue request."""
+        if self._task is None:
+            self._streak = self._streak + 1 if time.time() - self._used_at <= _STREAK_GAP_SECONDS else 1
+            self._used_at = time.time()
+            if self._streak >= _STREAK_LENGTH and time.monotonic() >= self._reopen_at:
+                self._task = asyncio.create_task(self._run())
+
+    async def send(self, queue: str, key: str, body: bytes, timeout: float) -> tuple[Head, bytes] | None:
+        """Returns None if the call was not executed, and needs a plain request."""
+        if self._socket is None or self._is_unused or len(self._calls) >= _CALLS_MAX or len(body) > _BODY_BYTES_MAX:
+            return None
+        self._last_id += 1
+        self._used_at = time.time()
+        header = dumps({"id": self._last_id, "operation": "enqueue", "name": queue, "key": key})
+        self._socket.send(b"%b\n%b" % (header, body))
+        call = _Call(time.monotonic() + timeout, asyncio.get_running_loop().create_future())
+        self._calls[self._last_id] = call
+        return await call.reply
+
+    async def close(self) -> None:
+        """No call may be in flight."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+
+    @property
+    def _is_unused(self) -> bool:
+        return time.time() - self._used_at > _IDLE_SECONDS
+
+    async def _run(self) -> None:
+        pause, connection = _STREAK_GAP_SECONDS, None
+        error: Exception | None = None
+        try:
+            connection = await Connection.open(self._address, self._settings.tls)
+            connection.close_after(_OPEN_SECONDS)
+            self._socket = await WebSocket.upgrade(connection, "/v1/stream", self._settings.headers)
+            connection.clear_timeout()
+            pause = 0
+            self._tick(self._socket, 0, 0)
+            while (message := await self._socket.receive()) is not None:
+                self._deliver(message)
+        except UpgradeRefused as refusal:
+            if refusal.status != 401:
+                pause = FALLBACK_SECONDS
+        except (CarillonError, *NETWORK_ERRORS) as cause:
+            error = cause
+        except asyncio.CancelledError:
+            pass
+        # Not in a `finally` block, which would also run when a forked child collects its parent's task.
+        if connection is not None:
+            connection.close()
+        self._task, self._socket, self._streak, self._reopen_at = None, None, 0, time.monotonic() + pause
+        for reply in (call.reply for call in self._calls.values() if not call.reply.done()):
+            if error is None:
+                # The server has answered every call that it started.
+                reply.set_result(None)
+            else:
+                reply.set_exception(error)
+        self._calls.clear()
+
+    def _deliver(self, message: bytes) -> None:
+        line, _, body = message.partition(b"\n")
+        header = loads(line)
+        try:
+            headers = {name.lower(): value for name, value in header["headers"].items()}
+            head = Head(int(header["status"]), {"content-type": "application/json", **headers})
+            call = self._calls.pop(header["id"], None)
+        except (AttributeError, KeyError, TypeError) as cause:
+            raise ValueError("something other than a Carillon server responded") from cause
+        if call is not None and not call.reply.done():
+            call.reply.set_result((head, body))
+
+    def _tick(self, socket: WebSocket, frames: int, silent_ticks: int) -> None:
+        """Closes the socket once it is idle, a call has timed out, or its server is silent and there are others."""
+        if socket is not self._socket:
+            return
+        is_silent = self._calls and socket.frames_received == frames and len(self._settings.addresses) > 1
+        silent_ticks = silent_ticks + 1 if is_silent else 0
+        is_overdue = any(time.monotonic() > call.deadline for call in self._calls.values())
+        if is_overdue or silent_ticks >= _SILENT_TICKS or (self._is_unused and not self._calls):
+            socket.connection.close(TimeoutError())
+        elif silent_ticks == _PING_TICKS:
+            socket.ping()
+        asyncio.get_running_loop().call_later(_TICK_SECONDS, self._tick, socket, socket.frames_received, silent_ticks)
